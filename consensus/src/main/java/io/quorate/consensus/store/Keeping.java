@@ -64,6 +64,9 @@ final class Keeping implements Kept, Releasable {
   /** True if a renewal may have had an effect that is not known here. */
   private boolean uncertain;
 
+  /** True if the group was created again: another value may have the same version by now. */
+  private volatile boolean inFormerLog;
+
   private volatile long keptUntilNanos;
   private EventLoop.Timer renewal = () -> {};
   private EventLoop.Timer check = () -> {};
@@ -184,8 +187,8 @@ final class Keeping implements Kept, Releasable {
     List<Keeping> together = new ArrayList<>();
     int bytes = 0;
     for (Keeping each : values) {
-      if (each.pending > 0 || each.uncertain) {
-        // Its version is about to change, which would spoil the command for the others.
+      if (each.pending > 0 || each.uncertain || each.inFormerLog) {
+        // Its version is in doubt, which would spoil the command for the others.
         each.end(true);
       } else if (each.stop()) {
         together.add(each);
@@ -236,24 +239,36 @@ final class Keeping implements Kept, Releasable {
     }
     long givenNanos = nowNanos();
     pending++;
-    submitIfUnchanged(changes)
+    checkLog()
+        .thenCompose(checked -> submitIfUnchanged(changes))
         .whenComplete((result, error) -> onLoop(() -> answered(givenNanos, result, error)));
   }
 
   /**
-   * Submits {@code then} if the values still have their version. If the group was created again, no
-   * value can be unchanged, although another one may have the same version by now.
+   * Asks whether the group was created again. Completes after a tenth of the time to live at the
+   * latest, so that a member that does not answer costs no lock.
    */
-  private CompletableFuture<StoreResult> submitIfUnchanged(List<Change> then) {
-    return access
+  private CompletableFuture<Void> checkLog() {
+    CompletableFuture<Void> checked = new CompletableFuture<>();
+    EventLoop.Timer limit = later(ttlNanos / SPARE_PART, () -> checked.complete(null));
+    access
         .logId()
-        .handle((present, error) -> error != null || present == 0 || present == logId)
-        .thenCompose(
-            same ->
-                same
-                    ? access.submit(
-                        new StoreCommand(unchanged(), then, List.of()), Function.identity())
-                    : CompletableFuture.completedFuture(OTHER_LOG));
+        .whenComplete(
+            (present, error) -> {
+              if (error == null && present != 0 && present != logId) {
+                inFormerLog = true;
+              }
+              limit.cancel();
+              checked.complete(null);
+            });
+    return checked;
+  }
+
+  /** Submits {@code then} on condition that the values still have their version. */
+  private CompletableFuture<StoreResult> submitIfUnchanged(List<Change> then) {
+    return inFormerLog
+        ? CompletableFuture.completedFuture(OTHER_LOG)
+        : access.submit(new StoreCommand(unchanged(), then, List.of()), Function.identity());
   }
 
   private List<Condition> unchanged() {

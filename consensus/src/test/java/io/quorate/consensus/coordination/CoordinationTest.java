@@ -214,6 +214,19 @@ class CoordinationTest {
   }
 
   @Test
+  void a_short_lock_outlasts_a_pause_of_any_member() {
+    DistributedLock.Held held =
+        await(guest.lock("invoices", Duration.ofSeconds(3)).acquire(LIMIT)).orElseThrow();
+
+    for (SimNode<Coordination> member : members) {
+      member.pause(Duration.ofSeconds(5));
+      simulation.run(Duration.ofSeconds(10));
+
+      assertThat(held.isHeld()).as("after a pause of %s", member.id()).isTrue();
+    }
+  }
+
+  @Test
   void a_leader_whose_key_is_deleted_knows_it_at_once() {
     LeaderElection first = guest.election("indexer", Duration.ofMinutes(1));
     simulation.runUntil(first::isLeader, LIMIT);
