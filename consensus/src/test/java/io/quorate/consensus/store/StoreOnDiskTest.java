@@ -107,7 +107,8 @@ class StoreOnDiskTest {
     List<CompletableFuture<Long>> writes = new ArrayList<>();
 
     for (int i = 0; i < 300; i++) {
-      writes.add(store(node).put(key(i), large));
+      // Only a little more than the budget, since the simulated disks are in the heap.
+      writes.add(store(node).put(key(i % 40), large));
       if (writes.size() == inFlight) {
         simulation.runUntil(() -> writes.stream().anyMatch(CompletableFuture::isDone), LIMIT);
         writes.stream().filter(CompletableFuture::isDone).forEach(this::await);
@@ -116,7 +117,7 @@ class StoreOnDiskTest {
     }
 
     writes.forEach(this::await);
-    assertThat(await(store(2).get(key(199)))).isPresent();
+    assertThat(await(store(2).get(key(39)))).isPresent();
   }
 
   @Test

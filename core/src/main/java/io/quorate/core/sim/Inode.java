@@ -227,6 +227,7 @@ final class Inode {
         durable.zero(write.position(), end);
       } else {
         durable.write(write.position(), write.bytes(), 0, write.length());
+        durable.share(visible, write.position(), end);
       }
       durableSize = Math.max(durableSize, end);
     } else if (change instanceof Change.Resize resize) {

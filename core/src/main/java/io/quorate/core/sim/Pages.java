@@ -2,13 +2,17 @@ package io.quorate.core.sim;
 
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.BitSet;
 
-/** Bytes of a file, as far as they are not zero. */
+/** The bytes of a file. Pages of zeros take no memory, and copies share their equal pages. */
 final class Pages {
   private static final int PAGE = 4_096;
   private static final byte[] ZEROS = new byte[PAGE];
 
   private byte[][] pages = new byte[4][];
+
+  /** The pages that another instance may use too; they are copied before a change. */
+  private final BitSet shared = new BitSet();
 
   /** Fills {@code target} with what is at {@code position} and behind. */
   void read(long position, ByteBuffer target) {
@@ -51,7 +55,7 @@ final class Pages {
       if (count == PAGE) {
         pages[(int) (at / PAGE)] = null;
       } else if (page(at) != null) {
-        Arrays.fill(page(at), offset, offset + count, (byte) 0);
+        Arrays.fill(madePage(at), offset, offset + count, (byte) 0);
       }
       at += count;
     }
@@ -59,11 +63,22 @@ final class Pages {
 
   Pages copy() {
     Pages copy = new Pages();
-    copy.pages = new byte[pages.length][];
-    for (int i = 0; i < pages.length; i++) {
-      copy.pages[i] = pages[i] == null ? null : pages[i].clone();
-    }
+    copy.pages = pages.clone();
+    shared.set(0, pages.length);
+    copy.shared.set(0, pages.length);
     return copy;
+  }
+
+  /** Shares the pages that end within {@code [from, to)} with {@code other}, if they are equal. */
+  void share(Pages other, long from, long to) {
+    for (long at = from - from % PAGE; at + PAGE <= to; at += PAGE) {
+      if (page(at) != null && Arrays.equals(page(at), other.page(at))) {
+        int number = (int) (at / PAGE);
+        pages[number] = other.pages[number];
+        shared.set(number);
+        other.shared.set(number);
+      }
+    }
   }
 
   static boolean isZero(byte[] bytes, int from, int length) {
@@ -88,7 +103,10 @@ final class Pages {
     }
     if (pages[number] == null) {
       pages[number] = new byte[PAGE];
+    } else if (shared.get(number)) {
+      pages[number] = pages[number].clone();
     }
+    shared.clear(number);
     return pages[number];
   }
 }
