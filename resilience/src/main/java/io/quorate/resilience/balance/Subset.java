@@ -3,6 +3,7 @@ package io.quorate.resilience.balance;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /**
@@ -27,6 +28,9 @@ public record Subset(int clientIndex, int clientCount, int minReplicas) {
 
   /** Overlaps that exist by rounding alone. */
   private static final double NOTHING = 1e-9;
+
+  /** The result of {@link Object#toString}, which differs between processes. */
+  private static final Pattern IDENTITY = Pattern.compile("[A-Z][\\w$/]*@[0-9a-f]{4,8}\\b");
 
   public Subset {
     Check.atLeast("clientCount", 1, clientCount);
@@ -65,9 +69,8 @@ public record Subset(int clientIndex, int clientCount, int minReplicas) {
   static int[] order(List<? extends Replica<?>> replicas) {
     String[] texts = new String[replicas.size()];
     for (int i = 0; i < texts.length; i++) {
-      Object target = replicas.get(i).target();
-      texts[i] = target.toString();
-      if (texts[i].contains("@" + Integer.toHexString(System.identityHashCode(target)))) {
+      texts[i] = replicas.get(i).target().toString();
+      if (IDENTITY.matcher(texts[i]).find()) {
         return IntStream.range(0, texts.length).toArray();
       }
     }

@@ -788,6 +788,15 @@ class LoadBalancerTest {
   }
 
   @Test
+  void a_subset_keeps_the_order_of_targets_whose_texts_differ_between_processes() {
+    record Connection(Object client) {}
+    List<Replica<Connection>> replicas =
+        IntStream.range(0, 20).mapToObj(i -> Replica.of(new Connection(new Object()))).toList();
+
+    assertThat(Subset.order(replicas)).isSorted();
+  }
+
+  @Test
   void a_subset_does_not_depend_on_the_order_of_the_replicas() {
     List<Replica<String>> replicas = new ArrayList<>();
     for (int i = 0; i < 12; i++) {
