@@ -339,7 +339,7 @@ class ArchitectureTest {
           Map.entry("io.quorate.resilience.Loader", "goes on trying by itself"),
           Map.entry("io.quorate.resilience.StaleCache", "goes on trying by itself"),
           Map.entry("io.quorate.resilience.balance.LoadBalancer", "refreshes again in time"),
-          Map.entry("io.quorate.resilience.serving.ModelServer", "closing a model logs failures"),
+          Map.entry("io.quorate.resilience.serving.ModelTable", "closing a model logs failures"),
           Map.entry("io.quorate.resilience.serving.SplitRouter", "nobody waits for a copy"),
           Map.entry("io.quorate.resilience.balance.Roster", "only the last call ends it"));
 
