@@ -1,6 +1,7 @@
 package io.quorate.consensus.replica;
 
 import io.quorate.consensus.raft.RaftStoppedException;
+import io.quorate.core.storage.CorruptionException;
 
 /** Identifies failures after which a retry is pointless. */
 public final class Ends {
@@ -16,10 +17,13 @@ public final class Ends {
 
   /**
    * Returns whether waiting for the first answer of a group is in vain after {@code failure}: it is
-   * final, or this node is not a member. A former member may still become one again.
+   * final, a file is damaged, or this node is not a member. A former member may still become one
+   * again.
    */
   public static boolean isHopeless(Throwable failure) {
-    return isFinal(failure) || hasCause(failure, NotMemberException.class);
+    return isFinal(failure)
+        || hasCause(failure, CorruptionException.class)
+        || hasCause(failure, NotMemberException.class);
   }
 
   private static boolean hasCause(Throwable failure, Class<? extends Throwable> type) {

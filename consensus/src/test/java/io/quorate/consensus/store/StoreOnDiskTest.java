@@ -11,6 +11,7 @@ import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimDisk;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.io.ByteArrayInputStream;
@@ -32,6 +33,7 @@ class StoreOnDiskTest {
   private final Simulation simulation = Simulation.seeded(5);
   private final List<SimNode<ConsistentStore<String, String>>> nodes = new ArrayList<>();
   private boolean onDisk = true;
+  private boolean repair;
   private long budget = 4 << 20;
 
   @AfterEach
@@ -45,7 +47,7 @@ class StoreOnDiskTest {
 
   private ConsistentStore<String, String> open(Environment environment) {
     MemoryBudget.limit(environment, budget);
-    RaftOptions options = RaftOptions.defaults().withSnapshotLogBytes(20_000);
+    RaftOptions options = RaftOptions.defaults().withSnapshotLogBytes(20_000).withRepair(repair);
     return ConsistentStore.open(
         Raft.open(environment, options),
         "big",
@@ -181,6 +183,38 @@ class StoreOnDiskTest {
     await(store(2).ready());
     nodes.get(0).crash();
     assertThat(await(store(2).scanAll(10_000, Read.LINEARIZABLE)).items()).hasSize(2_001);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"true, raft/big/run-", "false, raft/big/snapshot-"})
+  void a_leader_with_a_damaged_snapshot_lets_another_one_fill_a_new_disk(
+      boolean setting, String prefix) {
+    onDisk = setting;
+    start();
+    fill(0, 500);
+    simulation.run(Duration.ofSeconds(5));
+    int leader = IDS.indexOf(store(0).node().status().leader().orElseThrow());
+    SimDisk disk = nodes.get(leader).disk();
+    disk.paths().stream()
+        .filter(path -> path.startsWith(prefix))
+        .forEach(path -> disk.flipBit(path, 8 * 1_000));
+    int empty = (leader + 1) % 3;
+    nodes.get(empty).crash();
+    nodes.get(empty).wipe();
+    nodes.get(empty).restart();
+
+    await(store(empty).ready());
+    assertHasAll(empty, 500);
+    simulation.run(Duration.ofSeconds(5));
+
+    nodes.get(leader).stop();
+    nodes.get(leader).restart();
+    assertThatThrownBy(() -> await(store(leader).ready())).hasStackTraceContaining("corrupt file");
+    repair = true;
+    nodes.get(leader).stop();
+    nodes.get(leader).restart();
+    await(store(leader).ready());
+    assertHasAll(leader, 500);
   }
 
   @Test

@@ -40,6 +40,9 @@ final class ChunkSender {
 
   private final Map<NodeId, Ahead> ahead = new TreeMap<>();
 
+  /** The last snapshot that was sent to each node up to its end. */
+  private final Map<NodeId, SnapshotId> sent = new TreeMap<>();
+
   /**
    * @param blocking runs blocking work, with a description for failures
    */
@@ -48,6 +51,11 @@ final class ChunkSender {
     this.driver = driver;
     this.files = files;
     this.blocking = blocking;
+  }
+
+  /** Returns whether {@code effect} begins a snapshot that its receiver was sent completely. */
+  boolean isRepeated(Effect.SendChunk effect) {
+    return effect.offset() == 0 && effect.id().equals(sent.get(effect.to()));
   }
 
   void send(Effect.SendChunk effect) {
@@ -76,6 +84,7 @@ final class ChunkSender {
       read(effect.to(), effect.id(), next, pace.bytes());
     } else {
       ahead.remove(effect.to());
+      sent.put(effect.to(), effect.id());
     }
   }
 

@@ -571,7 +571,8 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   }
 
   private void noteAbility() {
-    if (office.look(applier, journal.trouble(), core.commitIndex(), nowNanos())) {
+    String diskTrouble = journal.trouble().isEmpty() ? snapshots.trouble() : journal.trouble();
+    if (office.look(applier, diskTrouble, core.commitIndex(), nowNanos())) {
       boolean able = office.hindrance().isEmpty();
       if (able) {
         log.info("raft member can lead again group={}", group.name());

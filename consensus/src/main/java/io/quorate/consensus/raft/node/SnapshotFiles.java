@@ -119,6 +119,15 @@ public final class SnapshotFiles {
     return Optional.of(check(directory + "/" + names.get(names.size() - 1)));
   }
 
+  /**
+   * Reads {@code stored} again, without the files to which it refers.
+   *
+   * @throws CorruptionException if it is damaged
+   */
+  void verify(Stored stored) {
+    check(stored.path);
+  }
+
   /** Keeps the snapshot at {@code path} under a name that does not count. */
   void setAside(String path) {
     String name = path.substring(directory.length() + 1);

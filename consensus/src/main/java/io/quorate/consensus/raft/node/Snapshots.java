@@ -49,6 +49,7 @@ public final class Snapshots<C, R> {
   private final JournalKeeper journal;
   private final SnapshotParts parts;
   private final PartCopies copies;
+  private final SnapshotAudit audit;
 
   Snapshots(
       RaftDriver<C, R> driver,
@@ -67,6 +68,7 @@ public final class Snapshots<C, R> {
     this.sending = new ChunkSender(driver, files, this::blocking);
     this.parts = new SnapshotParts(host.storage(), group);
     this.copies = new PartCopies(driver, parts, blocking);
+    this.audit = new SnapshotAudit(driver, files, parts, blocking);
   }
 
   /** Restores the newest snapshot if there is one, then goes on with {@code then} on the loop. */
@@ -136,7 +138,15 @@ public final class Snapshots<C, R> {
   }
 
   void sendChunk(Effect.SendChunk effect) {
+    if (latest != null && effect.id().equals(latest.id()) && sending.isRepeated(effect)) {
+      audit.suspect(latest);
+    }
     sending.send(effect);
+  }
+
+  /** The reason why other members cannot be sent the latest snapshot; empty if there is none. */
+  String trouble() {
+    return audit.damageOf(latest);
   }
 
   void storeChunk(Effect.StoreChunk effect) {

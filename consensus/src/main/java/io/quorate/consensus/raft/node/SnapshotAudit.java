@@ -1,0 +1,74 @@
+package io.quorate.consensus.raft.node;
+
+import io.quorate.consensus.raft.core.SnapshotId;
+import io.quorate.core.storage.CorruptionException;
+import io.quorate.core.storage.StorageException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Checks a snapshot that a member has rejected. A leader whose own files are damaged would send
+ * them again for ever; it hands the leadership over instead. Owned by the group's loop.
+ */
+final class SnapshotAudit {
+  /** Members also reject intact snapshots, for example while their disk is full. */
+  private static final long PERIOD_NANOS = TimeUnit.MINUTES.toNanos(10);
+
+  private static final Logger log = LoggerFactory.getLogger(SnapshotAudit.class);
+
+  private final RaftDriver<?, ?> driver;
+  private final SnapshotFiles files;
+  private final SnapshotParts parts;
+  private final Executor blocking;
+
+  /** The snapshot that was checked last; null before the first check. */
+  private SnapshotId checked;
+
+  private long checkedNanos;
+
+  /** The damage of {@link #checked}; empty if none is known. */
+  private String damage = "";
+
+  SnapshotAudit(
+      RaftDriver<?, ?> driver, SnapshotFiles files, SnapshotParts parts, Executor blocking) {
+    this.driver = driver;
+    this.files = files;
+    this.parts = parts;
+    this.blocking = blocking;
+  }
+
+  /** Returns the known damage of the snapshot {@code latest}; empty if there is none. */
+  String damageOf(SnapshotFiles.Stored latest) {
+    return !damage.isEmpty() && latest.id().equals(checked) ? damage : "";
+  }
+
+  /** Reads {@code stored} and all its files, unless that was done recently. */
+  void suspect(SnapshotFiles.Stored stored) {
+    if (stored.id().equals(checked) && driver.nowNanos() - checkedNanos < PERIOD_NANOS) {
+      return;
+    }
+    checked = stored.id();
+    checkedNanos = driver.nowNanos();
+    damage = "";
+    blocking.execute(
+        () -> {
+          try {
+            files.verify(stored);
+            parts.check(stored.parts());
+          } catch (CorruptionException e) {
+            driver.loop().execute(() -> damaged(stored.id(), e));
+          } catch (StorageException e) {
+            // A newer snapshot may have replaced it.
+            log.debug("snapshot not checked group={}", driver.group(), e);
+          }
+        });
+  }
+
+  private void damaged(SnapshotId id, CorruptionException cause) {
+    if (id.equals(checked)) {
+      damage = cause.getMessage() + "; restart this node with RaftOptions.withRepair";
+    }
+  }
+}
