@@ -203,7 +203,10 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
     return changeMembers(List.of(node), List.of(), patience);
   }
 
-  /** Takes {@code node} out of the group, from any member and whoever leads. */
+  /**
+   * Removes {@code node} from the group; may be called on any member. Like all changes of members,
+   * it waits while the remaining voters would have no majority that is up.
+   */
   public CompletableFuture<Void> removeMember(NodeId node, Duration patience) {
     return changeMembers(List.of(), List.of(node), patience);
   }

@@ -1,9 +1,11 @@
 package io.quorate.consensus.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
+import io.quorate.core.RefusedException;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
 import java.util.List;
@@ -97,6 +99,63 @@ class GrowingGroupTest {
           .isInstanceOf(OperationException.class)
           .hasMessageContaining("[n7] have not caught up");
       assertThat(voters(cluster, 0)).hasSize(3);
+    }
+  }
+
+  @Test
+  void a_learner_that_has_died_gets_no_vote() {
+    try (CounterCluster cluster = new CounterCluster(Simulation.seeded(7), 3, OPTIONS)) {
+      NodeId learner = NodeId.of("n3");
+      cluster.add(0, 1);
+      cluster.add(learner, List.of(), OPTIONS);
+      await(cluster, cluster.counter(0).setMembers(voters(cluster, 0), List.of(learner), PATIENCE));
+      cluster.simulation.run(Duration.ofSeconds(5));
+      cluster.nodes.get(3).crash();
+      cluster.simulation.run(Duration.ofSeconds(5));
+
+      assertThatThrownBy(() -> await(cluster, cluster.counter(0).addMember(learner, PATIENCE)))
+          .hasStackTraceContaining("[n3] have not caught up");
+      assertThat(voters(cluster, 0)).hasSize(3);
+    }
+  }
+
+  @Test
+  void a_voter_is_not_removed_while_the_others_would_have_no_majority() {
+    try (CounterCluster cluster = new CounterCluster(Simulation.seeded(8), 3, OPTIONS)) {
+      cluster.add(0, 1);
+      cluster.nodes.get(1).crash();
+      cluster.simulation.run(Duration.ofSeconds(30));
+
+      assertThatThrownBy(
+              () -> await(cluster, cluster.counter(0).removeMember(NodeId.of("n2"), PATIENCE)))
+          .hasRootCauseInstanceOf(RefusedException.class)
+          .hasStackTraceContaining("[n0, n1] would have no majority while [n1] do not answer");
+      assertThat(cluster.add(0, 1)).isEqualTo(2);
+
+      await(cluster, cluster.counter(0).removeMember(NodeId.of("n1"), PATIENCE));
+      await(cluster, cluster.counter(0).removeMember(NodeId.of("n2"), PATIENCE));
+      assertThat(cluster.add(0, 1)).isEqualTo(3);
+    }
+  }
+
+  @Test
+  void followers_and_learners_that_are_removed_while_they_run_report_it() {
+    try (CounterCluster cluster = new CounterCluster(Simulation.seeded(10), 3, OPTIONS)) {
+      NodeId learner = NodeId.of("n3");
+      cluster.add(0, 1);
+      cluster.add(learner, List.of(), OPTIONS);
+      await(cluster, cluster.counter(0).setMembers(voters(cluster, 0), List.of(learner), PATIENCE));
+      assertThat(cluster.add(3, 1)).isEqualTo(2);
+      int leader = cluster.nodes.indexOf(cluster.awaitLeader());
+
+      for (int removed : List.of(3, (leader + 1) % 3)) {
+        NodeId id = cluster.nodes.get(removed).id();
+        await(cluster, cluster.counter(leader).removeMember(id, PATIENCE));
+        cluster.simulation.run(Duration.ofSeconds(10));
+
+        assertThatThrownBy(() -> await(cluster, cluster.counter(removed).submit(1L)))
+            .hasStackTraceContaining(id + " is no longer a member of group");
+      }
     }
   }
 

@@ -253,15 +253,17 @@ public final class Leadership {
     lost = true;
   }
 
-  /**
-   * Returns whether {@code node} has nearly all that is committed; the rest it gets while it votes.
-   */
-  boolean hasCaughtUp(NodeId node) {
+  /** Returns whether the member {@code node} can vote now, see {@link MemberView#ready}. */
+  boolean isReady(NodeId node) {
     Progress peer = replication.peer(node);
-    return peer != null
-        && peer.birth != 0
-        && peer.mode == Progress.Mode.REPLICATE
-        && peer.matchIndex + NEARLY_ALL_ENTRIES >= state.commitIndex;
+    if (peer == null) {
+      return node.equals(state.self);
+    }
+    boolean caughtUp =
+        peer.mode == Progress.Mode.REPLICATE
+            && peer.matchIndex + NEARLY_ALL_ENTRIES >= state.commitIndex;
+    return Replication.contactAge(peer, state.nowNanos) < CHECK_QUORUM_TIMEOUTS * silenceNanos()
+        && (caughtUp || state.log.isVoter(node));
   }
 
   boolean termCommitted() {

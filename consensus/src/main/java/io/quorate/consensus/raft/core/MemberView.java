@@ -8,7 +8,8 @@ import java.util.SortedSet;
  *
  * @param index the index of the configuration
  * @param changing whether a change is in progress
- * @param ready learners that could vote, since they have nearly all committed entries
+ * @param ready the members that can vote now: the leader, voters that answer, and learners that
+ *     answer and have nearly all committed entries. Leaders of earlier releases name no voters.
  */
 public record MemberView(
     long index, boolean changing, Electorate members, SortedSet<NodeId> ready) {}

@@ -191,7 +191,7 @@ public final class RaftCore {
     Electorate now = state.log.configuration();
     SortedSet<NodeId> ready = new TreeSet<>();
     if (leadership != null) {
-      now.learners().stream().filter(leadership::hasCaughtUp).forEach(ready::add);
+      now.members().stream().filter(leadership::isReady).forEach(ready::add);
     }
     boolean changing = now.isJoint() || state.log.configurationIndex() > state.commitIndex;
     return new MemberView(state.log.configurationIndex(), changing, now, ready);

@@ -106,7 +106,7 @@ public final class ClientService {
       } else if (kind == MEMBERS) {
         MemberRequest.answer(driver, request, in);
       } else if (kind == HOSTS) {
-        request.respond(MemberRequest.ids(driver.board().status().configuration().voters()));
+        request.respond(MemberRequest.ids(driver.board().status().configuration()));
       } else if (kind == FILE) {
         driver.snapshots().sendPart(request, in);
       } else if (kind == FULL) {

@@ -10,6 +10,7 @@ import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.codec.MalformedException;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -17,8 +18,9 @@ import java.util.function.UnaryOperator;
 
 /**
  * Changes the members of a group, from any member and despite changes of the leader. New voters are
- * learners until they have caught up; then all changes take effect at once. Each step begins with
- * the leader's current configuration, so that it can be repeated safely. Owned by the group's loop.
+ * learners until they have caught up; then all changes take effect at once, provided that a
+ * majority of the new voters is up. Each step begins with the leader's current configuration, so
+ * that it can be repeated safely. Owned by the group's loop.
  */
 public final class MemberChange {
   private static final long RETRY_NANOS = 50_000_000;
@@ -88,6 +90,7 @@ public final class MemberChange {
     }
     SortedSet<NodeId> voters = now.members().voters();
     Electorate wanted = target.apply(now.members());
+    SortedSet<NodeId> silent = silent(now, wanted);
     SortedSet<NodeId> newcomers = new TreeSet<>(wanted.voters());
     newcomers.removeAll(voters);
     SortedSet<NodeId> learners = new TreeSet<>(now.members().learners());
@@ -98,14 +101,32 @@ public final class MemberChange {
       newcomers.removeAll(now.ready());
       hindrance =
           newcomers
-              + " have not caught up: do they run the group, and do members and they know each"
-              + " other's addresses?";
+              + " have not caught up; check that they run the group, and that they and the members"
+              + " know each other's addresses";
       later();
     } else if (wanted.voters().equals(voters) && wanted.learners().equals(learners)) {
       end(null);
+    } else if (!silent.isEmpty() && 2 * silent.size() >= wanted.voters().size()) {
+      hindrance =
+          "the voters "
+              + wanted.voters()
+              + " would have no majority while "
+              + silent
+              + " do not answer; start or remove those nodes first";
+      later();
     } else {
       change(now, wanted);
     }
+  }
+
+  /** The wanted voters that are down; empty if the leader's release does not report them. */
+  private static SortedSet<NodeId> silent(MemberView now, Electorate wanted) {
+    SortedSet<NodeId> silent = new TreeSet<>();
+    if (!Collections.disjoint(now.ready(), now.members().voters())) {
+      silent.addAll(wanted.voters());
+      silent.removeAll(now.ready());
+    }
+    return silent;
   }
 
   private void change(MemberView now, Electorate next) {

@@ -1,5 +1,6 @@
 package io.quorate.consensus.raft.node;
 
+import io.quorate.consensus.raft.Configuration;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.MemberView;
 import io.quorate.core.NodeId;
@@ -21,7 +22,7 @@ import java.util.TreeSet;
  *        and the learners, each after their count
  *
  * 1      0 done, 1 refused now, 2 refused for good, 3 perhaps done
- * n      the {@link MemberView}: index, whether joint, voters, learners, those that have caught up
+ * n      the {@link MemberView}: index, whether joint, voters, learners, ready members
  * </pre>
  *
  * @param change the wanted change; empty for none
@@ -118,14 +119,22 @@ public record MemberRequest(Optional<Change> change) {
     return new Answer(result, new MemberView(index, changing, members, readIds(in)));
   }
 
-  /** Encodes ids, preceded by their count. */
-  static byte[] ids(Collection<NodeId> ids) {
+  /** Encodes the voters, then the learners, each preceded by their count. */
+  static byte[] ids(Configuration members) {
     ByteWriter out = new ByteWriter();
-    writeIds(out, ids);
+    writeIds(out, members.voters());
+    writeIds(out, members.learners());
     return out.toByteArray();
   }
 
-  /** Decodes the output of {@link #ids}. */
+  /** Decodes the learners of {@link #ids}; empty if an earlier release has left them out. */
+  static Optional<SortedSet<NodeId>> readLearners(byte[] payload) {
+    ByteReader in = new ByteReader(payload);
+    readIds(in);
+    return in.remaining() == 0 ? Optional.empty() : Optional.of(readIds(in));
+  }
+
+  /** Decodes the voters of {@link #ids}. */
   public static SortedSet<NodeId> readIds(byte[] payload) {
     return readIds(new ByteReader(payload));
   }

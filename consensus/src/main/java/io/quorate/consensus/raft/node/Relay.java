@@ -129,6 +129,8 @@ final class Relay<C, R> {
     if (!driver.leads()) {
       asker.accept(Optional.empty());
     } else if (asked.change().isEmpty()) {
+      // Only a group that exchanges heartbeats knows which members are up.
+      driver.endRest();
       asker.accept(Optional.of(new MemberRequest.Answer(MemberRequest.Result.DONE, driver.view())));
     } else {
       MemberRequest.Change change = asked.change().get();

@@ -3,7 +3,6 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.core.NodeId;
 import java.time.Duration;
-import java.util.Collection;
 import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -12,8 +11,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds out whether this node was removed from its group while it was away. Its log still names it
- * as a member, and the others do not send it theirs. The answer only explains failures. Owned by
+ * Finds out whether this node was removed from its group. The leader sends no more entries to a
+ * removed node, so its log still names it as a member. The answer only explains failures. Owned by
  * the group's loop.
  */
 final class Removal {
@@ -43,7 +42,7 @@ final class Removal {
     return self()
         + " is no longer a member of group "
         + driver.group()
-        + ", those are "
+        + "; the voters are "
         + lists.firstEntry().getValue();
   }
 
@@ -62,16 +61,16 @@ final class Removal {
     if (!searching) {
       searching = true;
       sinceNanos = now;
-    } else if (now - sinceNanos >= PERIOD_NANOS && known.voters().contains(self())) {
+    } else if (now - sinceNanos >= PERIOD_NANOS && known.members().contains(self())) {
       sinceNanos = now;
       lists.clear();
       known.voters().stream()
           .filter(voter -> !voter.equals(self()))
-          .forEach(voter -> ask(voter, known.voters()));
+          .forEach(voter -> ask(voter, known));
     }
   }
 
-  private void ask(NodeId voter, Collection<NodeId> known) {
+  private void ask(NodeId voter, Electorate known) {
     byte[] request =
         ClientService.header(ClientService.HOSTS, NodeHost.idOf(driver.group())).toByteArray();
     ClientService.of(driver.environment())
@@ -85,13 +84,14 @@ final class Removal {
             });
   }
 
-  private void answered(NodeId voter, byte[] answer, Collection<NodeId> known) {
+  private void answered(NodeId voter, byte[] answer, Electorate known) {
     SortedSet<NodeId> voters = MemberRequest.readIds(answer);
-    if (!searching || voters.isEmpty() || voters.contains(self())) {
+    boolean learner = MemberRequest.readLearners(answer).orElse(known.learners()).contains(self());
+    if (!searching || voters.isEmpty() || voters.contains(self()) || learner) {
       return;
     }
     lists.put(voter, voters);
-    if (!certain && lists.size() > known.size() / 2) {
+    if (!certain && lists.size() > known.voters().size() / 2) {
       certain = true;
       log.warn("raft member is inactive reason={}", reason());
     }
