@@ -337,8 +337,8 @@ public final class RaftClient<C, R> implements AutoCloseable {
           + group
           + " among "
           + members
-          + " took it"
-          + (failure.isEmpty() ? "" : ", the last one said: " + failure);
+          + " accepts requests"
+          + (failure.isEmpty() ? "" : "; the last failure was: " + failure);
     }
 
     @Override

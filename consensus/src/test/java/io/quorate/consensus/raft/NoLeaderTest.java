@@ -97,7 +97,7 @@ class NoLeaderTest {
     }
     RaftNode<Long, Long, Counter> unheard = start("a", IDS, IDS);
 
-    assertThat(whyNot(unheard)).contains("no word from [b, c]").contains("the address of a");
+    assertThat(whyNot(unheard)).contains("no messages from [b, c]").contains("the address of a");
   }
 
   @Test

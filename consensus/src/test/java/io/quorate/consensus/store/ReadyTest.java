@@ -32,7 +32,8 @@ class ReadyTest {
           .isCompletedExceptionally()
           .failsWithin(Duration.ZERO)
           .withThrowableThat()
-          .withMessageContaining("shop2 is not a member of group kv, those are [shop-0, shop-1]");
+          .withMessageContaining(
+              "shop2 is not a member of group kv; the members are [shop-0, shop-1]");
     }
   }
 }

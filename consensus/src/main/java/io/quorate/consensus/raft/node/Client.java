@@ -289,7 +289,7 @@ public final class Client<C, R> {
         shared =
             late.mayHaveBegun()
                 ? new IndeterminateException("no answer" + limit + routes.trouble())
-                : new RefusedException(whyNot(late) + limit);
+                : new RefusedException("not accepted" + limit + ": " + whyNot(late));
       }
       before = late;
       late.fail(shared);
@@ -310,9 +310,7 @@ public final class Client<C, R> {
 
   /** The reason why {@code late} has not been accepted until now. */
   private String whyNot(Operation<R> late) {
-    return late.refusal == null
-        ? routes.whyNoLeader()
-        : "not taken (" + late.refusal.getMessage() + ")";
+    return late.refusal == null ? routes.whyNoLeader() : late.refusal.getMessage();
   }
 
   /** Fails everything, now and from now on. */

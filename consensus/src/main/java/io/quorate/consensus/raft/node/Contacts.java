@@ -60,10 +60,13 @@ public final class Contacts {
   /** Explains why {@code members} have no leader, as far as this node can tell. */
   String whyNoLeader(Electorate members, long nowNanos) {
     if (members.voters().isEmpty()) {
-      return self + " waits to be added to group " + group + ": have a member do it";
+      return self
+          + " waits to be added to group "
+          + group
+          + "; call addMember on one of its members";
     }
     if (isStranger(members)) {
-      return self + " is not a member of group " + group + ", those are " + members.members();
+      return self + " is not a member of group " + group + "; the members are " + members.members();
     }
     SortedSet<NodeId> silent = new TreeSet<>(members.voters());
     silent.remove(self);
@@ -78,15 +81,14 @@ public final class Contacts {
     return "no leader"
         + (silent.isEmpty()
             ? ""
-            : "; cannot reach " + silent + ", are they up and their addresses set here?")
+            : "; cannot reach " + silent + ": check that they are up and their addresses are set")
         + (reached.isEmpty()
             ? ""
-            : "; no word from "
+            : "; no messages from "
                 + reached
-                + ", do they run the group and know the address of "
+                + ": check that they run the group and know the address of "
                 + self
-                + ", and does no other process run as "
-                + self
-                + "?");
+                + ", and that no other process runs as "
+                + self);
   }
 }
