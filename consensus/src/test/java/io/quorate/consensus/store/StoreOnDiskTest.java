@@ -191,7 +191,10 @@ class StoreOnDiskTest {
       boolean setting, String prefix) {
     onDisk = setting;
     start();
-    fill(0, 500);
+    // Writes more than the leader keeps of its log.
+    for (int round = 0; round < 6; round++) {
+      fill(0, 500);
+    }
     simulation.run(Duration.ofSeconds(5));
     int leader = IDS.indexOf(store(0).node().status().leader().orElseThrow());
     SimDisk disk = nodes.get(leader).disk();
