@@ -145,7 +145,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
       Electorate target,
       long deadlineNanos,
       Reply<Void> reply) {
-    driver.change(
+    driver.calls().change(
         expectedIndex,
         target,
         refusal -> {
@@ -340,7 +340,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
             "the transfer",
             host.options().operationTimeout(),
             reply ->
-                driver.transfer(
+                driver.calls().transfer(
                     target,
                     handedOver ->
                         reply.settle(

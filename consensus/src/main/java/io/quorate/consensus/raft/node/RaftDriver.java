@@ -16,15 +16,12 @@ import io.quorate.consensus.raft.core.Message;
 import io.quorate.consensus.raft.core.MessageCodec;
 import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.consensus.raft.core.RaftCore;
-import io.quorate.consensus.raft.core.Refusal;
 import io.quorate.consensus.raft.core.SnapshotMark;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
-import io.quorate.core.IndeterminateException;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
-import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.codec.ByteReader;
 import java.time.Duration;
@@ -38,8 +35,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Performs what the core of one group decides: on the journal, the network, the snapshot files and
- * the applier. Owned by the host's loop.
+ * Performs the effects of one group's core: on the journal, the network, the snapshot files and the
+ * applier. Owned by the host's loop.
  *
  * <p>Rules of stopping: a failed write or sync, damaged or contradicting data and a broken
  * invariant stop the group on this node for good. Nothing is retried that could be acknowledged
@@ -64,16 +61,13 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   private final Pending pending;
   private final Contacts contacts;
   private final Removal removal;
-  private final Office office;
+  private final Eligibility eligibility;
   private final Relay<C, R> relay;
   private final GroupMemory.Part memory;
   private final FullDisks fullDisks;
-  private final Admission<C, R> admission;
-  private final Awaiting<R> awaiting = new Awaiting<>();
+  private final Proposals<C, R> proposals;
+  private final LeaderCalls calls = new LeaderCalls(this);
   private final Rest rest;
-  private List<? extends Completion<R>> proposing;
-  private Consumer<Optional<Refusal>> changing;
-  private Consumer<Boolean> transferring;
   private RaftCore core;
   private long lastHeardNanos;
   private Optional<NodeId> lastLeader = Optional.empty();
@@ -111,15 +105,15 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     this.relay = new Relay<>(this, host, group);
     this.memory = host.memory().open();
     this.fullDisks = new FullDisks(this);
-    this.admission =
+    Admission<C, R> admission =
         new Admission<>(
             group,
             environment.self(),
             journal,
             host.memory(),
             () -> fullDisks.shortage(core.log().configuration()));
-    long electionNanos = options.electionTimeout().toNanos();
-    this.office = new Office(options.operationTimeout().toNanos(), 3 * electionNanos);
+    this.proposals = new Proposals<>(this, journal, admission);
+    this.eligibility = new Eligibility(this, journal, options);
     Electorate first = SnapshotMark.initial(group.members()).configuration();
     this.board =
         new StatusBoard<>(
@@ -138,7 +132,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
         .whenComplete(
             (recovered, error) -> {
               if (error != null) {
-                fail("cannot recover what is stored", error);
+                fail("cannot recover the stored state", error);
               } else if (!stopped) {
                 begin(recovered);
               }
@@ -156,21 +150,29 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
 
   /** Submits a command of this node, see {@link Client#submit}. Any thread. */
   public void submit(C command, Operation.Answer<? super R> answer) {
-    client.submit(command, admission.frees(command), answer);
+    client.submit(command, proposals.frees(command), answer);
   }
 
   /** As above, for a caller that waits for up to {@code withinNanos}. */
   void submit(C command, long withinNanos, Operation.Answer<? super R> answer) {
-    client.submit(command, admission.frees(command), withinNanos, answer);
+    client.submit(command, proposals.frees(command), withinNanos, answer);
   }
 
   ReadQueue reads() {
     return reads;
   }
 
-  /** Takes in what other nodes want applied. */
+  /** Receives the commands of other nodes. */
   Relay<C, R> relay() {
     return relay;
+  }
+
+  Proposals<C, R> proposals() {
+    return proposals;
+  }
+
+  public LeaderCalls calls() {
+    return calls;
   }
 
   FullDisks fullDisks() {
@@ -221,7 +223,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
         : reader.mode instanceof Read.AtLeast atLeast && atLeast.index() <= applier.appliedIndex();
   }
 
-  /** Why this node takes part no more, or applies nothing more; null if neither is so. */
+  /** The reason why the group or its state machine has stopped here; null if both run. */
   public OperationException failure() {
     OperationException end = failure;
     return end != null ? end : applier.failure();
@@ -229,13 +231,13 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
 
   /** As {@link io.quorate.consensus.replica.Replica#confirmedNanos}. */
   OptionalLong confirmedNanos() {
-    return core == null || stopped ? OptionalLong.empty() : core.confirmedNanos(nowNanos());
+    return !isRunning() ? OptionalLong.empty() : core.confirmedNanos(nowNanos());
   }
 
   @Override
   public String whyNoLeader() {
     if (core == null) {
-      return "this node is still reading what it has stored";
+      return "this node is still reading its files";
     }
     String why =
         removal.isCertain()
@@ -252,7 +254,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
 
   @Override
   public String trouble() {
-    return office.hindrance().isEmpty() ? "" : "; here " + office.hindrance();
+    return eligibility.obstacle().isEmpty() ? "" : "; here " + eligibility.obstacle();
   }
 
   @Override
@@ -284,9 +286,13 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     return stopped;
   }
 
-  /** Returns whether this node leads, and takes part. */
+  /** Returns whether this node has recovered its state and has not stopped. */
+  boolean isRunning() {
+    return core != null && !stopped;
+  }
+
   boolean leads() {
-    return core != null && !stopped && core.role() == Role.LEADER;
+    return isRunning() && core.role() == Role.LEADER;
   }
 
   /** The members of the group, as this node knows them; available once it has recovered. */
@@ -297,7 +303,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   @Override
   public void send(NodeId leader, List<Proposal> batch, List<? extends Completion<R>> completions) {
     if (leader.equals(host.environment().self())) {
-      propose(batch, completions);
+      proposals.propose(batch, completions);
     } else {
       relay.send(leader, batch, completions);
     }
@@ -329,47 +335,28 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   }
 
   void received(NodeId from, ByteReader in) {
-    if (core == null || stopped) {
+    if (!isRunning()) {
       return;
     }
     long birth = in.int64();
     if (birth < 1) {
-      throw in.malformed("a birth of " + birth);
+      throw in.malformed("a directory id of " + birth);
     }
     Message message = MessageCodec.INSTANCE.read(in);
     in.expectEnd();
     contacts.heard(from, nowNanos());
-    noteAbility();
+    checkEligibility();
     step(new Input.Receive(new Member(from, birth), message, nowNanos()));
     if (message instanceof Message.Append && from.equals(core.leader().orElse(null))) {
       lastHeardNanos = nowNanos();
     }
   }
 
-  public void change(long expectedIndex, Electorate target, Consumer<Optional<Refusal>> ended) {
-    if (core == null || stopped || changing != null) {
-      ended.accept(Optional.of(Refusal.CHANGE_UNDER_WAY));
-      return;
-    }
-    changing = ended;
-    step(new Input.Change(expectedIndex, target, nowNanos()));
-  }
-
-  /** Hands leadership over; tells {@code ended} whether that went well. */
-  public void transfer(Optional<NodeId> target, Consumer<Boolean> ended) {
-    if (core == null || stopped || transferring != null) {
-      ended.accept(false);
-      return;
-    }
-    transferring = ended;
-    step(new Input.Transfer(target, nowNanos()));
-  }
-
   public void snapshot(Consumer<Optional<Throwable>> done) {
     snapshots.take(done);
   }
 
-  /** Has this node decide alone who the group is from now on, and {@code reply} wait for it. */
+  /** Changes the members without a majority; completes {@code reply} when that is committed. */
   public void force(Electorate target, Reply<Void> reply) {
     log.error(
         "raft members forced, entries that only other members had are lost group={} members={}",
@@ -412,7 +399,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
 
   @Override
   public void durable(long unit) {
-    if (core == null || stopped) {
+    if (!isRunning()) {
       return;
     }
     long persist = journal.durable(unit);
@@ -437,7 +424,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     started.completeExceptionally(cause);
   }
 
-  /** If this node leads, tells another to campaign and leads no more. */
+  /** If this node leads, asks another one to campaign and steps down. */
   void leave() {
     if (core != null) {
       step(new Input.Leave(nowNanos()));
@@ -460,13 +447,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   private void stop(RaftStoppedException why) {
     stopped = true;
     failure = why;
-    IndeterminateException unknown = new IndeterminateException(why.getMessage(), why);
-    awaiting.fail(unknown);
-    if (proposing != null) {
-      // The core has failed over them: they were neither written nor sent.
-      refuse(proposing, why.getMessage());
-      proposing = null;
-    }
+    proposals.close(why);
     client.close(why);
     reads.close(why);
     pending.close(why);
@@ -475,12 +456,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     sender.close();
     memory.close();
     rest.close();
-    if (changing != null) {
-      changing.accept(Optional.of(Refusal.UNKNOWN));
-    }
-    if (transferring != null) {
-      transferring.accept(false);
-    }
+    calls.close();
     board.stopped();
   }
 
@@ -542,12 +518,14 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
       return;
     }
     journal.retry();
-    noteAbility();
+    checkEligibility();
     removal.look(core.leader(), core.log().configuration());
     step(new Input.Tick(nowNanos()));
     client.retry();
     reads.retry();
-    handOverIfUnable();
+    if (leads()) {
+      eligibility.handOverIfDue(core.log().configuration());
+    }
     if (core.role() == Role.LEADER) {
       if (applier.nextDeadlineMillis() <= core.logTimeMillis()) {
         step(new Input.Propose(List.of(Proposal.noop()), nowNanos()));
@@ -570,28 +548,10 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     }
   }
 
-  private void noteAbility() {
-    String diskTrouble = journal.trouble().isEmpty() ? snapshots.trouble() : journal.trouble();
-    if (office.look(applier, diskTrouble, core.commitIndex(), nowNanos())) {
-      boolean able = office.hindrance().isEmpty();
-      if (able) {
-        log.info("raft member can lead again group={}", group.name());
-      } else {
-        log.warn("raft member cannot lead group={} reason={}", group.name(), office.hindrance());
-      }
-      step(new Input.Able(able, nowNanos()));
-    }
+  private void checkEligibility() {
+    eligibility.check(core.commitIndex());
     if (journal.isFull() && core.role() != Role.LEADER) {
       core.leader().ifPresent(fullDisks::report);
-    }
-  }
-
-  /** Transfers leadership to another node if this leader cannot do its work. */
-  private void handOverIfUnable() {
-    if (!stopped && core.role() == Role.LEADER && transferring == null) {
-      office
-          .successor(core.log().configuration(), host.environment().self(), nowNanos())
-          .ifPresent(next -> transfer(Optional.of(next), handedOver -> {}));
     }
   }
 
@@ -604,41 +564,20 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     board.meters().applierStopped();
     loop.execute(
         () -> {
-          if (core != null && !stopped) {
+          if (isRunning()) {
             step(new Input.Wake(false, nowNanos()));
             awake();
           }
         });
   }
 
-  /** Why a command cannot be taken here now; empty if it can. */
-  String unableToTake() {
-    if (stopped) {
-      return "stopped";
-    }
-    if (journal.isBehind() || applier.failure() != null) {
-      findAbleLeader();
-      return host.environment().self()
-          + ": "
-          + (journal.isBehind() ? JournalKeeper.BEHIND : applier.failure().getMessage());
-    }
-    return "";
-  }
-
-  /** Ends the rest of the group, so that this node can hand over to one that has no trouble. */
-  private void findAbleLeader() {
-    endRest();
-    awake();
-  }
-
-  /** Returns whether nothing but signs of life would come from here. */
+  /** Returns whether this leader would send only heartbeats. */
   private boolean hasNoWork() {
     return group.mayRest()
         && client.isIdle()
         && reads.isIdle()
-        && awaiting.isEmpty()
-        && changing == null
-        && transferring == null
+        && proposals.isIdle()
+        && calls.isIdle()
         && applier.nextDeadlineMillis() - core.logTimeMillis()
             > options.electionTimeout().toMillis()
         && applier.appliedIndex() == core.commitIndex();
@@ -660,43 +599,19 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     }
   }
 
-  /** Puts {@code batch} into the log if this node leads. */
-  void propose(List<Proposal> batch, List<? extends Completion<R>> completions) {
-    String unable = unableToTake();
-    if (!unable.isEmpty()) {
-      refuse(completions, unable);
-      return;
-    }
-    if (journal.isFull()) {
-      findAbleLeader();
-    }
-    admission.admit(batch, completions, this::append);
-  }
-
-  private void append(List<Proposal> batch, List<? extends Completion<R>> completions) {
-    proposing = completions;
-    step(new Input.Propose(batch, nowNanos()));
-  }
-
   private void perform(Effect effect) {
     if (effect instanceof Effect.Send e) {
       sender.send(e, journal.durablePersist());
     } else if (effect instanceof Effect.Persist e) {
       persist(e);
     } else if (effect instanceof Effect.Apply e) {
-      applier.apply(
-          e.firstIndex(),
-          e.entries(),
-          awaiting.isEmpty() ? List.of() : awaiting.take(e.firstIndex(), e.entries()));
+      applier.apply(e.firstIndex(), e.entries(), proposals.committed(e.firstIndex(), e.entries()));
       board.meters().committed(e.entries().size());
       snapshots.grew(e.bytes());
     } else if (effect instanceof Effect.Accepted e) {
-      accepted(e);
+      proposals.accepted(e.firstIndex(), e.term());
     } else if (effect instanceof Effect.Refused e) {
-      if (proposing != null) {
-        refuse(proposing, "refused: " + e.reason() + trouble());
-        proposing = null;
-      }
+      proposals.refused("refused: " + e.reason() + trouble());
     } else if (effect instanceof Effect.ReadReady e) {
       reads.ready(e.id(), e.index());
     } else if (effect instanceof Effect.ReadFailed e) {
@@ -710,15 +625,9 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
           e.index(),
           e.configuration());
     } else if (effect instanceof Effect.ChangeEnded e) {
-      Consumer<Optional<Refusal>> ended = changing;
-      changing = null;
-      ended.accept(e.refusal());
+      calls.changeEnded(e.refusal());
     } else if (effect instanceof Effect.TransferEnded e) {
-      Consumer<Boolean> ended = transferring;
-      transferring = null;
-      if (ended != null) {
-        ended.accept(e.handedOver());
-      }
+      calls.transferEnded(e.handedOver());
     } else if (effect instanceof Effect.SendChunk e) {
       snapshots.sendChunk(e);
     } else if (effect instanceof Effect.StoreChunk e) {
@@ -738,14 +647,6 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     }
   }
 
-  private void accepted(Effect.Accepted accepted) {
-    if (proposing == null) {
-      return;
-    }
-    awaiting.add(accepted.firstIndex(), accepted.term(), proposing);
-    proposing = null;
-  }
-
   private void became(Effect.Became now) {
     log.info(
         "raft became group={} role={} term={} leader={}",
@@ -753,11 +654,10 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
         now.role(),
         now.term(),
         now.leader().map(NodeId::value).orElse("none"));
-    if (now.role() != Role.LEADER && !awaiting.isEmpty()) {
-      awaiting.fail(new IndeterminateException("leadership lost"));
-    }
     if (now.role() == Role.LEADER) {
       board.meters().elected();
+    } else {
+      proposals.leadershipLost();
     }
     if (now.leader().isPresent() && !now.leader().equals(lastLeader)) {
       lastLeader = now.leader();
@@ -774,10 +674,5 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
 
   void transmit(NodeId to, Message message) {
     sender.transmit(to, message);
-  }
-
-  private void refuse(List<? extends Completion<R>> completions, String why) {
-    RefusedException refused = new RefusedException(why);
-    completions.forEach(completion -> completion.failed(refused));
   }
 }

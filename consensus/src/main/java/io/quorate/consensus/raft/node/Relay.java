@@ -69,7 +69,7 @@ final class Relay<C, R> {
         return;
       }
     }
-    String unable = driver.unableToTake();
+    String unable = driver.proposals().obstacle();
     if (!unable.isEmpty()) {
       request.refuse(unable);
       return;
@@ -77,7 +77,7 @@ final class Relay<C, R> {
     List<Completion<R>> completions =
         new Forwarding.Answer<>(request, group.results(), batch.size()).completions();
     if (group.isOwn()) {
-      driver.propose(batch, completions);
+      driver.proposals().propose(batch, completions);
     } else {
       // Users' codecs run outside the loops, so that they delay no other work.
       host.environment()
@@ -87,7 +87,7 @@ final class Relay<C, R> {
   }
 
   private void proposeHere(List<Proposal> batch, List<Completion<R>> completions) {
-    driver.loop().execute(() -> driver.propose(batch, completions));
+    driver.loop().execute(() -> driver.proposals().propose(batch, completions));
   }
 
   /** Forwards commands from a node outside the group to the leader. */
@@ -134,12 +134,14 @@ final class Relay<C, R> {
       asker.accept(Optional.of(new MemberRequest.Answer(MemberRequest.Result.DONE, driver.view())));
     } else {
       MemberRequest.Change change = asked.change().get();
-      driver.change(
-          change.expectedIndex(),
-          change.target(),
-          refusal ->
-              asker.accept(
-                  Optional.of(new MemberRequest.Answer(resultOf(refusal), driver.view()))));
+      driver
+          .calls()
+          .change(
+              change.expectedIndex(),
+              change.target(),
+              refusal ->
+                  asker.accept(
+                      Optional.of(new MemberRequest.Answer(resultOf(refusal), driver.view()))));
     }
   }
 

@@ -72,7 +72,9 @@ class RaftDriverTest {
 
       driver
           .loop()
-          .execute(() -> driver.propose(Collections.singletonList(null), List.of(completion)));
+          .execute(
+              () ->
+                  driver.proposals().propose(Collections.singletonList(null), List.of(completion)));
       simulation.runUntil(driver::isStopped, LIMIT);
 
       assertThat(failures).singleElement().isInstanceOf(RefusedException.class);

@@ -1,0 +1,113 @@
+package io.quorate.consensus.raft.node;
+
+import io.quorate.consensus.raft.RaftStoppedException;
+import io.quorate.consensus.raft.core.Entry;
+import io.quorate.consensus.raft.core.Input;
+import io.quorate.consensus.raft.core.Proposal;
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.RefusedException;
+import java.util.List;
+
+/**
+ * The commands that this node puts into the log as a leader, from their admission until they are
+ * committed. Owned by the group's loop.
+ */
+final class Proposals<C, R> {
+  private final RaftDriver<C, R> driver;
+  private final JournalKeeper journal;
+  private final Admission<C, R> admission;
+  private final Awaiting<R> awaiting = new Awaiting<>();
+
+  /** The callers of the batch that the core is deciding on; null outside such a step. */
+  private List<? extends Completion<R>> proposing;
+
+  Proposals(RaftDriver<C, R> driver, JournalKeeper journal, Admission<C, R> admission) {
+    this.driver = driver;
+    this.journal = journal;
+    this.admission = admission;
+  }
+
+  /** Returns whether {@code command} does not increase the size of the state. Thread-safe. */
+  boolean frees(C command) {
+    return admission.frees(command);
+  }
+
+  boolean isIdle() {
+    return awaiting.isEmpty();
+  }
+
+  /** The reason why this node cannot accept commands now; empty if it can. */
+  String obstacle() {
+    if (driver.isStopped()) {
+      return "stopped";
+    }
+    if (!journal.isBehind() && driver.applier().failure() == null) {
+      return "";
+    }
+    findAbleLeader();
+    return driver.environment().self()
+        + ": "
+        + (journal.isBehind() ? JournalKeeper.BEHIND : driver.applier().failure().getMessage());
+  }
+
+  /** Ends the rest of the group, so that this node can hand over to a healthy one. */
+  private void findAbleLeader() {
+    driver.endRest();
+    driver.awake();
+  }
+
+  /** Puts {@code batch} into the log if this node leads. */
+  void propose(List<Proposal> batch, List<? extends Completion<R>> completions) {
+    String obstacle = obstacle();
+    if (!obstacle.isEmpty()) {
+      refuse(completions, obstacle);
+      return;
+    }
+    if (journal.isFull()) {
+      findAbleLeader();
+    }
+    admission.admit(batch, completions, this::append);
+  }
+
+  private void append(List<Proposal> batch, List<? extends Completion<R>> completions) {
+    proposing = completions;
+    driver.step(new Input.Propose(batch, driver.nowNanos()));
+  }
+
+  /** The core has appended the proposed batch. */
+  void accepted(long firstIndex, long term) {
+    if (proposing != null) {
+      awaiting.add(firstIndex, term, proposing);
+      proposing = null;
+    }
+  }
+
+  /** The core has neither written nor sent the proposed batch. */
+  void refused(String reason) {
+    if (proposing != null) {
+      refuse(proposing, reason);
+      proposing = null;
+    }
+  }
+
+  /** Removes the callers of committed {@code entries}, see {@link Awaiting#take}. */
+  List<Completion<R>> committed(long firstIndex, List<Entry> entries) {
+    return awaiting.isEmpty() ? List.of() : awaiting.take(firstIndex, entries);
+  }
+
+  void leadershipLost() {
+    if (!awaiting.isEmpty()) {
+      awaiting.fail(new IndeterminateException("leadership lost"));
+    }
+  }
+
+  void close(RaftStoppedException cause) {
+    awaiting.fail(new IndeterminateException(cause.getMessage(), cause));
+    refused(cause.getMessage());
+  }
+
+  private void refuse(List<? extends Completion<R>> completions, String reason) {
+    RefusedException refused = new RefusedException(reason);
+    completions.forEach(completion -> completion.failed(refused));
+  }
+}
