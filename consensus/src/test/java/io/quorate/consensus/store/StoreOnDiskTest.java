@@ -213,6 +213,9 @@ class StoreOnDiskTest {
     nodes.get(leader).stop();
     nodes.get(leader).restart();
     assertThatThrownBy(() -> await(store(leader).ready())).hasStackTraceContaining("corrupt file");
+    if (!setting) {
+      assertThat(store(leader).node().failure().orElseThrow()).hasMessageContaining("withRepair");
+    }
     repair = true;
     nodes.get(leader).stop();
     nodes.get(leader).restart();

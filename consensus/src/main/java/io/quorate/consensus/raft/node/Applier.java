@@ -8,6 +8,7 @@ import io.quorate.consensus.raft.core.SnapshotMark;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.storage.CorruptionException;
 import java.io.InputStream;
 import java.util.ArrayList;
 import java.util.List;
@@ -338,8 +339,10 @@ public final class Applier<C, R> {
                 + what
                 + ": "
                 + reason
-                + "; it keeps its log and its vote. Restart the node to apply again from its last"
-                + " snapshot",
+                + "; it keeps its log and its vote. "
+                + (reason instanceof CorruptionException
+                    ? "Restart the node with RaftOptions.withRepair to fetch the state again"
+                    : "Restart the node to apply again from its last snapshot"),
             reason);
     failure = stopped;
     onFailure.accept(stopped);

@@ -22,8 +22,10 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
+import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.codec.ByteReader;
+import io.quorate.core.storage.CorruptionException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -420,7 +422,11 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
       return;
     }
     log.error("raft stopped group={} reason={}", group.name(), what, cause);
-    stop(new RaftStoppedException(group.name() + ": " + what + ": " + cause, cause));
+    String remedy =
+        Failures.cause(cause) instanceof CorruptionException
+            ? "; restart the node with RaftOptions.withRepair to fetch the state again"
+            : "";
+    stop(new RaftStoppedException(group.name() + ": " + what + ": " + cause + remedy, cause));
     started.completeExceptionally(cause);
   }
 
