@@ -16,9 +16,10 @@ import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.Deque;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -99,12 +100,16 @@ public final class SharedLimit implements Registration {
 
   private volatile long untilNanos;
 
+  /** The permits of the first waiting caller, which {@link #tryAcquire} must leave. */
+  private volatile long awaited;
+
   private volatile boolean closed;
   private Registration environmentEnd;
 
   // This field and the following ones are owned by the loop.
 
-  private final Deque<Waiting> waiting = new ArrayDeque<>();
+  /** The waiting callers in their order, each with the timer that ends its patience. */
+  private final Map<Waiting, EventLoop.Timer> waiting = new LinkedHashMap<>();
 
   /**
    * The value of {@link #key} in the store: the remaining permits, and those used since it was
@@ -134,8 +139,11 @@ public final class SharedLimit implements Registration {
   /** True unless permits are scarce: then callers need not wait for the next reservation. */
   private boolean plentiful = true;
 
-  private boolean reserving;
   private boolean planned;
+
+  /** Completes when the present attempt to reserve permits has ended. */
+  private CompletableFuture<Void> afterReserving = CompletableFuture.completedFuture(null);
+
   private long reservedNanos;
 
   /** True if another process has made a reservation at the same time. */
@@ -147,7 +155,7 @@ public final class SharedLimit implements Registration {
   private long toldNanos;
   private StoreWatch needs;
 
-  private record Waiting(long permits, long deadlineNanos, Reply<Boolean> granted) {}
+  private record Waiting(long permits, Reply<Boolean> granted) {}
 
   private SharedLimit(ConsistentStore<String, Long> store, long limit, Duration period) {
     this.environment = store.environment();
@@ -200,7 +208,8 @@ public final class SharedLimit implements Registration {
 
   /**
    * Uses {@code permits} permits if this process has reserved enough of them. Returns at once.
-   * Returns false if another process has lowered the limit below {@code permits}.
+   * Returns false if another process has lowered the limit below {@code permits}, or if a caller of
+   * {@link #acquire} waits for the permits.
    *
    * <p>If not, the process tries to reserve them for later calls. So a call may be refused although
    * the limit is not reached: right after the start, and when a process suddenly needs much more
@@ -212,7 +221,7 @@ public final class SharedLimit implements Registration {
       return false;
     }
     demand.asked(permits);
-    if (take(permits)) {
+    if (take(permits, awaited)) {
       return true;
     }
     if (demand.refused(permits)) {
@@ -222,7 +231,8 @@ public final class SharedLimit implements Registration {
   }
 
   /**
-   * Uses {@code permits} permits as soon as enough are available.
+   * Uses {@code permits} permits as soon as enough are available. The callers of one process are
+   * served in their order.
    *
    * @return whether enough permits were available within {@code patience}
    */
@@ -236,8 +246,8 @@ public final class SharedLimit implements Registration {
     demand.asked(permits);
     onLoop(
         () -> {
-          waiting.add(new Waiting(permits, nowNanos() + patienceNanos, granted));
-          later(patienceNanos, this::serve);
+          Waiting caller = new Waiting(permits, granted);
+          waiting.put(caller, loop.schedule(patienceNanos, () -> expire(caller)));
           serve();
           reserveSoon();
         });
@@ -250,12 +260,13 @@ public final class SharedLimit implements Registration {
     }
   }
 
-  private boolean take(long permits) {
+  /** Uses {@code permits} permits if {@code kept} more remain. */
+  private boolean take(long permits, long kept) {
     long before = left.get();
-    while (before >= permits) {
+    while (before - kept >= permits) {
       if (left.compareAndSet(before, before - permits)) {
         // Reads the clock last: the thread may have been suspended in between.
-        return nowNanos() - untilNanos < 0;
+        return !closed && nowNanos() - untilNanos < 0;
       }
       before = left.get();
     }
@@ -264,18 +275,26 @@ public final class SharedLimit implements Registration {
 
   /** Grants permits to waiting callers in their order. */
   private void serve() {
-    for (Waiting next = waiting.peek(); next != null; next = waiting.peek()) {
-      if (next.granted.isDone()) {
-        waiting.remove();
-      } else if (closed || next.permits > limit || nowNanos() - next.deadlineNanos >= 0) {
-        waiting.remove();
-        next.granted.settle(take(next.permits), null);
-      } else if (take(next.permits)) {
-        waiting.remove();
-        next.granted.settle(true, null);
-      } else {
+    Iterator<Map.Entry<Waiting, EventLoop.Timer>> callers = waiting.entrySet().iterator();
+    while (callers.hasNext()) {
+      Map.Entry<Waiting, EventLoop.Timer> entry = callers.next();
+      Waiting next = entry.getKey();
+      boolean hopeless = next.granted.isDone() || closed || next.permits > limit;
+      if (!hopeless && !take(next.permits, 0)) {
+        awaited = next.permits;
         return;
       }
+      entry.getValue().cancel();
+      callers.remove();
+      next.granted.settle(!hopeless, null);
+    }
+    awaited = 0;
+  }
+
+  private void expire(Waiting caller) {
+    if (waiting.remove(caller) != null) {
+      caller.granted.settle(false, null);
+      serve();
     }
   }
 
@@ -320,10 +339,10 @@ public final class SharedLimit implements Registration {
   }
 
   private void reserve() {
-    if (reserving || closed) {
+    if (!afterReserving.isDone() || closed) {
       return;
     }
-    reserving = true;
+    afterReserving = new CompletableFuture<>();
     again = false;
     reservedNanos = nowNanos();
     store
@@ -338,6 +357,10 @@ public final class SharedLimit implements Registration {
   }
 
   private void reserve(List<Scan.Item<String, Long>> items, CompletableFuture<Void> done) {
+    if (closed) {
+      done.complete(null);
+      return;
+    }
     LimitUse use = LimitUse.of(items, limit, !announced, process, key);
     limit = use.limit();
     if (!use.holds()) {
@@ -345,12 +368,12 @@ public final class SharedLimit implements Registration {
       startAgain();
     }
     demand.count(reservedNanos, windowNanos);
-    long waits = waiting.stream().mapToLong(Waiting::permits).sum();
+    long waits = waiting.keySet().stream().mapToLong(Waiting::permits).sum();
     long need = demand.inNextWindow(windowNanos, waits, limit);
     long wish = Math.max(need, spare(use));
     long returned = giveBack(wish);
     long remaining = left.get();
-    long oneCall = Math.max(demand.missing(), waiting.isEmpty() ? 0 : waiting.peek().permits);
+    long oneCall = Math.max(demand.missing(), awaited);
     long more = Math.max(0, Math.min(use.available(oneCall), wish - remaining));
     plentiful = use.free() - more > limit / RESERVE_PART;
     Plan plan = new Plan(remaining, reserved - returned - remaining, more, returned);
@@ -473,7 +496,7 @@ public final class SharedLimit implements Registration {
   }
 
   private void ended(Throwable error) {
-    reserving = false;
+    afterReserving.complete(null);
     long tookNanos = nowNanos() - reservedNanos;
     long slowNanos = Math.max(ATTEMPTS_PER_WINDOW * tookNanos, windowNanos / 10 * 9);
     windowNanos = Math.max(periodNanos / WINDOWS_PER_PERIOD, Math.min(periodNanos, slowNanos));
@@ -524,15 +547,20 @@ public final class SharedLimit implements Registration {
           }
           closed = true;
           needs.close();
-          long used = reserved - left.getAndSet(0);
-          Transaction<String, Long> last = store.transaction().ifPresent(key);
-          last.delete(LimitUse.NEED + process);
-          (used > 0 ? last.put(key, used, spentTtl) : last.delete(key))
-              .commit()
+          // A reservation in progress changes the number of permits to return.
+          afterReserving
+              .thenCompose(done -> returnUnused())
               .whenComplete((outcome, error) -> ended.complete(null));
           serve();
         });
     return Handover.limit(loop, ended);
+  }
+
+  private CompletableFuture<Transaction.Outcome> returnUnused() {
+    long used = reserved - left.getAndSet(0);
+    Transaction<String, Long> last = store.transaction().ifPresent(key);
+    last.delete(LimitUse.NEED + process);
+    return (used > 0 ? last.put(key, used, spentTtl) : last.delete(key)).commit();
   }
 
   private void later(long delayNanos, Runnable task) {

@@ -298,4 +298,42 @@ class SharedLimitTest {
 
     assertThat(limit.tryAcquire()).isTrue();
   }
+
+  @Test
+  void a_caller_behind_a_more_patient_one_waits_no_longer_than_its_own_patience() {
+    SharedLimit limit = nodes.get(0).service().limit("calls", 100, Duration.ofMinutes(1));
+    assertThat(simulation.await(limit.acquire(100, SECOND), SECOND)).isTrue();
+    CompletableFuture<Boolean> patient = limit.acquire(100, Duration.ofMinutes(2));
+
+    assertThat(simulation.await(limit.acquire(1, Duration.ofMillis(100)), SECOND)).isFalse();
+    assertThat(patient).isNotDone();
+  }
+
+  @Test
+  void small_calls_that_do_not_wait_leave_permits_to_a_waiting_caller() {
+    SharedLimit limit = nodes.get(0).service().limit("calls", 100, SECOND);
+    simulation.every(Duration.ofMillis(5), limit::tryAcquire);
+    simulation.run(Duration.ofSeconds(3));
+
+    CompletableFuture<Boolean> large = limit.acquire(50, Duration.ofSeconds(2));
+
+    assertThat(simulation.await(large, Duration.ofSeconds(3))).isTrue();
+  }
+
+  @Test
+  void a_limit_that_is_closed_while_it_reserves_grants_nothing_and_returns_all() {
+    Duration hour = Duration.ofHours(1);
+    for (int micros = 0; micros < 3_000; micros += 250) {
+      SharedLimit closed = nodes.get(0).service().limit("calls-" + micros, 100, hour);
+      closed.tryAcquire(50);
+      simulation.run(Duration.ofNanos(micros * 1_000L));
+
+      closed.close();
+      simulation.run(SECOND);
+
+      assertThat(closed.tryAcquire()).isFalse();
+      SharedLimit other = nodes.get(1).service().limit("calls-" + micros, 100, hour);
+      assertThat(simulation.await(other.acquire(100, SECOND), hour)).isTrue();
+    }
+  }
 }
