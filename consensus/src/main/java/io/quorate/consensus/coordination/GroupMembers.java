@@ -2,50 +2,82 @@ package io.quorate.consensus.coordination;
 
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.IntSupplier;
 
 /** A Raft group of which all nodes are members, and a few of them voters. */
 final class GroupMembers implements NodeList.Component {
   private static final Duration PATIENCE = Duration.ofSeconds(20);
 
   private final RaftNode<?, ?, ?> group;
-  private final int voters;
+  private final IntSupplier voters;
+  private final RunningNodes running;
 
-  GroupMembers(RaftNode<?, ?, ?> group, int voters) {
-    if (voters < 1 || voters % 2 == 0) {
-      throw new IllegalArgumentException("voters must be an odd number, was " + voters);
-    }
+  GroupMembers(RaftNode<?, ?, ?> group, IntSupplier voters, RunningNodes running) {
     this.group = group;
     this.voters = voters;
+    this.running = running;
+  }
+
+  /** Returns whether more of {@code nodes} should vote. */
+  boolean lacksVoters(SortedSet<NodeId> nodes) {
+    int present = group.status().configuration().voters().size();
+    return present < Math.min(voters.getAsInt(), nodes.size());
   }
 
   /**
-   * Keeps the voters that are still listed. Others replace the missing ones, unless these others
-   * cannot catch up: then the group goes on with fewer voters until the list changes again.
+   * Keeps the voters that are still listed, and replaces the missing ones by nodes that run. If too
+   * few nodes run, the group has fewer voters. Ends within a bounded time.
    */
   @Override
   public CompletableFuture<?> use(SortedSet<NodeId> nodes) {
     SortedSet<NodeId> present = group.status().configuration().voters();
-    List<NodeId> ordered = new ArrayList<>(nodes);
-    ordered.sort((left, right) -> Boolean.compare(present.contains(right), present.contains(left)));
-    List<NodeId> wanted = ordered.subList(0, Math.min(voters, ordered.size()));
-    List<NodeId> kept = wanted.stream().filter(present::contains).toList();
-    CompletableFuture<Void> changed = set(wanted, nodes);
-    return kept.isEmpty() || kept.size() == wanted.size()
-        ? changed
-        : changed
-            .handle((done, failure) -> failure == null ? changed : set(kept, nodes))
-            .thenCompose(next -> next);
+    int count = Math.min(voters.getAsInt(), nodes.size());
+    if (present.size() == count && nodes.containsAll(present)) {
+      return set(present, nodes);
+    }
+    List<NodeId> kept = nodes.stream().filter(present::contains).toList();
+    List<NodeId> others = nodes.stream().filter(node -> !present.contains(node)).toList();
+    return running
+        .first(count, kept)
+        .thenCompose(
+            up -> {
+              List<NodeId> down =
+                  kept.stream()
+                      .filter(node -> !up.contains(node))
+                      .limit(count - up.size())
+                      .toList();
+              return running
+                  .first(count - up.size() - down.size(), others)
+                  .thenCompose(added -> set(withMajority(up, added, down), nodes));
+            });
   }
 
-  private CompletableFuture<Void> set(List<NodeId> newVoters, SortedSet<NodeId> nodes) {
+  /** The new voters. A group whose new voters have no majority could never be changed again. */
+  private static SortedSet<NodeId> withMajority(
+      List<NodeId> up, List<NodeId> added, List<NodeId> down) {
+    SortedSet<NodeId> all = new TreeSet<>(up);
+    all.addAll(added);
+    all.addAll(down);
+    if (2 * down.size() >= all.size()) {
+      throw new RefusedException(
+          "the voters "
+              + all
+              + " would have no majority, since "
+              + down
+              + " do not answer; start or remove these nodes, or add others");
+    }
+    return all;
+  }
+
+  private CompletableFuture<Void> set(SortedSet<NodeId> newVoters, SortedSet<NodeId> nodes) {
     SortedSet<NodeId> learners = new TreeSet<>(nodes);
-    newVoters.forEach(learners::remove);
+    learners.removeAll(newVoters);
     return group.setMembers(newVoters, learners, PATIENCE);
   }
 }

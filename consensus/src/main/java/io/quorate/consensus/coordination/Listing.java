@@ -6,6 +6,7 @@ import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
 
@@ -13,18 +14,39 @@ import java.util.TreeSet;
  * A version of a {@link NodeList}, or the progress towards it.
  *
  * @param number increases with each change
+ * @param components the components that use the nodes, or the component that has the problem
  * @param problem the reason why a component does not follow yet; empty if there is none
  */
-record Listing(long number, SortedSet<NodeId> nodes, String problem) {
+record Listing(long number, SortedSet<NodeId> nodes, SortedSet<String> components, String problem) {
+  /** The key of the nodes that the components should use. */
+  static final String LIST = "list";
+
+  /** The key of the nodes that the components use. */
+  static final String FOLLOWED = "followed";
+
+  /** The key of the last problem of a component. */
+  static final String PROBLEM = "problem";
+
+  /** The key of the group's voters when the list began: as many vote from then on. */
+  static final String FOUNDERS = "founders";
+
+  /** The key of a request to the leader for the first list. */
+  static final String REQUEST = "request";
+
   private static final int VERSION = 1;
 
-  /** {@code int8 version | varint number | varint nodes | texts | text problem}. */
+  /**
+   * {@code int8 version | varint number | varint nodes | texts | varint components | texts | text
+   * problem}.
+   */
   static final Codec<Listing> CODEC =
       new Codec<>() {
         @Override
         public void write(ByteWriter out, Listing listing) {
           out.int8(VERSION).varint(listing.number).varint(listing.nodes.size());
           listing.nodes.forEach(node -> out.text(node.value()));
+          out.varint(listing.components.size());
+          listing.components.forEach(out::text);
           out.text(listing.problem);
         }
 
@@ -36,19 +58,33 @@ record Listing(long number, SortedSet<NodeId> nodes, String problem) {
           for (int count = in.count(2, "nodes"); count > 0; count--) {
             nodes.add(NodeId.of(in.text()));
           }
-          return new Listing(number, nodes, in.text());
+          SortedSet<String> components = new TreeSet<>();
+          for (int count = in.count(1, "components"); count > 0; count--) {
+            components.add(in.text());
+          }
+          return new Listing(number, nodes, components, in.text());
         }
       };
 
   Listing {
     nodes = Collections.unmodifiableSortedSet(new TreeSet<>(nodes));
+    components = Collections.unmodifiableSortedSet(new TreeSet<>(components));
   }
 
   static Listing of(long number, Collection<NodeId> nodes) {
-    return new Listing(number, new TreeSet<>(nodes), "");
+    return new Listing(number, new TreeSet<>(nodes), new TreeSet<>(), "");
   }
 
-  Listing withProblem(String newProblem) {
-    return new Listing(number, nodes, newProblem);
+  static Listing ofProblem(long number, String component, String problem) {
+    return new Listing(number, new TreeSet<>(), new TreeSet<>(List.of(component)), problem);
+  }
+
+  Listing withComponents(Collection<String> names) {
+    return new Listing(number, nodes, new TreeSet<>(names), problem);
+  }
+
+  /** Returns whether the components called {@code names} use version {@code least} or later. */
+  boolean covers(long least, Collection<String> names) {
+    return number >= least && components.containsAll(names);
   }
 }

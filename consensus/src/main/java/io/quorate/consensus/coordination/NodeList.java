@@ -1,17 +1,16 @@
 package io.quorate.consensus.coordination;
 
-import io.quorate.consensus.raft.Configuration;
+import static io.quorate.consensus.coordination.Listing.FOLLOWED;
+import static io.quorate.consensus.coordination.Listing.LIST;
+import static io.quorate.consensus.coordination.Listing.PROBLEM;
+import static io.quorate.consensus.coordination.Listing.REQUEST;
+
 import io.quorate.consensus.raft.RaftNode;
-import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.raft.Role;
-import io.quorate.consensus.raft.node.ClientService;
-import io.quorate.consensus.raft.node.NodeHost;
 import io.quorate.consensus.replica.Ends;
-import io.quorate.consensus.replica.NotMemberException;
 import io.quorate.consensus.replica.Spans;
 import io.quorate.consensus.store.ConsistentStore;
-import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.Versioned;
+import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
@@ -20,21 +19,17 @@ import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collections;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedSet;
-import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
-import java.util.function.UnaryOperator;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -57,29 +52,18 @@ import org.slf4j.LoggerFactory;
  */
 public final class NodeList implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(NodeList.class);
-  private static final String LIST = "list";
-  private static final String FOLLOWED = "followed";
-
-  /**
-   * The voters of the group when the list began: as many vote from then on, if there are enough.
-   */
-  private static final String FOUNDERS = "founders";
-
-  /** A request to the leader for the first list. */
-  private static final String REQUEST = "request";
-
-  private static final long ROUND_NANOS = 1_000_000_000L;
   private static final long POLL_NANOS = 200_000_000L;
-  private static final int MIN_VOTERS = 3;
-  private static final int MAX_ITEMS = 10;
-  private static final Duration ASK_TIMEOUT = Duration.ofSeconds(2);
+
+  /** The time for a leader to write the first list. */
+  private static final Duration FIRST_LIST = Duration.ofSeconds(30);
 
   /** A component that uses the nodes of a list. */
   @FunctionalInterface
   public interface Component {
     /**
      * Makes the component use exactly {@code nodes}. May be called again, after a failure or on
-     * another process, and must then continue or do nothing.
+     * another process, and must then continue or do nothing. If a node is removed while an earlier
+     * call is incomplete, the next call does not wait for the earlier one.
      *
      * @return completes when the component has changed
      */
@@ -87,34 +71,27 @@ public final class NodeList implements AutoCloseable {
   }
 
   private final ConsistentStore<String, Listing> store;
+  private final EventLoop loop;
+  private final RunningNodes running;
 
-  /** The group of the list; empty if this process is no member. */
+  /** The group of the list; empty if this process is outside it, and then so is the driver. */
   private final Optional<RaftNode<?, ?, ?>> group;
 
-  private final EventLoop loop;
+  private final Optional<ListDriver> driver;
 
-  /** In the order of their registration. Guarded by itself. */
-  private final Map<String, Component> components = new LinkedHashMap<>();
-
-  /** The number of voters that the group of the list should have. */
-  private volatile int voters = MIN_VOTERS;
-
-  private boolean working;
   private volatile boolean closed;
 
   NodeList(ConsistentStore<String, Listing> store, Optional<RaftNode<?, ?, ?>> group) {
     this.store = store;
     this.group = group;
     this.loop = store.environment().eventLoop("node-list");
-    group.ifPresent(
-        own -> {
-          components.put("", nodes -> new GroupMembers(own, voters).use(nodes));
-          later(ROUND_NANOS, this::round);
-        });
+    this.running = new RunningNodes(store.environment());
+    this.driver = group.map(own -> new ListDriver(store, own, loop));
   }
 
   /**
-   * Changes {@code component} with the list from now on.
+   * Changes {@code component} with the list from now on. If the list has changed before, the
+   * component catches up.
    *
    * @param name the same on all processes; replaces an earlier component with this name
    */
@@ -123,24 +100,30 @@ public final class NodeList implements AutoCloseable {
     if (name.isEmpty()) {
       throw new IllegalArgumentException("name must not be empty");
     }
-    synchronized (components) {
-      components.put(name, component);
-    }
+    driver.ifPresent(own -> own.follow(name, component));
   }
 
   /**
    * Changes the members of {@code member}'s group with the list from now on. All nodes become
    * members, so they must open the group; those that are added later open it without members.
    *
+   * <p>Only nodes that run become voters. If there are too few, the group has fewer voters until
+   * more nodes run. A change waits while the new voters would have no majority.
+   *
    * @param voters an odd number of nodes that vote; others only receive the data
    */
   public void follow(String name, int voters, RaftNode<?, ?, ?> member) {
-    follow(name, new GroupMembers(Objects.requireNonNull(member, "member"), voters));
+    if (voters < 1 || voters % 2 == 0) {
+      throw new IllegalArgumentException("voters must be an odd number, was " + voters);
+    }
+    follow(name, new GroupMembers(Objects.requireNonNull(member, "member"), () -> voters, running));
   }
 
   /** The listed nodes. */
   public CompletableFuture<SortedSet<NodeId>> current() {
-    return listing().thenApply(found -> found.value().nodes());
+    return Reply.of(
+        store.environment(),
+        listing(nowNanos() + FIRST_LIST.toNanos()).thenApply(found -> found.value().nodes()));
   }
 
   /**
@@ -166,78 +149,112 @@ public final class NodeList implements AutoCloseable {
     return change(List.of(node), List.of(), patience);
   }
 
-  /** Removes {@code node}, which may be dead; otherwise as {@link #add}. */
+  /**
+   * Removes {@code node}, which may be dead; otherwise as {@link #add}. Changes nothing if the node
+   * is not listed, so that the call can be repeated.
+   */
   public CompletableFuture<Void> remove(NodeId node, Duration patience) {
     return change(List.of(), List.of(node), patience);
   }
 
-  /** Puts {@code successor} in the place of {@code node}, which may be dead, in one change. */
+  /**
+   * Puts {@code successor} in the place of {@code node}, which may be dead, in one change. Is
+   * refused if neither is listed.
+   *
+   * @throws IllegalArgumentException if both are the same. A node with a new disk needs no change
+   */
   public CompletableFuture<Void> replace(NodeId node, NodeId successor, Duration patience) {
+    if (node.equals(successor)) {
+      throw new IllegalArgumentException("successor must differ from node, was " + successor);
+    }
     return change(List.of(successor), List.of(node), patience);
   }
 
   private CompletableFuture<Void> change(
       List<NodeId> joining, List<NodeId> leaving, Duration patience) {
-    long deadlineNanos = nowNanos() + Spans.requirePositive("patience", patience).toNanos();
-    UnaryOperator<SortedSet<NodeId>> change =
-        nodes -> {
-          SortedSet<NodeId> next = new TreeSet<>(nodes);
-          next.addAll(joining);
-          next.removeAll(leaving);
-          return next;
-        };
+    Spans.requirePositive("patience", patience);
+    Environment environment = store.environment();
+    SortedSet<NodeId> staying = new TreeSet<>(joining);
+    group.ifPresent(own -> staying.addAll(own.status().configuration().members()));
+    staying.removeAll(leaving);
+    if (group.isEmpty() || staying.isEmpty() || !leaving.contains(environment.self())) {
+      return Reply.of(environment, new Call(joining, leaving, patience).run());
+    }
+    // A node that has left the group cannot read the progress as a member.
+    staying.add(environment.self());
+    Coordination outside = Coordination.remote(environment, staying);
     return Reply.of(
-        store.environment(),
-        listing()
-            .thenCompose(
-                found -> {
-                  List<NodeId> added = new ArrayList<>(joining);
-                  added.removeAll(found.value().nodes());
-                  return awaitOpened(added, deadlineNanos, patience);
-                })
-            .thenCompose(opened -> write(change))
-            .thenCompose(
-                number ->
-                    awaitFollowed(number, deadlineNanos, patience)
-                        .exceptionally(failure -> requireLeft(leaving, Failures.cause(failure)))));
+        environment,
+        outside
+            .nodes()
+            .change(joining, leaving, patience)
+            .whenComplete((done, failure) -> outside.close()));
   }
 
-  /**
-   * Accepts that this node can no longer ask for the progress because it has left itself: the group
-   * of the list is the last component that it leaves.
-   */
-  private Void requireLeft(List<NodeId> leaving, Throwable failure) {
-    boolean left =
-        leaving.contains(store.environment().self())
-            && (failure instanceof NotMemberException
-                || failure.getCause() instanceof NotMemberException);
-    if (!left) {
-      throw new CompletionException(failure);
+  /** One call that changes the list. Its steps run one after another. */
+  private final class Call {
+    private final List<NodeId> joining;
+    private final List<NodeId> leaving;
+    private final Duration patience;
+    private final long deadlineNanos;
+
+    /** True once the list may contain the change. */
+    private volatile boolean written;
+
+    Call(List<NodeId> joining, List<NodeId> leaving, Duration patience) {
+      this.joining = joining;
+      this.leaving = leaving;
+      this.patience = patience;
+      this.deadlineNanos = nowNanos() + Spans.countable(patience).toNanos();
     }
-    return null;
-  }
 
-  /** Waits until all {@code nodes} run, so that a wrong name changes nothing. */
-  private CompletableFuture<Void> awaitOpened(
-      List<NodeId> nodes, long deadlineNanos, Duration patience) {
-    CompletableFuture<Void> all = CompletableFuture.completedFuture(null);
-    for (NodeId node : nodes) {
-      all = all.thenCompose(done -> awaitOpened(node, deadlineNanos, patience));
+    CompletableFuture<Void> run() {
+      return repeat(() -> listing(deadlineNanos))
+          .thenCompose(found -> check(found.value().nodes()))
+          .thenCompose(checked -> repeat(this::write))
+          .thenCompose(
+              number ->
+                  number.isPresent()
+                      ? repeat(() -> requireFollowed(number.get()))
+                      : CompletableFuture.failedFuture(
+                          new RefusedException("the last node cannot be removed")))
+          .exceptionally(failure -> failed(Failures.cause(failure)));
     }
-    return all;
-  }
 
-  private CompletableFuture<Void> awaitOpened(NodeId node, long deadlineNanos, Duration patience) {
-    long id = NodeHost.idOf(Coordination.GROUP);
-    return ClientService.of(store.environment())
-        .endpoint()
-        .request(node, ClientService.header(ClientService.HOSTS, id).toByteArray(), ASK_TIMEOUT)
-        .handle(
-            (answer, failure) -> {
-              if (failure == null) {
-                return CompletableFuture.<Void>completedFuture(null);
-              }
-              if (closed || nowNanos() - deadlineNanos > 0) {
+    /** Repeats {@code step} after failures, until the deadline. */
+    private <T> CompletableFuture<T> repeat(Supplier<CompletableFuture<T>> step) {
+      CompletableFuture<T> result = new CompletableFuture<>();
+      attempt(step, result);
+      return result;
+    }
+
+    private <T> void attempt(Supplier<CompletableFuture<T>> step, CompletableFuture<T> result) {
+      step.get()
+          .whenComplete(
+              (value, failure) -> {
+                if (failure == null) {
+                  result.complete(value);
+                } else if (closed || Ends.isHopeless(failure) || nowNanos() - deadlineNanos > 0) {
+                  result.completeExceptionally(failure);
+                } else {
+                  pause().thenRun(() -> attempt(step, result));
+                }
+              });
+    }
+
+    /** Waits until a new node runs, so that a wrong name changes nothing. */
+    private CompletableFuture<?> check(SortedSet<NodeId> listed) {
+      if (listed.containsAll(joining)) {
+        return CompletableFuture.completedFuture(null);
+      }
+      if (!listed.containsAll(leaving)) {
+        throw new RefusedException(
+            "node " + leaving.get(0) + " cannot be replaced, the listed nodes are " + listed);
+      }
+      NodeId node = joining.get(0);
+      return repeat(() -> running.ask(node))
+          .exceptionally(
+              failure -> {
                 throw new RefusedException(
                     "node "
                         + node
@@ -246,195 +263,129 @@ public final class NodeList implements AutoCloseable {
                         + ", so the nodes have not changed: "
                         + Failures.cause(failure).getMessage(),
                     failure);
-              }
-              return pause().thenCompose(done -> awaitOpened(node, deadlineNanos, patience));
-            })
-        .thenCompose(next -> next);
+              });
+    }
+
+    /** Returns the number of a list with the change; empty if no node would be left. */
+    private CompletableFuture<Optional<Long>> write() {
+      return listing(deadlineNanos)
+          .thenCompose(
+              found -> {
+                Listing now = found.value();
+                SortedSet<NodeId> next = new TreeSet<>(now.nodes());
+                next.addAll(joining);
+                next.removeAll(leaving);
+                if (next.isEmpty()) {
+                  return CompletableFuture.completedFuture(Optional.empty());
+                }
+                written = true;
+                return next.equals(now.nodes())
+                    ? CompletableFuture.completedFuture(Optional.of(now.number()))
+                    : store
+                        .compareAndSet(LIST, found.version(), Listing.of(now.number() + 1, next))
+                        .thenCompose(
+                            version ->
+                                version.isPresent()
+                                    ? CompletableFuture.completedFuture(
+                                        Optional.of(now.number() + 1))
+                                    : write());
+              });
+    }
+
+    /** Fails with the reason unless all components use the list with {@code number}. */
+    private CompletableFuture<Void> requireFollowed(long number) {
+      Set<String> names = driver.map(own -> own.components().keySet()).orElse(Set.of());
+      return store
+          .get(FOLLOWED)
+          .thenCompose(
+              found -> {
+                Listing followed = found.map(Versioned::value).orElse(Listing.of(0, List.of()));
+                if (followed.covers(number, names)) {
+                  return CompletableFuture.completedFuture(null);
+                }
+                return store
+                    .get(PROBLEM)
+                    .thenAccept(
+                        problem -> {
+                          throw new RefusedException(
+                              problem
+                                  .filter(last -> last.value().number() >= number)
+                                  .map(last -> last.value().problem())
+                                  .orElseGet(() -> delayOf(followed, number, names)));
+                        });
+              });
+    }
+
+    private Void failed(Throwable cause) {
+      if (!written) {
+        throw new CompletionException(cause);
+      }
+      throw new IndeterminateException(
+          "the components do not use the new nodes within "
+              + patience
+              + ", and continue to change: "
+              + cause.getMessage(),
+          cause);
+    }
+  }
+
+  private static String delayOf(Listing followed, long number, Set<String> names) {
+    SortedSet<String> missing = new TreeSet<>(names);
+    missing.removeAll(followed.components());
+    return followed.number() < number
+        ? "no component has failed"
+        : "the leader has not registered " + missing;
   }
 
   /** Makes the leader write the first list, if there is none yet. */
   private void requestList() {
-    listing()
+    current()
         .whenComplete(
             (found, failure) -> {
               if (failure != null && !closed && !Ends.isFinal(failure)) {
-                later(ROUND_NANOS, this::requestList);
+                pause().thenRun(this::requestList);
               }
             });
   }
 
   /** Completes with the list. The leader writes the first one, since it knows the members. */
-  private CompletableFuture<Versioned<Listing>> listing() {
+  private CompletableFuture<Versioned<Listing>> listing(long deadlineNanos) {
     return store
         .get(LIST)
         .thenCompose(
-            found ->
-                found.isPresent()
-                    ? CompletableFuture.completedFuture(found.get())
-                    : store
-                        .putIfAbsent(REQUEST, Listing.of(0, List.of()))
-                        .thenCompose(done -> pause())
-                        .thenCompose(done -> listing()));
-  }
-
-  /** Changes the list; returns the number of the version that contains the change. */
-  private CompletableFuture<Long> write(UnaryOperator<SortedSet<NodeId>> change) {
-    return listing()
-        .thenCompose(
             found -> {
-              Listing now = found.value();
-              SortedSet<NodeId> next = change.apply(now.nodes());
-              if (next.isEmpty()) {
-                throw new RefusedException("the last node cannot be removed");
+              if (found.isPresent()) {
+                return CompletableFuture.completedFuture(found.get());
               }
-              return next.equals(now.nodes())
-                  ? CompletableFuture.completedFuture(now.number())
-                  : store
-                      .compareAndSet(LIST, found.version(), Listing.of(now.number() + 1, next))
-                      .thenCompose(
-                          written ->
-                              written.isPresent()
-                                  ? CompletableFuture.completedFuture(now.number() + 1)
-                                  : write(change));
-            });
-  }
-
-  private CompletableFuture<Void> awaitFollowed(
-      long number, long deadlineNanos, Duration patience) {
-    return store
-        .get(FOLLOWED)
-        .thenCompose(
-            found -> {
-              Optional<Listing> followed = found.map(Versioned::value);
-              if (followed.isPresent() && followed.get().number() >= number) {
-                return CompletableFuture.completedFuture(null);
+              if (nowNanos() - deadlineNanos > 0) {
+                throw new RefusedException("the leader has not begun the list of nodes in time");
               }
-              if (closed || nowNanos() - deadlineNanos > 0) {
-                String problem =
-                    followed.map(Listing::problem).filter(p -> !p.isEmpty()).orElse("");
-                throw new IndeterminateException(
-                    "the components do not use the new nodes within "
-                        + patience
-                        + ", and continue to change"
-                        + (problem.isEmpty() ? "" : ": " + problem));
-              }
-              return pause().thenCompose(done -> awaitFollowed(number, deadlineNanos, patience));
+              return store
+                  .putIfAbsent(REQUEST, Listing.of(0, List.of()))
+                  .thenCompose(done -> pause())
+                  .thenCompose(done -> listing(deadlineNanos));
             });
   }
 
   private CompletableFuture<Void> pause() {
     CompletableFuture<Void> pause = new CompletableFuture<>();
-    later(POLL_NANOS, () -> pause.complete(null));
-    return pause;
-  }
-
-  private void later(long delayNanos, Runnable task) {
     try {
-      loop.schedule(delayNanos, task);
+      loop.schedule(POLL_NANOS, () -> pause.complete(null));
     } catch (RejectedExecutionException e) {
+      // The environment fails the replies of all callers.
       log.debug("the environment is closed", e);
     }
+    return pause;
   }
 
   private long nowNanos() {
     return store.environment().clock().monotonicNanos();
   }
 
-  /**
-   * Looks for work if this node leads the group. Reads only its own copy, so the group may rest.
-   */
-  private void round() {
-    if (closed) {
-      return;
-    }
-    later(ROUND_NANOS, this::round);
-    if (!working && group.orElseThrow().status().role() == Role.LEADER) {
-      working = true;
-      store
-          .scan("", MAX_ITEMS, Read.LOCAL)
-          .thenCompose(this::work)
-          .whenCompleteAsync(
-              (done, failure) -> {
-                working = false;
-                if (failure != null && !closed) {
-                  log.info("list of nodes not followed, trying again", Failures.cause(failure));
-                }
-              },
-              loop);
-    }
-  }
-
-  private CompletableFuture<?> work(Scan<String, Listing> stored) {
-    Map<String, Listing> found = new TreeMap<>();
-    stored.items().forEach(item -> found.put(item.key(), item.value()));
-    if (!found.containsKey(REQUEST)) {
-      return CompletableFuture.completedFuture(null);
-    }
-    Configuration present = group.orElseThrow().status().configuration();
-    Listing wanted = found.get(LIST);
-    if (wanted == null) {
-      return store
-          .transaction()
-          .ifAbsent(LIST)
-          .put(LIST, Listing.of(1, present.members()))
-          .put(FOUNDERS, Listing.of(1, present.voters()))
-          .commit();
-    }
-    int founders = found.getOrDefault(FOUNDERS, Listing.of(1, present.voters())).nodes().size();
-    voters = Math.max(MIN_VOTERS, founders - 1 + founders % 2);
-    Listing followed = found.getOrDefault(FOLLOWED, Listing.of(0, present.members()));
-    return followed.number() >= wanted.number()
-        ? CompletableFuture.completedFuture(null)
-        : changeAll(followed, wanted).thenCompose(progress -> store.put(FOLLOWED, progress));
-  }
-
-  /**
-   * Changes all components. If some nodes join and others leave, they only join at first, since the
-   * others may still be needed: the components can use each other.
-   *
-   * @return the progress: {@code wanted}, the nodes after the first step, or {@code before} with a
-   *     problem
-   */
-  private CompletableFuture<Listing> changeAll(Listing before, Listing wanted) {
-    List<Map.Entry<String, Component>> order;
-    synchronized (components) {
-      order = new ArrayList<>(components.size());
-      components.forEach((name, component) -> order.add(Map.entry(name, component)));
-    }
-    SortedSet<NodeId> next = new TreeSet<>(wanted.nodes());
-    if (before.nodes().containsAll(next)) {
-      Collections.reverse(order);
-    } else {
-      next.addAll(before.nodes());
-    }
-    Listing progress = next.equals(wanted.nodes()) ? wanted : Listing.of(before.number(), next);
-    CompletableFuture<?> all = CompletableFuture.completedFuture(null);
-    for (Map.Entry<String, Component> component : order) {
-      all = all.thenCompose(done -> use(component, next));
-    }
-    return all.handle(
-        (done, failure) ->
-            failure == null
-                ? progress
-                : before.withProblem(Failures.text(Failures.cause(failure))));
-  }
-
-  private static CompletableFuture<?> use(
-      Map.Entry<String, Component> component, SortedSet<NodeId> nodes) {
-    return component
-        .getValue()
-        .use(nodes)
-        .exceptionally(
-            failure -> {
-              Throwable cause = Failures.cause(failure);
-              String name = component.getKey().isEmpty() ? "coordination" : component.getKey();
-              throw new RefusedException("component " + name + ": " + cause.getMessage(), cause);
-            });
-  }
-
   /** Stops changing components on this process. */
   @Override
   public void close() {
     closed = true;
+    driver.ifPresent(ListDriver::close);
   }
 }

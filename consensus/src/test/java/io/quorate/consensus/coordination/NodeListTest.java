@@ -7,17 +7,21 @@ import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.Environment;
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -25,18 +29,20 @@ import org.junit.jupiter.api.Test;
 class NodeListTest {
   private static final Duration LIMIT = Duration.ofMinutes(3);
 
-  /** The components of one process: two Raft groups, and one that records its calls. */
+  /** The components of one process: two Raft groups, and two that tests control. */
   private record Service(Coordination shared, ConsistentStore<String, String> events) {}
 
   private final Simulation simulation = Simulation.seeded(3);
   private final List<NodeId> ids = IntStream.range(0, 6).mapToObj(i -> NodeId.of("n" + i)).toList();
   private final List<SimNode<Service>> nodes = new ArrayList<>();
 
-  /** The nodes of the third component, as each call sets them. */
+  /** The nodes of the last component, as each call sets them. */
   private final List<SortedSet<NodeId>> calls = new ArrayList<>();
 
   private boolean failing;
 
+  private NodeList.Component firstComponent = now -> CompletableFuture.completedFuture(null);
+  private boolean followsEvents = true;
   private int founders = 3;
 
   private Service open(Environment environment) {
@@ -46,7 +52,10 @@ class NodeListTest {
     Coordination shared = Coordination.open(raft, members);
     ConsistentStore<String, String> events =
         ConsistentStore.open(raft, "events", members, Codec.STRING, Codec.STRING);
-    shared.nodes().follow("events", 3, events.node());
+    shared.nodes().follow("first", now -> firstComponent.use(now));
+    if (followsEvents) {
+      shared.nodes().follow("events", 3, events.node());
+    }
     shared.nodes().follow("recorded", this::use);
     return new Service(shared, events);
   }
@@ -70,6 +79,13 @@ class NodeListTest {
 
   private SortedSet<NodeId> voters(int node) {
     return nodes.get(node).service().shared().node().status().configuration().voters();
+  }
+
+  private int leader() {
+    return IntStream.range(0, 3)
+        .filter(i -> nodes.get(i).service().shared().node().status().role() == Role.LEADER)
+        .findFirst()
+        .orElseThrow();
   }
 
   private <T> T await(CompletableFuture<T> future) {
@@ -213,11 +229,7 @@ class NodeListTest {
     CompletableFuture<Void> added = list(0).add(ids.get(3), Duration.ofMinutes(1));
     simulation.run(Duration.ofSeconds(10));
     assertThat(added).isNotDone();
-    int leader =
-        IntStream.range(0, 3)
-            .filter(i -> nodes.get(i).service().shared().node().status().role() == Role.LEADER)
-            .findFirst()
-            .orElseThrow();
+    int leader = leader();
 
     failing = false;
     nodes.get(leader).crash();
@@ -259,5 +271,200 @@ class NodeListTest {
     await(list(1).add(ids.get(4), LIMIT));
 
     assertThat(voters(1)).hasSize(3);
+  }
+
+  @Test
+  void a_node_that_never_finishes_joining_blocks_no_other() {
+    firstComponent =
+        now ->
+            now.contains(ids.get(3))
+                ? new CompletableFuture<>()
+                : CompletableFuture.completedFuture(null);
+    start(5);
+
+    assertThatThrownBy(() -> await(list(0).add(ids.get(3), Duration.ofSeconds(10))))
+        .hasCauseInstanceOf(IndeterminateException.class)
+        .hasMessageContaining("component first: has not finished");
+
+    await(list(0).replace(ids.get(3), ids.get(4), LIMIT));
+    assertThat(calls.get(calls.size() - 1)).contains(ids.get(4)).doesNotContain(ids.get(3));
+  }
+
+  @Test
+  void a_component_that_throws_is_named() {
+    firstComponent =
+        now -> {
+          throw new IllegalStateException("not open");
+        };
+    start(4);
+
+    assertThatThrownBy(() -> await(list(0).add(ids.get(3), Duration.ofSeconds(5))))
+        .hasMessageContaining("component first: not open");
+  }
+
+  @Test
+  void only_a_node_that_runs_becomes_a_voter() {
+    start(5);
+    await(list(0).add(ids.get(3), LIMIT));
+    await(list(0).add(ids.get(4), LIMIT));
+    nodes.get(2).crash();
+    nodes.get(3).crash();
+
+    await(list(0).remove(ids.get(2), LIMIT));
+
+    assertThat(voters(0)).containsExactly(ids.get(0), ids.get(1), ids.get(4));
+  }
+
+  @Test
+  void a_missing_voter_is_added_when_a_node_runs_again() {
+    start(4);
+    await(list(0).add(ids.get(3), LIMIT));
+    nodes.get(3).crash();
+    await(list(0).remove(ids.get(2), LIMIT));
+    assertThat(voters(0)).hasSize(2);
+
+    nodes.get(3).restart();
+
+    simulation.runUntil(() -> voters(0).size() == 3, Duration.ofSeconds(30));
+  }
+
+  @Test
+  void a_replacement_is_complete_when_its_slow_successor_votes() {
+    start(4);
+    await(list(0).current());
+    nodes.get(3).disk().stall(Duration.ofSeconds(50));
+
+    await(list(0).replace(ids.get(2), ids.get(3), LIMIT));
+
+    assertThat(voters(0)).containsExactly(ids.get(0), ids.get(1), ids.get(3));
+  }
+
+  @Test
+  void a_removal_waits_while_the_remaining_voters_would_have_no_majority() {
+    start(3);
+    await(list(0).current());
+    nodes.get(1).crash();
+
+    assertThatThrownBy(() -> await(list(0).remove(ids.get(2), Duration.ofSeconds(20))))
+        .hasMessageContaining("the voters [n0, n1] would have no majority, since [n1] do not");
+
+    await(nodes.get(0).service().events().put("key", "value"));
+    await(list(0).remove(ids.get(1), LIMIT));
+    assertThat(voters(0)).containsExactly(ids.get(0));
+  }
+
+  @Test
+  void a_component_that_is_registered_after_a_change_catches_up() {
+    followsEvents = false;
+    start(4);
+    await(list(0).add(ids.get(3), LIMIT));
+    int leader = leader();
+    int other = (leader + 1) % 3;
+
+    list(other).follow("events", 3, nodes.get(other).service().events().node());
+    assertThatThrownBy(() -> await(list(other).add(ids.get(3), Duration.ofSeconds(3))))
+        .hasMessageContaining("the leader has not registered [events]");
+    list(leader).follow("events", 3, nodes.get(leader).service().events().node());
+
+    await(list(other).add(ids.get(3), LIMIT));
+    await(nodes.get(3).service().events().put("key", "value"));
+  }
+
+  @Test
+  void a_replacement_with_a_wrong_name_changes_nothing() {
+    start(4);
+
+    assertThatThrownBy(() -> list(0).replace(ids.get(2), ids.get(2), LIMIT))
+        .hasMessage("successor must differ from node, was n2");
+    assertThatThrownBy(() -> await(list(0).replace(NodeId.of("m2"), ids.get(3), LIMIT)))
+        .hasRootCauseMessage("node m2 cannot be replaced, the listed nodes are [n0, n1, n2]");
+
+    assertThat(await(list(0).current())).containsExactlyElementsOf(ids.subList(0, 3));
+  }
+
+  @Test
+  void a_caller_that_is_cut_off_waits_for_as_long_as_its_patience_lasts() {
+    start(4);
+    failing = true;
+    await(list(0).current());
+    int caller = (leader() + 1) % 3;
+    CompletableFuture<Void> added = list(caller).add(ids.get(3), LIMIT);
+    simulation.run(Duration.ofSeconds(3));
+
+    simulation.network().isolate(ids.get(caller));
+    simulation.run(Duration.ofSeconds(15));
+    simulation.network().heal();
+    failing = false;
+
+    await(added);
+  }
+
+  @Test
+  void the_removal_of_the_leader_continues_after_a_failure() {
+    start(4);
+    await(list(0).add(ids.get(3), LIMIT));
+    AtomicBoolean failed = new AtomicBoolean();
+    firstComponent =
+        now ->
+            failed.getAndSet(true)
+                ? CompletableFuture.completedFuture(null)
+                : CompletableFuture.failedFuture(new IllegalStateException("busy"));
+    NodeId leader = ids.get(leader());
+
+    await(list(3).remove(leader, LIMIT));
+
+    assertThat(voters(3)).hasSize(3).doesNotContain(leader);
+  }
+
+  @Test
+  void a_learner_a_follower_and_the_only_voter_remove_themselves() {
+    start(5);
+    await(list(0).add(ids.get(3), LIMIT));
+    int last = leader();
+
+    for (int node : List.of(3, (last + 1) % 3, (last + 2) % 3)) {
+      await(list(node).remove(ids.get(node), LIMIT));
+    }
+    await(list(last).replace(ids.get(last), ids.get(4), LIMIT));
+
+    assertThat(voters(4)).containsExactly(ids.get(4));
+  }
+
+  @Test
+  void a_former_leader_does_not_bring_back_an_older_list() {
+    start(5);
+    await(list(0).add(ids.get(0), LIMIT));
+    CompletableFuture<Void> slow = new CompletableFuture<>();
+    AtomicBoolean called = new AtomicBoolean();
+    firstComponent = now -> called.getAndSet(true) ? CompletableFuture.completedFuture(null) : slow;
+    int former = leader();
+    NodeList other = list((former + 1) % 3);
+    other.add(ids.get(3), LIMIT);
+    simulation.runUntil(called::get, LIMIT);
+
+    simulation.network().isolate(ids.get(former));
+    await(other.add(ids.get(4), LIMIT));
+    simulation.network().heal();
+    calls.clear();
+    slow.complete(null);
+    simulation.run(Duration.ofSeconds(10));
+
+    assertThat(calls).isEmpty();
+  }
+
+  @Test
+  void a_list_from_the_backup_of_other_nodes_begins_again() {
+    start(3);
+    await(list(0).add(ids.get(0), LIMIT));
+    ByteArrayOutputStream backup = new ByteArrayOutputStream();
+    await(nodes.get(0).service().shared().all().backup(backup));
+    List<NodeId> others = ids.subList(5, 6);
+    Coordination restored =
+        simulation.node(ids.get(5), own -> Coordination.open(Raft.open(own), others)).service();
+
+    await(restored.all().restore(new ByteArrayInputStream(backup.toByteArray())));
+    simulation.run(Duration.ofSeconds(3));
+
+    assertThat(await(restored.nodes().current())).containsExactlyElementsOf(others);
   }
 }

@@ -1,0 +1,360 @@
+package io.quorate.consensus.coordination;
+
+import static io.quorate.consensus.coordination.Listing.FOLLOWED;
+import static io.quorate.consensus.coordination.Listing.FOUNDERS;
+import static io.quorate.consensus.coordination.Listing.LIST;
+import static io.quorate.consensus.coordination.Listing.PROBLEM;
+import static io.quorate.consensus.coordination.Listing.REQUEST;
+
+import io.quorate.consensus.coordination.NodeList.Component;
+import io.quorate.consensus.raft.Configuration;
+import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.raft.Role;
+import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.consensus.store.Scan;
+import io.quorate.consensus.store.Transaction;
+import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Changes the components of a {@link NodeList} while this node leads the group of the list.
+ *
+ * <p>Once a second, the driver compares its own copies of the list and of the progress, so that the
+ * group may rest. Before it changes a component, it confirms both by a linearizable read: a former
+ * leader must not bring back an older list. Owned by one loop, unless stated otherwise.
+ */
+final class ListDriver {
+  private static final Logger log = LoggerFactory.getLogger(NodeList.class);
+
+  /** The name of the group of the list as a component; users cannot choose it. */
+  private static final String OWN = "";
+
+  private static final long ROUND_NANOS = 1_000_000_000L;
+
+  /** Rounds between two attempts to find voters for groups that have too few. */
+  private static final int VOTER_ROUNDS = 15;
+
+  private static final int MIN_VOTERS = 3;
+  private static final int MAX_ITEMS = 10;
+
+  private final ConsistentStore<String, Listing> store;
+  private final RaftNode<?, ?, ?> group;
+  private final Environment environment;
+  private final EventLoop loop;
+  private final RunningNodes running;
+
+  /** In the order of their registration. Guarded by itself. */
+  private final Map<String, Component> components = new LinkedHashMap<>();
+
+  /** The number of voters that the group of the list should have. */
+  private volatile int voters = MIN_VOTERS;
+
+  /** The change in progress; null if there is none. Also read by other threads. */
+  private volatile Change change;
+
+  private volatile boolean closed;
+  private boolean reading;
+  private int roundsSinceVoters;
+
+  ListDriver(ConsistentStore<String, Listing> store, RaftNode<?, ?, ?> group, EventLoop loop) {
+    this.store = store;
+    this.group = group;
+    this.environment = store.environment();
+    this.loop = loop;
+    this.running = new RunningNodes(environment);
+    components.put(OWN, new GroupMembers(group, () -> voters, running));
+    roundLater();
+  }
+
+  /** Any thread: registers {@code component}. */
+  void follow(String name, Component component) {
+    synchronized (components) {
+      components.put(name, component);
+    }
+  }
+
+  /** Any thread: the registered components, in their order. */
+  Map<String, Component> components() {
+    synchronized (components) {
+      return new LinkedHashMap<>(components);
+    }
+  }
+
+  /** Any thread: starts no further step. */
+  void close() {
+    closed = true;
+  }
+
+  private void roundLater() {
+    try {
+      loop.schedule(ROUND_NANOS, this::round);
+    } catch (RejectedExecutionException e) {
+      log.debug("the environment is closed", e);
+    }
+  }
+
+  private void round() {
+    if (closed) {
+      return;
+    }
+    roundLater();
+    if (!reading && leads()) {
+      reading = true;
+      read(Read.LOCAL)
+          .whenCompleteAsync(
+              (stored, failure) -> {
+                reading = false;
+                if (failure == null && stored.has(REQUEST)) {
+                  look(stored);
+                }
+              },
+              loop);
+    }
+  }
+
+  private boolean leads() {
+    return group.status().role() == Role.LEADER;
+  }
+
+  /** The items of the store at one moment. */
+  private record Stored(Map<String, Scan.Item<String, Listing>> items) {
+    boolean has(String key) {
+      return items.containsKey(key);
+    }
+
+    Listing get(String key) {
+      return has(key) ? items.get(key).value() : Listing.of(0, List.of());
+    }
+
+    long version(String key) {
+      return has(key) ? items.get(key).version() : 0;
+    }
+  }
+
+  private CompletableFuture<Stored> read(Read mode) {
+    return store
+        .scanAll(MAX_ITEMS, mode)
+        .thenApply(
+            scan -> {
+              Map<String, Scan.Item<String, Listing>> items = new TreeMap<>();
+              scan.items().forEach(item -> items.put(item.key(), item));
+              return new Stored(items);
+            });
+  }
+
+  /** A transaction that fails if the list or the progress is no longer as in {@code stored}. */
+  private Transaction<String, Listing> ifUnchanged(Stored stored) {
+    Transaction<String, Listing> transaction = store.transaction();
+    for (String key : List.of(LIST, FOLLOWED)) {
+      if (stored.has(key)) {
+        transaction.ifVersion(key, stored.version(key));
+      } else {
+        transaction.ifAbsent(key);
+      }
+    }
+    return transaction;
+  }
+
+  private void look(Stored stored) {
+    if (change != null && !change.isObsolete(stored)) {
+      change.reportDelay(stored);
+      return;
+    }
+    change = null;
+    Listing wanted = stored.get(LIST);
+    Listing followed = stored.get(FOLLOWED);
+    Configuration present = group.status().configuration();
+    if (Collections.disjoint(present.members(), wanted.nodes())
+        && Collections.disjoint(present.members(), followed.nodes())) {
+      // There is no list yet, or the list comes from the backup of another cluster.
+      ifUnchanged(stored)
+          .put(LIST, Listing.of(wanted.number() + 1, present.members()))
+          .put(FOLLOWED, Listing.of(wanted.number(), present.members()))
+          .put(FOUNDERS, Listing.of(1, present.voters()))
+          .commit();
+      return;
+    }
+    int founders = stored.get(FOUNDERS).nodes().size();
+    voters = Math.max(MIN_VOTERS, founders - 1 + founders % 2);
+    Map<String, Component> all = components();
+    if (!followed.covers(wanted.number(), all.keySet())) {
+      begin(new Change(stored, all));
+    } else if (++roundsSinceVoters >= VOTER_ROUNDS) {
+      roundsSinceVoters = 0;
+      all.values()
+          .removeIf(
+              each -> !(each instanceof GroupMembers some && some.lacksVoters(wanted.nodes())));
+      if (!all.isEmpty()) {
+        begin(new Change(stored, all));
+      }
+    }
+  }
+
+  private void begin(Change next) {
+    change = next;
+    next.run()
+        .whenCompleteAsync(
+            (done, failure) -> {
+              if (change == next) {
+                change = null;
+              }
+              if (failure != null && !closed) {
+                log.debug("list of nodes not followed, trying again", Failures.cause(failure));
+              }
+            },
+            loop);
+  }
+
+  /**
+   * One attempt to change components. If some nodes join and others leave, the new nodes only join
+   * at first, since the others may still be needed: the components can use each other.
+   */
+  private final class Change {
+    private final Stored stored;
+    private final Map<String, Component> chosen;
+    private final Listing wanted;
+    private final Listing before;
+
+    /** The nodes after this attempt. */
+    private final SortedSet<NodeId> nodes;
+
+    /** The name of the component that is changing; null if there is none. */
+    private volatile String current;
+
+    /** The value of {@link #current} in the previous round. */
+    private String previous;
+
+    Change(Stored stored, Map<String, Component> chosen) {
+      this.stored = stored;
+      this.chosen = chosen;
+      this.wanted = stored.get(LIST);
+      this.before = stored.get(FOLLOWED);
+      SortedSet<NodeId> next = new TreeSet<>(wanted.nodes());
+      if (!before.nodes().containsAll(next)) {
+        next.addAll(before.nodes());
+      }
+      this.nodes = Collections.unmodifiableSortedSet(next);
+    }
+
+    /** Returns whether a user's component may be waiting for a node that is no longer listed. */
+    boolean isObsolete(Stored now) {
+      String name = current;
+      return name != null
+          && !(chosen.get(name) instanceof GroupMembers)
+          && !now.get(LIST).nodes().containsAll(wanted.nodes());
+    }
+
+    /** Names a component that takes long, unless the reason of its last failure is stored. */
+    void reportDelay(Stored now) {
+      String name = current;
+      Listing last = now.get(PROBLEM);
+      long number = now.get(LIST).number();
+      if (name != null && name.equals(previous) && !last.covers(number, List.of(name))) {
+        store.put(PROBLEM, problem(number, name, "has not finished"));
+      }
+      previous = name;
+    }
+
+    CompletableFuture<?> run() {
+      if (nodes.contains(environment.self())) {
+        return changeAll();
+      }
+      // After a failure, this node could not repeat the change of a group that it has left.
+      List<NodeId> heirs = new ArrayList<>(group.status().configuration().voters());
+      heirs.retainAll(nodes);
+      return running
+          .first(1, heirs)
+          .thenCompose(heir -> heir.isEmpty() ? changeAll() : group.transferTo(heir.get(0)));
+    }
+
+    private CompletableFuture<Void> changeAll() {
+      List<String> order = new ArrayList<>(chosen.keySet());
+      if (!nodes.containsAll(before.nodes())) {
+        Collections.reverse(order);
+      }
+      CompletableFuture<Void> all = CompletableFuture.completedFuture(null);
+      for (String name : order) {
+        all = all.thenCompose(done -> confirm()).thenCompose(done -> use(name));
+      }
+      return all.thenCompose(done -> record());
+    }
+
+    private CompletableFuture<Void> confirm() {
+      return read(Read.LINEARIZABLE)
+          .thenAccept(
+              now -> {
+                boolean same =
+                    now.version(LIST) == stored.version(LIST)
+                        && now.version(FOLLOWED) == stored.version(FOLLOWED);
+                if (!same || closed || change != this || !leads()) {
+                  throw new RefusedException("the list or the leader has changed");
+                }
+              });
+    }
+
+    private CompletableFuture<Void> use(String name) {
+      current = name;
+      return CompletableFuture.supplyAsync(
+              () -> chosen.get(name).use(nodes), environment.callbackExecutor())
+          .thenCompose(used -> Objects.requireNonNull(used, "use returned null"))
+          .handle(
+              (done, failure) -> {
+                current = null;
+                return failure == null
+                    ? CompletableFuture.<Void>completedFuture(null)
+                    : failed(name, Failures.cause(failure));
+              })
+          .thenCompose(next -> next);
+    }
+
+    /** Stores and logs the reason if it is new, and fails. */
+    private CompletableFuture<Void> failed(String name, Throwable cause) {
+      String reason = Objects.requireNonNullElse(cause.getMessage(), cause.toString());
+      Listing problem = problem(wanted.number(), name, reason);
+      if (problem.equals(stored.get(PROBLEM))) {
+        return CompletableFuture.failedFuture(cause);
+      }
+      log.warn("list of nodes not followed, trying again problem={}", problem.problem());
+      return ifUnchanged(stored)
+          .put(PROBLEM, problem)
+          .commit()
+          .thenCompose(written -> CompletableFuture.failedFuture(cause));
+    }
+
+    private CompletableFuture<Void> record() {
+      SortedSet<String> names = new TreeSet<>(chosen.keySet());
+      if (before.number() == wanted.number()) {
+        names.addAll(before.components());
+      }
+      Listing progress =
+          nodes.equals(wanted.nodes())
+              ? wanted.withComponents(names)
+              : Listing.of(before.number(), nodes);
+      return progress.equals(before)
+          ? CompletableFuture.completedFuture(null)
+          : ifUnchanged(stored).put(FOLLOWED, progress).delete(PROBLEM).commit().thenRun(() -> {});
+    }
+  }
+
+  private static Listing problem(long number, String component, String reason) {
+    String name = component.equals(OWN) ? Coordination.GROUP : component;
+    return Listing.ofProblem(number, component, "component " + name + ": " + reason);
+  }
+}
