@@ -152,4 +152,20 @@ class MessagesForLaterTest {
     assertThat(Message.of("x").withDeliverAt(Instant.MIN).deliverAt()).isPresent();
     assertThat(Message.of("x").deliverAt()).isEmpty();
   }
+
+  @Test
+  void many_due_messages_for_a_full_partition_delay_no_other_partition() {
+    begin(TOPIC.withPartitions(2).withRetention(Retention.defaults().withMaxMessages(10)));
+    for (int i = 0; i < 3_000; i++) {
+      schedule("stuck", 2_000);
+    }
+    for (int i = 0; i < 8; i++) {
+      schedule(Message.of("other").withKey("key " + i), 3_000);
+    }
+
+    bench.pass(3_000);
+    bench.pass(100);
+
+    assertThat(heard()).contains("other");
+  }
 }

@@ -1,12 +1,17 @@
 package io.quorate.core.pubsub.broker;
 
 import java.util.Arrays;
+import java.util.Comparator;
 
 /**
  * A priority queue of numbers by due time, with the lowest number first among equal times. A binary
  * heap in two arrays: 16 bytes per number.
  */
 final class DueQueue {
+  /** Orders queues that are not empty as their first numbers are ordered. */
+  static final Comparator<DueQueue> BY_FIRST =
+      Comparator.comparingLong(DueQueue::firstMillis).thenComparingLong(DueQueue::first);
+
   private static final int FIRST_SIZE = 16;
 
   private long[] millis = new long[FIRST_SIZE];
@@ -24,6 +29,15 @@ final class DueQueue {
   /** The due time of the first number. */
   long firstMillis() {
     return millis[0];
+  }
+
+  long first() {
+    return numbers[0];
+  }
+
+  /** Returns whether the first number is due at {@code nowMillis}. */
+  boolean isDue(long nowMillis) {
+    return size > 0 && millis[0] <= nowMillis;
   }
 
   void add(long atMillis, long number) {

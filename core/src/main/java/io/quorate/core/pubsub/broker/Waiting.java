@@ -3,9 +3,8 @@ package io.quorate.core.pubsub.broker;
 import io.quorate.core.pubsub.Message;
 import java.util.ArrayList;
 import java.util.BitSet;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
+import java.util.PriorityQueue;
 import java.util.TreeMap;
 
 /**
@@ -23,6 +22,7 @@ final class Waiting extends Timed {
   private static final long RETRY_MILLIS = 100;
 
   private static final int INDEX_BYTES = 16;
+  private static final int WITHOUT_KEY = -1;
 
   /** A chunk with some delivered entries. */
   private static final class Shelf {
@@ -46,7 +46,11 @@ final class Waiting extends Timed {
   /** The chunks by the number of their first entry. */
   private final TreeMap<Long, Shelf> shelves = new TreeMap<>();
 
-  private final DueQueue queue = new DueQueue();
+  /**
+   * The queues that are not empty, by partition, so that a full partition delays no other. Messages
+   * without a key have a queue of their own.
+   */
+  private final TreeMap<Integer, DueQueue> queues = new TreeMap<>();
 
   /** The number of the next message. */
   private long next;
@@ -76,9 +80,13 @@ final class Waiting extends Timed {
 
   @Override
   long dueMillis() {
-    return queue.isEmpty()
+    long firstMillis = NEVER;
+    for (DueQueue queue : queues.values()) {
+      firstMillis = Math.min(firstMillis, queue.firstMillis());
+    }
+    return queues.isEmpty()
         ? NEVER
-        : Math.max(retryAtMillis, queue.firstMillis() - topic.turn.clockOffsetMillis);
+        : Math.max(retryAtMillis, firstMillis - topic.turn.clockOffsetMillis);
   }
 
   /** Stores {@code message} until {@code atMillis}; returns its number. */
@@ -101,32 +109,43 @@ final class Waiting extends Timed {
     last.chunk.append(entry);
     memory.changed(true, last.chunk, Chunk.heapBytes(entry));
     memory.changedIndex(INDEX_BYTES);
-    queue.add(entry.timestampMillis(), entry.sequence());
+    queues
+        .computeIfAbsent(queueOf(entry), partition -> new DueQueue())
+        .add(entry.timestampMillis(), entry.sequence());
     next = entry.sequence() + 1;
+  }
+
+  private int queueOf(Entry entry) {
+    return entry.key().isEmpty() ? WITHOUT_KEY : topic.partitionOf(entry.message());
   }
 
   /** Moves due messages to their partitions, unless these are full. */
   void timePassed(long nowMillis) {
-    Set<Integer> full = new HashSet<>();
-    List<Entry> stuck = new ArrayList<>();
     long wallMillis = topic.turn.wallMillis();
-    for (int i = 0; i < MAX_MOVED && !queue.isEmpty() && queue.firstMillis() <= wallMillis; i++) {
-      long number = queue.poll();
-      Shelf shelf = shelves.floorEntry(number).getValue();
+    PriorityQueue<DueQueue> due = new PriorityQueue<>(DueQueue.BY_FIRST);
+    queues.values().stream().filter(queue -> queue.isDue(wallMillis)).forEach(due::add);
+    boolean stuck = false;
+    for (int moved = 0; moved < MAX_MOVED && !due.isEmpty(); ) {
+      DueQueue queue = due.poll();
+      Shelf shelf = shelves.floorEntry(queue.first()).getValue();
       Entry[] entries = memory.entriesOf(shelf.chunk);
-      int index = indexOf(entries, shelf.chunk, number);
+      int index = indexOf(entries, shelf.chunk, queue.first());
       Entry entry = entries[index];
-      int partition = topic.partitionOf(entry.message());
-      if (full.contains(partition) || !topic.storeWaiting(entry.message())) {
-        // Later messages for this partition must not overtake this one.
-        full.add(partition);
-        stuck.add(entry);
-      } else {
-        remove(shelf, index);
+      if (!topic.storeWaiting(entry.message())) {
+        // Later messages of this queue must not overtake this one.
+        stuck = true;
+        continue;
+      }
+      moved++;
+      queue.poll();
+      remove(shelf, index);
+      if (queue.isEmpty()) {
+        queues.remove(queueOf(entry));
+      } else if (queue.isDue(wallMillis)) {
+        due.add(queue);
       }
     }
-    stuck.forEach(entry -> queue.add(entry.timestampMillis(), entry.sequence()));
-    if (!stuck.isEmpty()) {
+    if (stuck && due.isEmpty()) {
       retryAtMillis = nowMillis + RETRY_MILLIS;
     }
   }
@@ -184,7 +203,8 @@ final class Waiting extends Timed {
   /** Removes all messages. */
   void clear() {
     shelves.values().forEach(shelf -> memory.forget(shelf.chunk));
-    memory.changedIndex(-INDEX_BYTES * (long) queue.size());
+    queues.values().forEach(queue -> memory.changedIndex(-INDEX_BYTES * (long) queue.size()));
+    queues.clear();
     shelves.clear();
   }
 
