@@ -327,11 +327,27 @@ final class Outbound {
       for (int i = 0; i < batch.content.size(); i++) {
         release(batch.content.get(i)).complete(applied.outcomes().get(i));
       }
+      sendWaiting();
     } else {
       OperationException failure = failure(result, error);
       batch.content.forEach(pending -> release(pending).completeExceptionally(failure));
     }
     drain();
+  }
+
+  /**
+   * Sends all waiting batches again. If they went one at a time, each new batch would arrive before
+   * its predecessor, and be sent twice too.
+   */
+  private void sendWaiting() {
+    long after = 0;
+    for (Batch batch : List.copyOf(underWay)) {
+      if (batch.waiting) {
+        batch.waiting = false;
+        send(batch, after);
+      }
+      after = batch.number;
+    }
   }
 
   /**

@@ -360,4 +360,22 @@ class OutboundTest {
     assertThat(applied)
         .containsExactly(settle, settle + other, publish, publish + other);
   }
+
+  @Test
+  void batches_overlap_again_after_one_was_refused_under_steady_load() {
+    for (int i = 0; i < 100; i++) {
+      submit(i);
+    }
+    simulation.run(SOON);
+    refuse(sent.poll());
+    simulation.run(Duration.ofMillis(50));
+
+    int entries = 0;
+    for (; applied.size() < 100; entries++) {
+      deliver(sent.poll());
+    }
+
+    assertThat(applied).isSorted();
+    assertThat(entries).isLessThan(110);
+  }
 }
