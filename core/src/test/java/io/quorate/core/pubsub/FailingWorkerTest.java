@@ -113,4 +113,55 @@ class FailingWorkerTest {
     assertThat(((MetricsRegistry) environment.metrics()).readings().toString())
         .contains("name=bus_messages_given_up_total, labels={bus=bus}, value=3");
   }
+
+  @Test
+  void a_standby_takes_the_only_partition_of_a_worker_that_fails() {
+    sim.await(bus.create("jobs", TopicOptions.of(TopicKind.DURABLE).withPartitions(1)), LIMIT);
+    Worker failing = subscribe(false, SubscribeOptions.group("workers"));
+    subscribe(true, SubscribeOptions.group("workers"));
+    assertThat(failing.partitions).hasSize(1);
+
+    publish(0, 10);
+    sim.run(Duration.ofSeconds(30));
+
+    assertThat(done).hasSize(10);
+  }
+
+  @Test
+  void a_worker_ends_its_pause_when_the_last_other_member_leaves() {
+    sim.await(bus.create("jobs", TopicOptions.of(TopicKind.DURABLE)), LIMIT);
+    SubscribeOptions group =
+        SubscribeOptions.group("workers").withRetryDelay(Duration.ofMinutes(1));
+    Worker failing = subscribe(false, group);
+    Subscription other = sim.await(bus.subscribe("jobs", group, new Worker(true)), LIMIT);
+    publish(0, 10);
+    sim.runUntil(failing.partitions::isEmpty, LIMIT);
+
+    other.close();
+
+    sim.runUntil(() -> failing.partitions.size() == 4, Duration.ofSeconds(2));
+  }
+
+  @Test
+  void one_bad_job_does_not_make_a_worker_drop_the_jobs_in_its_hands() {
+    sim.await(bus.create("jobs", TopicOptions.of(TopicKind.DURABLE)), LIMIT);
+    List<String> begun = new ArrayList<>();
+    Subscriber worker =
+        job -> {
+          if (job.message().text().equals("bad")) {
+            throw new IllegalArgumentException("not a job");
+          }
+          begun.add(job.message().text());
+          sim.at(Duration.ofSeconds(20), job::ack);
+        };
+    SubscribeOptions group = SubscribeOptions.group("workers").acknowledgedByHand();
+    sim.await(bus.subscribe("jobs", group, worker), LIMIT);
+    sim.await(bus.subscribe("jobs", group, worker), LIMIT);
+    publish(0, 10);
+
+    sim.await(bus.publish("jobs", Message.of("bad")), LIMIT);
+    sim.run(Duration.ofMinutes(2));
+
+    assertThat(begun).hasSize(10);
+  }
 }

@@ -108,7 +108,7 @@ final class BusSubscription implements Subscription {
     this.executor = executor;
     this.rewinds = new Rewinds(bus, this);
     this.upkeep = new Upkeep(bus, this, loop, options);
-    this.failing = new FailingMember(bus, this);
+    this.failing = new FailingMember(bus, this, loop);
   }
 
   /** On the loop: continues in another session. Returns the command to subscribe there. */
@@ -134,6 +134,11 @@ final class BusSubscription implements Subscription {
     dropDeliveries("the member has left its group for a while");
     number = nextNumber;
     none.forEach(this::heard);
+  }
+
+  /** Any thread: the number of deliveries that the subscriber is working on. */
+  int inHand() {
+    return inHand.get();
   }
 
   /** Returns whether it has left its group for a while, or is about to. */

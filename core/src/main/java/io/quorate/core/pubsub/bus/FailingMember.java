@@ -1,11 +1,14 @@
 package io.quorate.core.pubsub.bus;
 
+import io.quorate.core.EventLoop;
+import io.quorate.core.callback.Aside;
 import io.quorate.core.pubsub.BrokerCommand.Settlement;
 import io.quorate.core.pubsub.BrokerCommand.Verdict;
 import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.Gap;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -17,28 +20,39 @@ import org.slf4j.LoggerFactory;
 final class FailingMember {
   private static final Logger log = LoggerFactory.getLogger(FailingMember.class);
   private static final long MIN_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
-  private static final long MAX_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(5);
+  private static final long MAX_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+  /** The time between two questions for the other members. */
+  private static final long LOOK_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   private final BrokerBus bus;
   private final BusSubscription subscription;
+  private final EventLoop loop;
   private final long retryNanos;
 
-  /** Topics of which other members have partitions. */
+  /** Topics in which the group has other members, as far as known. */
   private final Set<String> shared = new HashSet<>();
 
   /** Failures since the last message that was handled. */
   private int failures;
 
-  /** The time of the first of them. */
+  /** The number of these failures that were first attempts, and so of different messages. */
+  private int failedMessages;
+
+  /** The time of the first failure. */
   private long sinceNanos;
+
+  /** True while the broker is asked for the other members. */
+  private boolean asking;
 
   private int pauses;
 
   /** True from the decision to leave until the member returns. */
   private volatile boolean away;
 
-  FailingMember(BrokerBus bus, BusSubscription subscription) {
+  FailingMember(BrokerBus bus, BusSubscription subscription, EventLoop loop) {
     this.bus = bus;
+    this.loop = loop;
     this.subscription = subscription;
     this.retryNanos = subscription.options.retryDelay().toNanos();
   }
@@ -56,15 +70,10 @@ final class FailingMember {
   void assigned(BrokerEffect.Assign assign) {
     bus.describe(
         assign.topic(),
-        topic -> {
-          synchronized (this) {
-            if (topic.isPresent() && assign.partitions().size() < topic.get().partitions()) {
-              shared.add(assign.topic());
-            } else {
-              shared.remove(assign.topic());
-            }
-          }
-        });
+        topic ->
+            share(
+                assign.topic(),
+                topic.isPresent() && assign.partitions().size() < topic.get().partitions()));
   }
 
   /** Leaves the group if {@code settlement} is one failure too many. */
@@ -74,7 +83,8 @@ final class FailingMember {
     } else if (settlement.verdict() == Verdict.NACK
         && delivery.comesAgain()
         && subscription.isCurrent(delivery.effect())) {
-      long pauseNanos = failed(delivery.topic(), bus.nowNanos());
+      String topic = delivery.topic();
+      long pauseNanos = failed(delivery, bus.nowNanos());
       if (pauseNanos > 0) {
         log.warn(
             "subscriber only fails, other members of its group get its messages for a while"
@@ -83,13 +93,87 @@ final class FailingMember {
             subscription.group().orElse(""),
             TimeUnit.NANOSECONDS.toMillis(pauseNanos),
             settlement.reason());
-        bus.onLoop(() -> bus.subscriptions().leaveFor(subscription, pauseNanos));
+        bus.onLoop(() -> leave(topic, pauseNanos));
+      } else {
+        askForOthers(topic);
       }
     }
   }
 
+  /** A member without partitions causes no assignment here, but can take over as well. */
+  private void askForOthers(String topic) {
+    synchronized (this) {
+      if (asking || away || subscription.group().isEmpty()) {
+        return;
+      }
+      asking = true;
+    }
+    members(topic)
+        .whenComplete(
+            (members, failure) -> {
+              if (failure == null) {
+                share(topic, members > 1);
+              }
+              bus.onLoop(() -> Aside.after(loop, LOOK_NANOS, this::mayAskAgain));
+            });
+  }
+
+  private synchronized void mayAskAgain() {
+    asking = false;
+  }
+
+  private synchronized void share(String topic, boolean withOthers) {
+    if (withOthers) {
+      shared.add(topic);
+    } else {
+      shared.remove(topic);
+    }
+  }
+
+  private CompletableFuture<Integer> members(String topic) {
+    String group = subscription.group().orElseThrow();
+    return bus.topics(topic)
+        .thenApply(
+            found ->
+                found.stream()
+                    .filter(each -> each.groups().containsKey(group))
+                    .mapToInt(each -> each.groups().get(group).members())
+                    .sum());
+  }
+
+  /** On the loop. */
+  private void leave(String topic, long pauseNanos) {
+    if (bus.subscriptions().leaveGroup(subscription)) {
+      long number = subscription.number;
+      loop.schedule(pauseNanos, () -> bus.subscriptions().rejoin(subscription, number));
+      returnIfLast(topic, number);
+    }
+  }
+
+  /** On the loop: ends the pause early once the group has no other member. */
+  private void returnIfLast(String topic, long number) {
+    loop.schedule(
+        LOOK_NANOS,
+        () -> {
+          if (away && subscription.number == number && subscription.isKnown()) {
+            members(topic)
+                .whenComplete(
+                    (members, failure) ->
+                        bus.onLoop(
+                            () -> {
+                              if (failure == null && members == 0) {
+                                bus.subscriptions().rejoin(subscription, number);
+                              } else {
+                                returnIfLast(topic, number);
+                              }
+                            }));
+          }
+        });
+  }
+
   private synchronized void succeeded() {
     failures = 0;
+    failedMessages = 0;
     pauses = 0;
   }
 
@@ -97,14 +181,18 @@ final class FailingMember {
    * Records a failure. Returns for how long to leave the group, 0 to stay. Each pause is longer
    * than the retry delay, so that another member gets the message next.
    */
-  private synchronized long failed(String topic, long nowNanos) {
+  private synchronized long failed(HeldDelivery delivery, long nowNanos) {
+    failedMessages += delivery.attempt() == 1 ? 1 : 0;
     if (failures++ == 0) {
       sinceNanos = nowNanos;
     }
     // Without a retry delay, two failures in a row do not mean that nothing else can succeed.
     int least = retryNanos == 0 ? 4 : 2;
     boolean onlyFails = failures >= least && nowNanos - sinceNanos >= retryNanos;
-    if (away || !onlyFails || !shared.contains(topic)) {
+    // Other members would repeat the work in hand. One bad message must not cause that.
+    int others = subscription.inHand() - 1;
+    boolean isBusy = others > 0 && failedMessages <= others;
+    if (away || !onlyFails || isBusy || !shared.contains(delivery.topic())) {
       return 0;
     }
     away = true;

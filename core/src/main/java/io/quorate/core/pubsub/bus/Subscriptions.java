@@ -179,10 +179,10 @@ final class Subscriptions {
     }
   }
 
-  /** Lets {@code member}, whose subscriber only fails, leave its group and return after a pause. */
-  void leaveFor(BusSubscription member, long pauseNanos) {
+  /** Lets {@code member}, whose subscriber only fails, leave its group; false if it cannot. */
+  boolean leaveGroup(BusSubscription member) {
     if (!member.isAway() || !has(member) || departures.isLeaving(member)) {
-      return;
+      return false;
     }
     long former = member.number;
     long next = bus.newNumber();
@@ -191,12 +191,16 @@ final class Subscriptions {
     all.remove(former);
     all.put(next, member);
     threads.put(next, threads.remove(former));
-    loop.schedule(pauseNanos, () -> comeBack(member));
+    return true;
   }
 
-  private void comeBack(BusSubscription member) {
+  /** Ends the pause in which {@code member} has {@code number}. */
+  void rejoin(BusSubscription member, long number) {
     // A member that is moved to a new session is back already.
-    if (member.isAway() && has(member) && !departures.isLeaving(member)) {
+    if (member.isAway()
+        && member.number == number
+        && has(member)
+        && !departures.isLeaving(member)) {
       submitAgain(member, member.moveTo(member.session(), false));
     }
   }
@@ -205,10 +209,13 @@ final class Subscriptions {
     bus.submit(command)
         .whenComplete(
             (outcomes, failure) -> {
-              if (!bus.isSession(command.session()) || !has(each)) {
+              if (!bus.isSession(command.session())) {
                 return;
               }
-              if (failure != null || isMissingTopic(outcomes.get(0))) {
+              if (!isWanted(each, command)) {
+                // The end of the subscription may have overtaken this command.
+                bus.settler().unsubscribe(command.session(), command.subscription(), null);
+              } else if (failure != null || isMissingTopic(outcomes.get(0))) {
                 loop.schedule(RETRY_NANOS, () -> tryAgain(each, command));
               } else if (outcomes.get(0) instanceof Outcome.Refused refused) {
                 bus.notice(command.session(), outcomes);
@@ -223,9 +230,13 @@ final class Subscriptions {
   }
 
   private void tryAgain(BusSubscription each, BrokerCommand.Subscribe command) {
-    if (bus.isSession(command.session()) && has(each)) {
+    if (bus.isSession(command.session()) && isWanted(each, command)) {
       submitAgain(each, command);
     }
+  }
+
+  private boolean isWanted(BusSubscription each, BrokerCommand.Subscribe command) {
+    return has(each) && each.number == command.subscription();
   }
 
   /** A broker that has lost its topics gets time to restore them. */
