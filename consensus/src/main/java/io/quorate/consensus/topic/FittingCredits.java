@@ -1,7 +1,11 @@
 package io.quorate.consensus.topic;
 
+import io.quorate.core.Environment;
+import io.quorate.core.MemoryBudget;
 import io.quorate.core.pubsub.BrokerCommand;
+import io.quorate.core.pubsub.TopicStatus;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 
 /**
@@ -11,6 +15,9 @@ import java.util.Map;
  */
 final class FittingCredits {
   private static final int MAX_REMEMBERED = 65_536;
+
+  /** One subscription may hold this fraction of the memory for data. */
+  private static final int PARTS = 16;
 
   private final long bytes;
 
@@ -22,6 +29,20 @@ final class FittingCredits {
    */
   FittingCredits(long bytes) {
     this.bytes = bytes;
+  }
+
+  /** Credits that fit the memory of {@code environment}. */
+  static FittingCredits of(Environment environment) {
+    return new FittingCredits(MemoryBudget.of(environment).limitBytes() / PARTS);
+  }
+
+  /** The highest mean size of the messages in a partition of {@code topics}. */
+  static long meanBytes(List<TopicStatus> topics) {
+    return topics.stream()
+        .flatMap(topic -> topic.partitions().stream())
+        .mapToLong(stored -> stored.bytes() / Math.max(1, stored.messages()))
+        .max()
+        .orElse(0);
   }
 
   /** {@code wish} with as many credits as fit, if messages have {@code meanBytes} on average. */

@@ -30,6 +30,7 @@ final class GuestBroker implements Broker {
   private final RaftClient<TopicCommand, TopicResult> group;
   private final Outbound outbound;
   private final RemoteBroker members;
+  private final FittingCredits credits;
 
   GuestBroker(Environment environment, String name, Collection<NodeId> members) {
     this.group =
@@ -47,6 +48,7 @@ final class GuestBroker implements Broker {
             TopicsOptions.defaults(),
             (batch, withinNanos) -> group.submit(batch));
     this.members = new RemoteBroker(environment, group::members, hostedName(name), TIMEOUT);
+    this.credits = FittingCredits.of(environment);
   }
 
   /** Offers {@code broker} to processes outside the group while this replica has a leader. */
@@ -69,6 +71,11 @@ final class GuestBroker implements Broker {
             || command instanceof BrokerCommand.Delete;
     if (byMember) {
       return members.submit(command);
+    }
+    if (command instanceof BrokerCommand.Subscribe wish && wish.credits() > 1) {
+      return topics(wish.pattern())
+          .thenCompose(
+              found -> outbound.submit(credits.fit(wish, FittingCredits.meanBytes(found))));
     }
     return command instanceof BrokerCommand.Create create
         ? outbound.requireRoom(

@@ -142,6 +142,11 @@ final class RaftBroker implements Broker {
     return closed;
   }
 
+  /** Returns whether this broker is closed, or its replica has stopped. */
+  boolean hasEnded() {
+    return closed || node.failure().isPresent();
+  }
+
   @Override
   public void listen(String session, Listener listener) {
     listeners.add(session, listener);

@@ -4,8 +4,6 @@ import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
 import io.quorate.core.Environment;
-import io.quorate.core.EventLoop;
-import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
 import io.quorate.core.pubsub.Broker;
@@ -20,6 +18,8 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -42,8 +42,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class ReplicatedTopics extends TopicsBus {
   private static final Logger log = LoggerFactory.getLogger(ReplicatedTopics.class);
-  /** One of so many parts of the memory for data may be in the hands of one subscriber. */
-  private static final int PARTS_FOR_SUBSCRIPTIONS = 16;
+  private static final long FREE_DISK_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   private static final int MAX_BATCH = 1_024;
   private static final int MAX_BATCH_BYTES = 256 << 10;
@@ -114,8 +113,7 @@ public final class ReplicatedTopics extends TopicsBus {
             listeners,
             releases,
             new Admission(environment, "messages on their way", true),
-            new FittingCredits(
-                MemoryBudget.of(environment).limitBytes() / PARTS_FOR_SUBSCRIPTIONS),
+            FittingCredits.of(environment),
             () -> {
               closeOn(executor, machine);
               lags.close();
@@ -123,7 +121,20 @@ public final class ReplicatedTopics extends TopicsBus {
             });
     broker.offer(GuestBroker.host(environment, name, broker));
     new Leavetaking(environment, node, broker).lookLater();
-    tellLagsLater(environment, node, broker, lags);
+    // As this replica sees them: others may be ahead of it.
+    repeat(
+        environment,
+        GroupLags.INTERVAL_NANOS,
+        broker,
+        () ->
+            node.read(each -> each.core().topics(GroupLags.ALL), Read.LOCAL)
+                .thenAccept(
+                    topics -> {
+                      if (!broker.isClosed()) {
+                        lags.tell(topics);
+                      }
+                    }));
+    repeat(environment, FREE_DISK_NANOS, broker, () -> freeDisk(node));
     return new ReplicatedTopics(environment, node, broker, busOptions);
   }
 
@@ -158,31 +169,31 @@ public final class ReplicatedTopics extends TopicsBus {
     }
   }
 
-  /** As this replica sees them: others may be ahead of it. */
-  private static void tellLagsLater(
+  /** Runs {@code task} with pauses of {@code pauseNanos}, until {@code broker} has ended. */
+  private static void repeat(
       Environment environment,
-      RaftNode<TopicCommand, TopicResult, TopicMachine> node,
+      long pauseNanos,
       RaftBroker broker,
-      GroupLags lags) {
-    EventLoop loop = environment.eventLoop("topics");
-    Runnable tell =
-        () ->
-            node.read(machine -> machine.core().topics(GroupLags.ALL), Read.LOCAL)
-                .whenComplete(
-                    (topics, failure) -> {
-                      if (broker.isClosed() || node.failure().isPresent()) {
-                        return;
-                      }
-                      if (failure == null) {
-                        lags.tell(topics);
-                      }
-                      tellLagsLater(environment, node, broker, lags);
-                    });
+      Supplier<CompletableFuture<Void>> task) {
+    Runnable once =
+        () -> {
+          if (!broker.hasEnded()) {
+            task.get()
+                .whenComplete((done, failure) -> repeat(environment, pauseNanos, broker, task));
+          }
+        };
     try {
-      loop.schedule(GroupLags.INTERVAL_NANOS, tell);
+      environment.eventLoop("topics").schedule(pauseNanos, once);
     } catch (RejectedExecutionException e) {
-      log.debug("environment closed, consumer lag is no longer read", e);
+      log.debug("environment closed, topics are no longer checked", e);
     }
+  }
+
+  /** Only a snapshot frees the files of deleted messages, and a quiet group takes none. */
+  private static CompletableFuture<Void> freeDisk(
+      RaftNode<TopicCommand, TopicResult, TopicMachine> node) {
+    return node.read(TopicMachine::wantsSnapshot, Read.LOCAL)
+        .thenCompose(wanted -> wanted ? node.snapshot() : CompletableFuture.completedFuture(null));
   }
 
   /** So that no release that does not know the latest command ever reads it. */

@@ -75,6 +75,9 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   /** Accounts for the messages that are in the heap and cannot be moved to disk. */
   private MemoryBudget.Account messages;
 
+  /** Replaces {@link #messages} while the disk takes no more, so that refusals name the disk. */
+  private MemoryBudget.Account unwritten;
+
   /** A replica with all messages in the heap, applied on an event loop. */
   TopicMachine(Listeners listeners) {
     this(listeners, () -> {}, Optional.empty(), false);
@@ -106,6 +109,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
     times = new LogTimes(replica.environment().clock());
     budget = MemoryBudget.of(replica.environment());
     messages = budget.account("messages of topics");
+    unwritten = budget.account("messages for which the disk has no room");
     if (executor.isPresent() && replica.files().isPresent()) {
       folder =
           new RunFolder(
@@ -139,6 +143,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   void close() {
     core.close();
     messages.close();
+    unwritten.close();
     heapShare.close();
   }
 
@@ -148,6 +153,11 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
 
   BrokerCore core() {
     return core;
+  }
+
+  /** Returns whether files of deleted messages wait for a snapshot. */
+  boolean wantsSnapshot() {
+    return history != null && history.wantsSnapshot();
   }
 
   @Override
@@ -200,7 +210,9 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
 
   private void countMessages() {
     if (messages != null) {
-      messages.set(core.heapBytes());
+      boolean diskIsFull = history != null && history.isFailing();
+      (diskIsFull ? unwritten : messages).set(core.heapBytes());
+      (diskIsFull ? messages : unwritten).set(0);
     }
   }
 

@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.raft.Raft;
 import io.quorate.core.Environment;
+import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
+import io.quorate.core.pubsub.Delivery;
 import io.quorate.core.pubsub.Inbox;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
@@ -183,5 +185,30 @@ class RemoteTopicsTest {
     closing.close();
 
     simulation.runUntil(() -> other.deliveries.size() == 10, Duration.ofSeconds(1));
+  }
+
+  @Test
+  void a_client_with_a_small_heap_holds_few_large_messages() {
+    MessageBus publisher = start();
+    await(publisher.create("t", TopicOptions.of(TopicKind.DURABLE)));
+    for (int i = 0; i < 20; i++) {
+      await(publisher.publish("t", Message.of(new byte[16 << 10])));
+    }
+    SimNode<MessageBus> small =
+        simulation.node(
+            NodeId.of("small"),
+            environment -> {
+              MemoryBudget.limit(environment, 1 << 20);
+              return ReplicatedTopics.remote(environment, "orders", ids);
+            });
+    List<Delivery> held = new ArrayList<>();
+
+    await(
+        small
+            .service()
+            .subscribe("t", SubscribeOptions.group("g").acknowledgedByHand(), held::add));
+    simulation.run(Duration.ofSeconds(1));
+
+    assertThat(held).hasSizeBetween(1, 4);
   }
 }

@@ -12,8 +12,11 @@ import io.quorate.core.storage.Storage;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.time.Instant;
+import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class HistoryFilesTest {
@@ -96,6 +99,19 @@ class HistoryFilesTest {
     bench.one(new BrokerCommand.Delete("t"));
     snapshot();
     assertThat(files()).isEmpty();
+  }
+
+  @Test
+  void files_of_messages_for_later_do_not_add_up_with_restarts() throws IOException {
+    Message later = Message.of("x".repeat(1_000)).withDeliverAt(Instant.ofEpochSecond(86_400));
+    bench.step(
+        new BrokerCommand.Schedule("t", Optional.empty(), Collections.nCopies(MESSAGES, later)));
+    Snapshot first = snapshot();
+
+    restart(first);
+    snapshot();
+
+    assertThat(files()).hasSize(1).doesNotContain(first.files.get(0).name());
   }
 
   @Test

@@ -41,6 +41,12 @@ public final class HistoryFiles implements BrokerHistory {
   /** Disk space reserved for the logs and snapshots of this node, which are essential. */
   private static final long RESERVED_BYTES = 256L << 20;
 
+  /** Less space than this is not worth a snapshot. */
+  private static final long MIN_WASTED_BYTES = 1L << 20;
+
+  /** A snapshot that refers to the files is worth this fraction of their size. */
+  private static final int WASTED_PART = 8;
+
   private static final int SPARSE = 4;
   private static final int MAX_NAME_BYTES = 64;
 
@@ -57,6 +63,12 @@ public final class HistoryFiles implements BrokerHistory {
 
   /** The size of all blocks. */
   private long usedBytes;
+
+  /** The size of all files that were dropped so far. */
+  private long droppedBytes;
+
+  /** The part of {@link #droppedBytes} that a durable snapshot has freed. */
+  private volatile long freedBytes;
 
   private boolean failing;
 
@@ -284,6 +296,8 @@ public final class HistoryFiles implements BrokerHistory {
     private final long snapshot =
         folder.beginSnapshot(segmentsThen.stream().map(segment -> segment.name).toList());
 
+    private final long droppedThen = droppedBytes;
+
     private Sealed() {}
 
     public List<RunFile> files() {
@@ -308,13 +322,31 @@ public final class HistoryFiles implements BrokerHistory {
     /** Called once the snapshot is durable, so that files of earlier ones can be deleted. */
     public void durable() {
       folder.durable(snapshot);
+      freedBytes = droppedThen;
     }
   }
 
   /** Completes all files for a snapshot of the present state. */
   public Sealed seal() {
     complete();
+    // A restored file has no blocks if the snapshot contained copies of them.
+    empty().forEach(this::drop);
     return new Sealed();
+  }
+
+  private List<Segment> empty() {
+    return segments.values().stream().filter(segment -> segment.blocks.isEmpty()).toList();
+  }
+
+  /** Returns whether a snapshot would free enough space to be worth its cost. */
+  public boolean wantsSnapshot() {
+    long wasted = droppedBytes - freedBytes + empty().stream().mapToLong(each -> each.size).sum();
+    return wasted >= Math.max(MIN_WASTED_BYTES, referring ? usedBytes / WASTED_PART : usedBytes);
+  }
+
+  /** Returns whether the last block could not be written. */
+  public boolean isFailing() {
+    return failing;
   }
 
   /** Moves the few remaining blocks in {@code sparse} to the newest file. */
@@ -336,6 +368,7 @@ public final class HistoryFiles implements BrokerHistory {
 
   private void drop(Segment segment) {
     segments.remove(segment.name);
+    droppedBytes += segment.size;
     leave(segment);
   }
 

@@ -1,0 +1,88 @@
+package io.quorate.consensus.topic;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.quorate.consensus.raft.Raft;
+import io.quorate.core.MemoryBudget;
+import io.quorate.core.NodeId;
+import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.Retention;
+import io.quorate.core.pubsub.TopicKind;
+import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.Simulation;
+import io.quorate.core.sim.SimulationOptions;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The disk space of a member whose messages exceed its heap. */
+class TopicsOnDiskTest {
+  private static final Duration LIMIT = Duration.ofMinutes(3);
+
+  private final Simulation simulation =
+      Simulation.of(SimulationOptions.seeded(4).withBuggify(false));
+  private SimNode<ReplicatedTopics> node;
+
+  private void start(boolean onDisk) {
+    node =
+        simulation.node(
+            NodeId.of("a"),
+            environment -> {
+              MemoryBudget.limit(environment, 2 << 20);
+              return ReplicatedTopics.open(
+                  Raft.open(environment),
+                  "events",
+                  List.of(environment.self()),
+                  TopicsOptions.defaults().withOnDisk(onDisk),
+                  ReplicatedTopics.busDefaults());
+            });
+    Retention minute = Retention.defaults().withMaxAge(Duration.ofMinutes(1));
+    simulation.await(
+        node.service().create("t", TopicOptions.of(TopicKind.DURABLE).withRetention(minute)),
+        LIMIT);
+  }
+
+  @AfterEach
+  void close() {
+    simulation.close();
+  }
+
+  private void publish(int messages) {
+    for (int i = 0; i < messages; i++) {
+      simulation.await(node.service().publish("t", Message.of(new byte[30_000])), LIMIT);
+    }
+  }
+
+  private boolean hasFiles() {
+    return node.disk().paths().stream().anyMatch(path -> path.contains("/run-"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void a_quiet_group_deletes_the_files_of_expired_messages(boolean onDisk) {
+    start(onDisk);
+    publish(80);
+    assertThat(hasFiles()).isTrue();
+
+    simulation.run(LIMIT);
+
+    assertThat(hasFiles()).isFalse();
+  }
+
+  @Test
+  void a_refusal_names_the_full_disk_and_ends_when_there_is_room() {
+    start(true);
+    node.disk().freeBytes(200 << 20);
+
+    assertThatThrownBy(() -> publish(200))
+        .hasMessageContaining("messages for which the disk has no room");
+
+    node.disk().restoreCapacity();
+    publish(10);
+  }
+}
