@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -53,6 +54,39 @@ class FirstProgramsTest {
   }
 
   @Test
+  void a_client_outside_gets_all_orders_though_its_member_ends() throws Exception {
+    assertThat(run(OutsideClient.class)).containsExactly("100 orders");
+  }
+
+  @Test
+  void a_short_history_is_replayed() throws Exception {
+    assertThat(run(LongHistory.class, "3")).containsExactly("3000 events replayed");
+  }
+
+  @Tag("campaign")
+  @Test
+  void a_history_that_exceeds_the_heap_is_replayed() throws Exception {
+    assertThat(runIn128Megabytes(LongHistory.class, "1000"))
+        .containsExactly("1000000 events replayed");
+  }
+
+  @Test
+  void a_reminder_is_not_early() throws Exception {
+    assertThat(run(Reminders.class, "1")).containsExactly("call Ada, not early");
+  }
+
+  @Tag("campaign")
+  @Test
+  void a_million_reminders_wait_in_a_small_heap() throws Exception {
+    assertThat(runIn128Megabytes(Reminders.class, "1000")).containsExactly("call Ada, not early");
+  }
+
+  @Test
+  void stores_and_an_election_share_one_group() throws Exception {
+    assertThat(run(OneStore.class)).containsExactly("v124", "80");
+  }
+
+  @Test
   void no_change_of_shared_settings_is_lost() throws Exception {
     assertThat(run(SharedSettings.class)).containsExactly("30 changes");
   }
@@ -92,8 +126,12 @@ class FirstProgramsTest {
         TwoWorkers.class,
         GrowingCluster.class,
         JobQueue.class,
+        LongHistory.class,
         NightlyLoad.class,
         OneList.class,
+        OneStore.class,
+        OutsideClient.class,
+        Reminders.class,
         SharedGpus.class,
         SharedQuota.class,
         SharedSettings.class
@@ -105,6 +143,28 @@ class FirstProgramsTest {
   /** The output of {@code program}; its files are deleted after the test. */
   private List<String> run(Class<?> program, String... arguments) throws Exception {
     return run(JavaProcess.QUICK, program, arguments);
+  }
+
+  private List<String> runIn128Megabytes(Class<?> program, String argument) throws Exception {
+    Process process =
+        new ProcessBuilder(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-Xmx128m",
+                "-Djava.io.tmpdir=" + directory,
+                "-cp",
+                System.getProperty("java.class.path"),
+                program.getName(),
+                argument)
+            .redirectOutput(directory.resolve("output").toFile())
+            .redirectError(directory.resolve("errors").toFile())
+            .start();
+    try {
+      boolean succeeded = process.waitFor(5, TimeUnit.MINUTES) && process.exitValue() == 0;
+      assertThat(succeeded).as(Files.readString(directory.resolve("errors"))).isTrue();
+      return Files.readAllLines(directory.resolve("output"));
+    } finally {
+      process.destroyForcibly();
+    }
   }
 
   private List<String> run(List<String> options, Class<?> program, String... arguments)

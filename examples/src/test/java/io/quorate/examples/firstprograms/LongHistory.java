@@ -1,0 +1,36 @@
+package io.quorate.examples.firstprograms;
+
+import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.topic.*;
+import io.quorate.core.Environment;
+import io.quorate.core.pubsub.*;
+import java.nio.file.Files;
+import java.util.*;
+import java.util.concurrent.*;
+
+/** Keeps more events than the heap holds, and replays them. Argument: thousands of events. */
+final class LongHistory {
+  public static void main(String... args) throws Exception {
+    int thousands = Integer.parseInt(args[0]);
+    Environment node = Environment.local(Files.createTempDirectory("nodes"), "a").get(0);
+    TopicsOptions onDisk = TopicsOptions.defaults().withOnDisk(true);
+    MessageBus bus =
+        ReplicatedTopics.open(
+            Raft.open(node), "events", Set.of(node.self()), onDisk, ReplicatedTopics.busDefaults());
+    Retention week = Retention.defaults().withMaxMessages(Integer.MAX_VALUE).withMaxBytes(1L << 40);
+    bus.create("clicks", TopicOptions.of(TopicKind.DURABLE).withRetention(week)).get();
+    for (int i = 0; i < thousands; i++) {
+      CompletableFuture<?>[] stored = new CompletableFuture<?>[1_000];
+      Arrays.setAll(stored, each -> bus.publish("clicks", Message.of(new byte[200])));
+      CompletableFuture.allOf(stored).get();
+    }
+    CountDownLatch missing = new CountDownLatch(thousands * 1_000);
+    SubscribeOptions all = SubscribeOptions.defaults().withStart(StartPosition.EARLIEST);
+    bus.subscribe("clicks", all, click -> missing.countDown()).get();
+    while (!missing.await(10, TimeUnit.MILLISECONDS)) {
+      bus.publish("clicks", Message.of("live")).get();
+    }
+    System.out.println(thousands * 1_000 + " events replayed");
+    node.close();
+  }
+}

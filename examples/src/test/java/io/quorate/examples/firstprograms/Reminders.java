@@ -1,0 +1,33 @@
+package io.quorate.examples.firstprograms;
+
+import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.topic.ReplicatedTopics;
+import io.quorate.core.Environment;
+import io.quorate.core.pubsub.*;
+import java.nio.file.Files;
+import java.time.*;
+import java.util.*;
+import java.util.concurrent.*;
+
+/** One reminder is due while many wait for tomorrow. Argument: thousands of waiting reminders. */
+final class Reminders {
+  public static void main(String... args) throws Exception {
+    Environment node = Environment.local(Files.createTempDirectory("nodes"), "a").get(0);
+    MessageBus bus = ReplicatedTopics.open(Raft.open(node), "mail", List.of(node.self()));
+    bus.create("reminders", TopicOptions.of(TopicKind.DURABLE)).get();
+    BlockingQueue<String> due = new LinkedBlockingQueue<>();
+    Subscriber mailer = reminder -> due.add(reminder.message().text());
+    bus.subscribe("reminders", SubscribeOptions.group("mailers"), mailer).get();
+    Instant tomorrow = Instant.now().plus(Duration.ofDays(1));
+    for (int i = 0; i < Integer.parseInt(args[0]); i++) {
+      Message later = Message.of("x".repeat(200)).withDeliverAt(tomorrow.plusSeconds(i));
+      CompletableFuture<?>[] stored = new CompletableFuture<?>[1_000];
+      Arrays.setAll(stored, each -> bus.publish("reminders", later));
+      CompletableFuture.allOf(stored).get();
+    }
+    Instant soon = Instant.ofEpochMilli(System.currentTimeMillis() + 500);
+    bus.publish("reminders", Message.of("call Ada").withDeliverAt(soon)).get();
+    System.out.println(due.take() + (Instant.now().isBefore(soon) ? ", early" : ", not early"));
+    node.close();
+  }
+}
