@@ -112,6 +112,7 @@ final class CoordinationCampaign implements AutoCloseable {
     simulation.every(Duration.ofMillis(7), this::check);
     group.storm(Duration.ofSeconds(1), 50, 1_500, this::disturb);
     simulation.run(STORM);
+    group.checkNothingWasViolated();
     group.heal();
     nodes.forEach(SimNode::restart);
     int[] before = actions.clone();

@@ -52,6 +52,13 @@ class CoordinationCampaignTest {
   }
 
   @Test
+  void all_components_use_the_list_of_nodes_after_the_storm() {
+    for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
+      NodeListCampaign.run(seed);
+    }
+  }
+
+  @Test
   void a_counter_has_each_acknowledged_addition_once() {
     run(Counting::new, 200);
   }

@@ -47,6 +47,16 @@ class TopicCampaignTest {
   }
 
   @Test
+  void a_client_outside_gets_each_message_and_none_before_its_time() {
+    long acknowledged = 0;
+    for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
+      acknowledged += ClientCampaign.run(seed);
+    }
+
+    assertThat(acknowledged).isGreaterThan(SEEDS * 100L);
+  }
+
+  @Test
   void the_same_seed_takes_the_same_course() {
     try (TopicCampaign first = TopicCampaign.run(7, Style.STORM);
         TopicCampaign second = TopicCampaign.run(7, Style.STORM)) {

@@ -167,6 +167,45 @@ class TopicMutantTest {
     assertThat(found.stream().filter(Found::survived)).isEmpty();
   }
 
+  private static final List<Bug> BUGS_OF_CLIENTS =
+      List.of(
+          new Bug(
+              "the clock that is furthest ahead decides",
+              HERE + "GroupClock",
+              ".get((clocks.size() - 1) / 2)",
+              ".get(clocks.size() - 1)",
+              List.of("is early by")),
+          new Bug(
+              "a new leader does not log the time",
+              HERE + "Leavetaking",
+              "if (hasMessagesForLater) {",
+              "if (hasMessagesForLater && status.term() < 0) {",
+              List.of("acknowledged and not received")),
+          new Bug(
+              "messages for later are not in the snapshot",
+              BUS + "broker.FrozenState",
+              "logs.add(topic.waiting.capture());",
+              "logs.add(List.of());",
+              List.of("acknowledged and not received")),
+          new Bug(
+              "a client stays with its first member",
+              HERE + "GuestBroker",
+              "group::members",
+              "members.iterator().next()",
+              List.of("acknowledged and not received")));
+
+  @Test
+  void the_campaign_of_a_client_finds_every_bug_by_the_promise_that_it_breaks() {
+    for (Bug bug : BUGS_OF_CLIENTS) {
+      String complaint =
+          bug.laboratory()
+              .firstFailureOf(ClientCampaign.class, "run", SEEDS, bug::isFoundBy)
+              .orElse("none of " + SEEDS + " seeds");
+
+      assertThat(complaint).as(bug.name()).contains(bug.complaint());
+    }
+  }
+
   @Test
   void a_batch_that_was_given_up_and_comes_late_is_found_by_the_test_of_the_order() {
     Bug late =

@@ -1,0 +1,110 @@
+package io.quorate.consensus.coordination;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.core.mutation.Mutant;
+import io.quorate.core.mutation.MutantLab;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Puts known bugs back: {@link CoordinationCampaignTest} must find each by the broken promise. */
+@Tag("campaign")
+class CoordinationMutantTest {
+  private static final String CONSENSUS = "io.quorate.consensus.";
+  private static final String LIST = "all_components_use_the_list_of_nodes_after_the_storm";
+  private static final String LIMIT = "no_period_has_more_permits_than_the_limit";
+
+  /** A bug, the test that finds it, and a regular expression for the complaint. */
+  private record Bug(Mutant mutant, String test, String complaint) {
+    @Override
+    public String toString() {
+      return mutant.name();
+    }
+  }
+
+  private static Mutant mutant(String name, String type, String original, String replacement) {
+    return new Mutant(name, CONSENSUS + type, original, replacement);
+  }
+
+  static List<Bug> bugs() {
+    return List.of(
+        new Bug(
+            mutant(
+                "fencing tokens come from the wall clock",
+                "election.DistributedLock",
+                "return kept.fencingToken();",
+                "return store.environment().clock().wallMillis();"),
+            "a_lock_has_one_holder_at_a_time_and_every_process_gets_it_after_the_storm",
+            "token after"),
+        new Bug(
+            mutant(
+                "permits are taken without a condition",
+                "store.SharedSemaphore",
+                "new StoreCommand(absent, changes,",
+                "new StoreCommand(List.of(), changes,"),
+            "no_more_permits_are_held_than_there_are_and_every_process_gets_some_after_the_storm",
+            "parts held"),
+        new Bug(
+            mutant(
+                "a counter is written without a condition",
+                "store.SharedCounter",
+                "new StoreCommand(List.of(unchanged),",
+                "new StoreCommand(List.of(),"),
+            "a_counter_has_each_acknowledged_addition_once",
+            "is new"),
+        new Bug(
+            mutant(
+                "two processes reserve the same permits",
+                "coordination.SharedLimit",
+                "next.ifVersion(LimitUse.MARK, use.markVersion());",
+                ""),
+            LIMIT,
+            "most permits in a period"),
+        new Bug(
+            mutant(
+                "used permits count for half a period",
+                "coordination.SharedLimit",
+                "this.spentTtl = spared(periodNanos);",
+                "this.spentTtl = spared(periodNanos / 2);"),
+            LIMIT,
+            "most permits in a period"),
+        new Bug(
+            mutant(
+                "the end of a daily job is not stored",
+                "coordination.DailyJob",
+                ".put(name, due.toString())",
+                ".put(name, due.minusDays(1).toString())"),
+            "a_daily_job_runs_once_on_each_day_after_the_storm",
+            "Expected size: 1"),
+        new Bug(
+            mutant(
+                "a component that has failed counts as changed",
+                "coordination.ListDriver",
+                "return failure == null\n",
+                "return true\n"),
+            LIST,
+            "nodes of the user's component|members on"),
+        new Bug(
+            mutant(
+                "voters that leave are not replaced",
+                "coordination.GroupMembers",
+                ".first(count - up.size() - down.size(), others)",
+                ".first(up.isEmpty() ? 1 : 0, others)"),
+            LIST,
+            "voters on"));
+  }
+
+  @ParameterizedTest
+  @MethodSource("bugs")
+  void the_campaign_finds(Bug bug) {
+    MutantLab laboratory = new MutantLab(bug.mutant(), Path.of("src/main/java"), CONSENSUS);
+
+    assertThat(laboratory.failureOf(CoordinationCampaignTest.class, bug.test()))
+        .get()
+        .asString()
+        .containsPattern(bug.complaint());
+  }
+}
