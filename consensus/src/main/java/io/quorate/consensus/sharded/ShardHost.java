@@ -289,23 +289,31 @@ final class ShardHost {
         loop);
   }
 
-  /** Deletes a replica that most owners do not count as a member any more. */
+  /** Deletes a replica that neither most owners nor the leader count as a member any more. */
   private void leave(int shard, Replica replica) {
+    List<NodeId> owners = layout.owners(shard);
     begin(
         replica,
         members
-            .knownBy(shard, layout.owners(shard))
+            .knownBy(shard, owners)
+            .thenCombine(
+                members.committed(shard, owners),
+                (known, committed) ->
+                    known.size() > owners.size() / 2
+                        && known.stream().allMatch(this::isWithoutSelf)
+                        && committed.filter(this::isWithoutSelf).isPresent())
             .thenAcceptAsync(
-                known -> {
-                  if (known.stream().noneMatch(voters -> voters.contains(raft.self()))
-                      && known.size() > layout.owners(shard).size() / 2
-                      && !layout.owners(shard).contains(raft.self())
-                      && !closed) {
+                removed -> {
+                  if (removed && !layout.owners(shard).contains(raft.self()) && !closed) {
                     delete(shard, replica);
                   }
                 },
                 loop),
         () -> {});
+  }
+
+  private boolean isWithoutSelf(Set<NodeId> voters) {
+    return !voters.contains(raft.self());
   }
 
   private void delete(int shard, Replica replica) {

@@ -5,11 +5,14 @@ import io.quorate.consensus.raft.node.MemberRequest;
 import io.quorate.consensus.raft.node.NodeHost;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -18,6 +21,9 @@ import java.util.concurrent.ConcurrentSkipListSet;
 /** Asks nodes for the members of the groups of a sharded store, as they know them. */
 final class ShardMembers {
   private static final Duration TIMEOUT = Duration.ofSeconds(2);
+
+  /** The kind of a {@link MemberRequest} in {@link ClientService}. */
+  private static final int MEMBERS = 3;
 
   private final Environment environment;
   private final String name;
@@ -40,6 +46,37 @@ final class ShardMembers {
                     .map(CompletableFuture::join)
                     .filter(voters -> !voters.isEmpty())
                     .toList());
+  }
+
+  /**
+   * The voters of {@code shard} as known by its leader, if that is one of {@code nodes} and no
+   * change is in progress. Only this proves that other nodes are not needed: a member names the new
+   * voters as soon as it receives a change, which the former voters have yet to commit.
+   */
+  CompletableFuture<Optional<SortedSet<NodeId>>> committed(int shard, Collection<NodeId> nodes) {
+    byte[] request = header(MEMBERS, shard).bool(false).toByteArray();
+    CompletableFuture<Optional<SortedSet<NodeId>>> first =
+        CompletableFuture.completedFuture(Optional.empty());
+    for (NodeId node : nodes) {
+      first =
+          first.thenCombine(
+              request(node, request)
+                  .thenApply(ShardMembers::readCommitted)
+                  .exceptionally(notLeader -> Optional.empty()),
+              (before, answer) -> before.or(() -> answer));
+    }
+    return first;
+  }
+
+  /** Decodes the answer to a {@link MemberRequest} without a change. */
+  private static Optional<SortedSet<NodeId>> readCommitted(byte[] answer) {
+    ByteReader in = new ByteReader(answer);
+    in.uint8(); // The result of a change.
+    in.varint(); // The index of the configuration.
+    boolean changing = in.bool();
+    return changing
+        ? Optional.empty()
+        : Optional.of(MemberRequest.readIds(in.bytes(in.remaining())));
   }
 
   /** Returns whether all {@code nodes} have opened their replicas of {@code shard}. */
@@ -70,12 +107,27 @@ final class ShardMembers {
       }
       all = all.thenCombine(agreeing, (before, count) -> before && count >= needed);
     }
+    all =
+        all.thenCompose(
+            agreed -> agreed ? areCommitted(layout) : CompletableFuture.completedFuture(false));
     return all.thenApply(
         done ->
             done
                 ? ""
                 : "shards are still moving, and continue to do so"
                     + (silent.isEmpty() ? "" : "; no answer from " + silent));
+  }
+
+  private CompletableFuture<Boolean> areCommitted(ShardLayout layout) {
+    CompletableFuture<Boolean> all = CompletableFuture.completedFuture(true);
+    for (int shard = 0; shard < layout.shards(); shard++) {
+      SortedSet<NodeId> owners = new TreeSet<>(layout.owners(shard));
+      all =
+          all.thenCombine(
+              committed(shard, owners),
+              (before, voters) -> before && voters.equals(Optional.of(owners)));
+    }
+    return all;
   }
 
   /** Returns 1 if {@code node} knows these members, 0 if it does not answer, or a low number. */
@@ -99,10 +151,15 @@ final class ShardMembers {
 
   /** Asks {@code node} for the voters; fails if it has not opened the shard. */
   private CompletableFuture<SortedSet<NodeId>> request(int shard, NodeId node) {
-    long group = NodeHost.idOf(ShardHost.group(name, shard));
-    return ClientService.of(environment)
-        .endpoint()
-        .request(node, ClientService.header(ClientService.HOSTS, group).toByteArray(), TIMEOUT)
+    return request(node, header(ClientService.HOSTS, shard).toByteArray())
         .thenApply(MemberRequest::readIds);
+  }
+
+  private ByteWriter header(int kind, int shard) {
+    return ClientService.header(kind, NodeHost.idOf(ShardHost.group(name, shard)));
+  }
+
+  private CompletableFuture<byte[]> request(NodeId node, byte[] payload) {
+    return ClientService.of(environment).endpoint().request(node, payload, TIMEOUT);
   }
 }

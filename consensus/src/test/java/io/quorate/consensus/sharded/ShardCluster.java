@@ -3,12 +3,14 @@ package io.quorate.consensus.sharded;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.Environment;
+import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
@@ -60,6 +62,23 @@ final class ShardCluster implements AutoCloseable {
 
   ShardedStore<String, Long> store(int node) {
     return nodes.get(node).service();
+  }
+
+  /** The Raft groups with data on a node. */
+  Set<String> stored(int node) {
+    return await(Raft.open(nodes.get(node).environment()).stored());
+  }
+
+  /** The number of shards that a node leads. */
+  long ledShards(int node) {
+    return ((MetricsRegistry) nodes.get(node).environment().metrics())
+        .readings().stream()
+            .filter(MetricsRegistry.Level.class::isInstance)
+            .map(MetricsRegistry.Level.class::cast)
+            .filter(level -> level.name().equals("raft_leads"))
+            .filter(level -> level.labels().get("group").startsWith("accounts."))
+            .mapToLong(MetricsRegistry.Level::value)
+            .sum();
   }
 
   <T> T await(CompletableFuture<T> future) {

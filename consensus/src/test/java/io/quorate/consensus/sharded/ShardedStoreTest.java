@@ -3,7 +3,6 @@ package io.quorate.consensus.sharded;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.StoreEvent;
@@ -152,11 +151,11 @@ class ShardedStoreTest {
     await(store(0).removeMember(ids.get(5), LIMIT));
     nodes.get(3).stop();
     await(store(0).removeMember(ids.get(3), LIMIT));
-    assertThat(stored(0)).hasSize(OPTIONS.shards() + 1);
+    assertThat(cluster.stored(0)).hasSize(OPTIONS.shards() + 1);
     nodes.get(3).restart();
     simulation.run(Duration.ofSeconds(10));
 
-    assertThat(stored(3)).isEmpty();
+    assertThat(cluster.stored(3)).isEmpty();
     assertThat(await(store(3).get("a")).orElseThrow().value()).isEqualTo(1);
   }
 
@@ -168,7 +167,7 @@ class ShardedStoreTest {
 
     while (!joined.isDone()) {
       simulation.run(Duration.ofSeconds(1));
-      received.add(stored(3).size());
+      received.add(cluster.stored(3).size());
     }
 
     await(joined);
@@ -176,11 +175,6 @@ class ShardedStoreTest {
     for (int i = 1; i < received.size(); i++) {
       assertThat(received.get(i) - received.get(i - 1)).isLessThanOrEqualTo(4);
     }
-  }
-
-  /** The Raft groups with data on a node. */
-  private Set<String> stored(int node) {
-    return await(Raft.open(nodes.get(node).environment()).stored());
   }
 
   @Test

@@ -1,0 +1,152 @@
+package io.quorate.consensus.sharded;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.sim.SimNetwork;
+import io.quorate.core.sim.SimNode;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** Tests the moves of shards while nodes are absent or fail. */
+class ShardHostTest {
+  private static final Duration LIMIT = ShardCluster.LIMIT;
+
+  private static ShardOptions options(int shards, int replicas) {
+    return new ShardOptions(shards, replicas, Optional.empty());
+  }
+
+  /** Forms a store on the nodes from {@code from} to {@code to}, and returns its layout. */
+  private static ShardLayout form(ShardCluster cluster, int from, int to, ShardOptions options) {
+    cluster.await(cluster.store(0).form(cluster.ids.subList(from, to), options, LIMIT));
+    return ShardLayout.of(cluster.ids.subList(from, to), options);
+  }
+
+  /** Moves both shards from n3 to n4 until n4 knows the joint configuration of one. */
+  private static CompletableFuture<Void> beginMove(ShardCluster cluster) {
+    ShardLayout layout = form(cluster, 3, 5, options(2, 1));
+    int shard = layout.owners(0).contains(cluster.ids.get(3)) ? 0 : 1;
+    for (long i = 0; i < 10; i++) {
+      cluster.await(cluster.store(0).put("key-" + i, i));
+    }
+    SimNetwork network = cluster.simulation.network();
+    NodeId target = cluster.ids.get(4);
+    network.options(
+        target,
+        cluster.ids.get(3),
+        network.options().withLatency(Duration.ofMillis(50), Duration.ZERO));
+    CompletableFuture<Void> moved = cluster.store(0).removeMember(cluster.ids.get(3), LIMIT);
+    ShardMembers members = new ShardMembers(cluster.nodes.get(4).environment(), "accounts");
+    while (!cluster.await(members.knownBy(shard, List.of(target))).contains(Set.of(target))) {
+      cluster.simulation.run(Duration.ofMillis(10));
+    }
+    return moved;
+  }
+
+  @Test
+  void a_replica_is_kept_until_the_change_that_removes_it_is_committed() {
+    try (ShardCluster cluster = new ShardCluster(1, 5)) {
+      CompletableFuture<Void> moved = beginMove(cluster);
+
+      cluster.nodes.get(3).kill();
+      cluster.simulation.run(Duration.ofSeconds(5));
+      cluster.nodes.get(3).restart();
+      cluster.await(moved);
+      cluster.simulation.run(Duration.ofSeconds(5));
+
+      assertThat(cluster.await(cluster.store(0).forEach(item -> {}))).isEqualTo(10);
+      assertThat(cluster.stored(3)).isEmpty();
+    }
+  }
+
+  @Test
+  void a_node_is_not_removed_while_a_shard_still_needs_its_vote() {
+    try (ShardCluster cluster = new ShardCluster(1, 5)) {
+      CompletableFuture<Void> moved = beginMove(cluster);
+
+      cluster.nodes.get(3).kill();
+      cluster.simulation.run(Duration.ofSeconds(10));
+
+      assertThat(moved).isNotDone();
+    }
+  }
+
+  private static List<Integer> shardsOf(ShardLayout layout, NodeId node) {
+    return IntStream.range(0, layout.shards())
+        .filter(shard -> layout.owners(shard).contains(node))
+        .boxed()
+        .toList();
+  }
+
+  private static void assertVotes(
+      ShardCluster cluster, ShardLayout layout, int node, List<Integer> shards) {
+    NodeId id = cluster.ids.get(node);
+    ShardMembers members = new ShardMembers(cluster.nodes.get(node).environment(), "accounts");
+    assertThat(shards).isNotEmpty();
+    for (int shard : shards) {
+      assertThat(cluster.await(members.knownBy(shard, List.of(id))))
+          .as("shard %s of %s", shard, layout.owners(shard))
+          .anyMatch(voters -> voters.contains(id));
+    }
+  }
+
+  @Test
+  void a_new_leader_completes_the_move_that_its_predecessor_began() {
+    try (ShardCluster cluster = new ShardCluster(5, 7)) {
+      List<NodeId> ids = cluster.ids;
+      ShardLayout before = form(cluster, 3, 6, options(4, 3));
+      ShardLayout after = before.with(ids.get(6));
+      int shard = shardsOf(after, ids.get(6)).get(0);
+      cluster.simulation.run(Duration.ofSeconds(5));
+      ShardMembers members = new ShardMembers(cluster.nodes.get(6).environment(), "accounts");
+      SimNetwork network = cluster.simulation.network();
+      network.options(network.options().withLatency(Duration.ofMillis(10), Duration.ZERO));
+
+      CompletableFuture<Void> added = cluster.store(0).addMember(ids.get(6), LIMIT);
+      while (cluster.await(members.knownBy(shard, List.of(ids.get(6)))).isEmpty()) {
+        cluster.simulation.run(Duration.ofMillis(5));
+      }
+      cluster.simulation.node(before.owners(shard).get(0)).crash();
+      cluster.await(added);
+
+      assertVotes(cluster, after, 6, shardsOf(after, ids.get(6)));
+    }
+  }
+
+  @Test
+  void a_client_with_an_old_placement_finds_the_shard_without_a_pause() {
+    try (ShardCluster cluster = new ShardCluster(6, 7)) {
+      ShardLayout old = form(cluster, 3, 6, options(4, 3));
+      cluster.await(cluster.store(0).addMember(cluster.ids.get(6), LIMIT));
+      cluster.await(cluster.store(0).removeMember(cluster.ids.get(3), LIMIT));
+      cluster.simulation.run(Duration.ofSeconds(5));
+      ShardClients clients = new ShardClients(cluster.nodes.get(1).environment(), "accounts");
+      long startNanos = cluster.simulation.nowNanos();
+
+      cluster.await(clients.ready(old));
+
+      assertThat(Duration.ofNanos(cluster.simulation.nowNanos() - startNanos))
+          .isLessThan(Duration.ofMillis(50));
+    }
+  }
+
+  @Test
+  void leaders_are_spread_evenly_a_minute_after_all_nodes_restart() {
+    try (ShardCluster cluster = new ShardCluster(7, 4).form(4, options(16, 3))) {
+      cluster.nodes.forEach(SimNode::crash);
+      for (SimNode<?> node : cluster.nodes) {
+        node.restart();
+        cluster.simulation.run(Duration.ofSeconds(3));
+      }
+
+      cluster.simulation.run(Duration.ofMinutes(1));
+
+      assertThat(IntStream.range(0, 4).mapToLong(cluster::ledShards)).containsOnly(4L);
+    }
+  }
+}
