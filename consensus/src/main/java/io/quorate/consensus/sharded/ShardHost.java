@@ -12,6 +12,8 @@ import io.quorate.core.NodeId;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.codec.Codec;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.SortedMap;
@@ -42,6 +44,9 @@ final class ShardHost {
   /** The shards that this node receives at the same time, so that other work can go on. */
   private static final int MAX_RECEIVED = 2;
 
+  /** The rounds that an empty replica waits for a leader while other shards are to be received. */
+  private static final int CONTACT_ROUNDS = 5;
+
   /** The rounds between two searches for transactions without a caller. */
   private static final int VERDICT_ROUNDS = 30;
 
@@ -59,6 +64,10 @@ final class ShardHost {
   private final Leading leading;
   private final SortedMap<Integer, Replica> replicas = new TreeMap<>();
   private final SortedSet<Integer> deleting = new TreeSet<>();
+
+  /** Shards that were opened in vain, in the order in which they are tried again. */
+  private final Set<Integer> postponed = new LinkedHashSet<>();
+
   private ShardLayout layout;
   private int moves;
   private int rounds;
@@ -77,6 +86,9 @@ final class ShardHost {
   private static final class Replica {
     final ConsistentStore<byte[], byte[]> store;
 
+    /** The round in which the replica was opened. */
+    final int firstRound;
+
     /** The versions of the verdicts that were there at the last look. */
     Set<Long> verdicts = Set.of();
 
@@ -86,8 +98,9 @@ final class ShardHost {
     boolean busy;
     int pause;
 
-    Replica(ConsistentStore<byte[], byte[]> store, boolean receiving) {
+    Replica(ConsistentStore<byte[], byte[]> store, boolean receiving, int firstRound) {
       this.store = store;
+      this.firstRound = firstRound;
       this.receiving = receiving;
     }
   }
@@ -146,34 +159,71 @@ final class ShardHost {
 
   /** Opens the replicas that this node should have, but only a few that it must receive first. */
   private void openMissing() {
+    List<Integer> missing = missing();
+    if (layout.forming()) {
+      missing.forEach(shard -> open(shard, layout.owners(shard), false));
+      return;
+    }
+    if (!missing.isEmpty()) {
+      postponeUnanswered();
+    }
     long received = replicas.values().stream().filter(this::isReceiving).count();
-    for (int shard = 0; shard < layout.shards() && !closed; shard++) {
-      List<NodeId> owners = layout.owners(shard);
-      boolean missing =
-          owners.contains(raft.self()) && !replicas.containsKey(shard) && !deleting.contains(shard);
-      if (missing && layout.forming()) {
-        open(shard, owners, false);
-      } else if (missing && received < MAX_RECEIVED) {
-        // A node that is added later must not form a group of its own.
-        open(shard, List.of(), true);
-        received++;
+    for (int i = 0; i < missing.size() && received + i < MAX_RECEIVED; i++) {
+      // A node that is added later must not form a group of its own.
+      open(missing.get(i), List.of(), true);
+    }
+  }
+
+  /**
+   * The shards to open, the postponed ones last. These are opened even if they belong to other
+   * nodes by now, so that their directories are deleted.
+   */
+  private List<Integer> missing() {
+    List<Integer> missing = new ArrayList<>();
+    for (int shard = 0; shard < layout.shards(); shard++) {
+      if (layout.owners(shard).contains(raft.self())
+          && !replicas.containsKey(shard)
+          && !deleting.contains(shard)
+          && !postponed.contains(shard)) {
+        missing.add(shard);
+      }
+    }
+    missing.addAll(postponed);
+    return missing;
+  }
+
+  /** Closes empty replicas that no leader has contacted: their shards may have no quorum. */
+  private void postponeUnanswered() {
+    for (int shard : List.copyOf(replicas.keySet())) {
+      Replica replica = replicas.get(shard);
+      RaftStatus status = replica.store.node().status();
+      if (replica.receiving
+          && !replica.busy
+          && rounds - replica.firstRound >= CONTACT_ROUNDS
+          && status.leader().isEmpty()
+          && status.lastIndex() == 0) {
+        replicas.remove(shard).store.close();
+        postponed.add(shard);
       }
     }
   }
 
+  /** Returns whether data arrives for {@code replica}, or is about to. */
   private boolean isReceiving(Replica replica) {
-    replica.receiving &=
-        !replica.store.node().status().configuration().voters().contains(raft.self());
-    return replica.receiving;
+    RaftStatus status = replica.store.node().status();
+    replica.receiving &= isWithoutSelf(status.configuration().voters());
+    return replica.receiving && (status.leader().isPresent() || status.lastIndex() == 0);
   }
 
   private void open(int shard, List<NodeId> founders, boolean receiving) {
+    postponed.remove(shard);
     replicas.put(
         shard,
         new Replica(
             ConsistentStore.open(
                 raft, group(name, shard), founders, Codec.BYTES, Codec.BYTES, options),
-            receiving));
+            receiving,
+            rounds));
   }
 
   private void round() {
@@ -209,34 +259,32 @@ final class ShardHost {
     leaving.removeAll(owners);
     if (!joining.isEmpty() || !leaving.isEmpty()) {
       if (moves < MAX_MOVES) {
-        moves++;
-        begin(replica, move(shard, node, joining, leaving), () -> moves--);
+        begin(
+            replica,
+            members
+                .openedBy(shard, joining)
+                .thenComposeAsync(
+                    opened ->
+                        move(shard, node, opened, opened.equals(joining) ? leaving : Set.of()),
+                    loop));
       }
-    } else if (!owners.get(0).equals(raft.self())) {
-      begin(replica, node.transferTo(owners.get(0)), () -> {});
     } else if (shard == 0 && layout.forming()) {
-      begin(replica, leading.endForming(layout), () -> {});
+      begin(replica, leading.endForming(layout));
+    } else if (!owners.get(0).equals(raft.self())) {
+      begin(replica, node.transferTo(owners.get(0)));
     }
   }
 
-  /** Changes the members of a shard, unless a new one is still busy with other shards. */
+  /** Changes the members of a shard, unless this node leads enough moves already. */
   private CompletableFuture<Void> move(
-      int shard, RaftNode<?, ?, ?> node, SortedSet<NodeId> joining, SortedSet<NodeId> leaving) {
-    return members
-        .haveOpened(shard, joining)
-        .thenComposeAsync(
-            opened -> {
-              if (!opened) {
-                return CompletableFuture.completedFuture(null);
-              }
-              log.info(
-                  "shard moves group={} joining={} leaving={}",
-                  group(name, shard),
-                  joining,
-                  leaving);
-              return node.changeMembers(joining, leaving, PATIENCE);
-            },
-            loop);
+      int shard, RaftNode<?, ?, ?> node, Set<NodeId> joining, Set<NodeId> leaving) {
+    if (moves == MAX_MOVES || joining.isEmpty() && leaving.isEmpty()) {
+      return CompletableFuture.completedFuture(null);
+    }
+    log.info("shard moves group={} joining={} leaving={}", group(name, shard), joining, leaving);
+    CompletableFuture<Void> moved = node.changeMembers(joining, leaving, PATIENCE);
+    moves++;
+    return moved.whenCompleteAsync((done, failure) -> moves--, loop);
   }
 
   /**
@@ -271,14 +319,13 @@ final class ShardHost {
             loop);
   }
 
-  /** Leaves {@code replica} alone until {@code work} has ended, then calls {@code then}. */
-  private void begin(Replica replica, CompletableFuture<Void> work, Runnable then) {
+  /** Leaves {@code replica} alone until {@code work} has ended. */
+  private void begin(Replica replica, CompletableFuture<Void> work) {
     replica.busy = true;
     work.whenCompleteAsync(
         (done, failure) -> {
           replica.busy = false;
           replica.pause = failure == null ? 0 : PAUSE;
-          then.run();
           if (failure != null && !closed) {
             log.info(
                 "shards not changed, trying again store={} reason={}",
@@ -308,8 +355,7 @@ final class ShardHost {
                     delete(shard, replica);
                   }
                 },
-                loop),
-        () -> {});
+                loop));
   }
 
   private boolean isWithoutSelf(Set<NodeId> voters) {

@@ -79,16 +79,14 @@ final class ShardMembers {
         : Optional.of(MemberRequest.readIds(in.bytes(in.remaining())));
   }
 
-  /** Returns whether all {@code nodes} have opened their replicas of {@code shard}. */
-  CompletableFuture<Boolean> haveOpened(int shard, Collection<NodeId> nodes) {
-    CompletableFuture<Boolean> all = CompletableFuture.completedFuture(true);
-    for (NodeId node : nodes) {
-      all =
-          all.thenCombine(
-              request(shard, node).handle((voters, failure) -> failure == null),
-              Boolean::logicalAnd);
-    }
-    return all;
+  /** Those of {@code nodes} that have opened their replicas of {@code shard}. */
+  CompletableFuture<SortedSet<NodeId>> openedBy(int shard, Collection<NodeId> nodes) {
+    SortedSet<NodeId> opened = new ConcurrentSkipListSet<>();
+    return CompletableFuture.allOf(
+            nodes.stream()
+                .map(node -> request(shard, node).thenRun(() -> opened.add(node)))
+                .toArray(CompletableFuture[]::new))
+        .handle((done, notOpened) -> opened);
   }
 
   /**

@@ -76,6 +76,55 @@ class ShardHostTest {
     }
   }
 
+  @Test
+  void a_store_is_formed_without_the_node_that_should_lead_its_first_shard() {
+    try (ShardCluster cluster = new ShardCluster(1, 6)) {
+      ShardLayout layout = ShardLayout.of(cluster.ids.subList(3, 6), options(2, 3));
+      cluster.simulation.node(layout.owners(0).get(0)).stop();
+
+      form(cluster, 3, 6, options(2, 3));
+
+      assertThat(cluster.store(0).members()).hasSize(3);
+    }
+  }
+
+  @Test
+  void a_new_member_that_never_starts_keeps_no_shards_from_other_new_members() {
+    try (ShardCluster cluster = new ShardCluster(2, 5)) {
+      List<NodeId> ids = cluster.ids;
+      ShardLayout layout = form(cluster, 0, 3, options(16, 3)).with(ids.get(3)).with(ids.get(4));
+      cluster.nodes.get(3).stop();
+
+      cluster.store(0).addMember(ids.get(3), LIMIT);
+      cluster.simulation.run(Duration.ofSeconds(2));
+      cluster.store(0).addMember(ids.get(4), LIMIT);
+      cluster.simulation.run(Duration.ofSeconds(20));
+
+      assertVotes(cluster, layout, 4, shardsOf(layout, ids.get(4)));
+    }
+  }
+
+  @Test
+  void shards_without_a_quorum_do_not_keep_other_shards_from_moving() {
+    try (ShardCluster cluster = new ShardCluster(3, 6)) {
+      List<NodeId> ids = cluster.ids;
+      ShardLayout before = form(cluster, 3, 5, options(16, 1));
+      ShardLayout after = before.with(ids.get(5));
+      List<Integer> moving = shardsOf(after, ids.get(5));
+      SimNode<?> dead = cluster.simulation.node(before.owners(moving.get(0)).get(0));
+      dead.crash();
+
+      CompletableFuture<Void> added = cluster.store(0).addMember(ids.get(5), LIMIT);
+      cluster.simulation.run(Duration.ofSeconds(30));
+
+      List<Integer> alive =
+          moving.stream().filter(shard -> !before.owners(shard).contains(dead.id())).toList();
+      assertVotes(cluster, after, 5, alive);
+      dead.restart();
+      cluster.await(added);
+    }
+  }
+
   private static List<Integer> shardsOf(ShardLayout layout, NodeId node) {
     return IntStream.range(0, layout.shards())
         .filter(shard -> layout.owners(shard).contains(node))
