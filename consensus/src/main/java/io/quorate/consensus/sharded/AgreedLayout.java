@@ -156,12 +156,11 @@ final class AgreedLayout implements Registration {
               return agreed
                   .compareAndSet(present.get().version(), changed.encode())
                   .thenCompose(
-                      written -> {
-                        if (!written) {
-                          throw new RefusedException("another change came first, try again");
-                        }
-                        return until(patience, () -> obstacle(changed, members));
-                      });
+                      written ->
+                          written
+                              ? until(patience, () -> obstacle(changed, members))
+                              // Another change came first; this one is made on top of it.
+                              : change(next, patience, members));
             });
   }
 

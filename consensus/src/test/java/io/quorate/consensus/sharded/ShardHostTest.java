@@ -145,6 +145,20 @@ class ShardHostTest {
   }
 
   @Test
+  void several_nodes_add_themselves_at_the_same_time() {
+    try (ShardCluster cluster = new ShardCluster(4, 6).form(3, options(4, 3))) {
+      List<CompletableFuture<Void>> added =
+          IntStream.range(3, 6)
+              .mapToObj(node -> cluster.store(node).addMember(cluster.ids.get(node), LIMIT))
+              .toList();
+
+      added.forEach(cluster::await);
+
+      assertThat(cluster.store(0).members()).containsExactlyElementsOf(cluster.ids);
+    }
+  }
+
+  @Test
   void a_new_leader_completes_the_move_that_its_predecessor_began() {
     try (ShardCluster cluster = new ShardCluster(5, 7)) {
       List<NodeId> ids = cluster.ids;
