@@ -24,7 +24,7 @@ final class LockBreaker {
   private static final long POLL_NANOS = 25_000_000;
 
   /** A delayed request of an aborted transaction must still find the verdict. */
-  private static final Duration MEMORY = Duration.ofHours(2);
+  static final Duration MEMORY = Duration.ofHours(2);
 
   private final EventLoop loop;
   private final IntFunction<ConsistentStore<byte[], byte[]>> stores;
@@ -73,9 +73,12 @@ final class LockBreaker {
                 ended
                     ? CompletableFuture.completedFuture(false)
                     // A verdict is forgotten only after all locks are gone.
-                    : lock(shard, key)
-                        .thenApply(
-                            now -> now.isPresent() && now.get().version() == lock.version()));
+                    : isLocked(shard, key, lock.version()));
+  }
+
+  /** Returns whether {@code key} still has the lock with this {@code version}. */
+  CompletableFuture<Boolean> isLocked(int shard, byte[] key, long version) {
+    return lock(shard, key).thenApply(now -> now.isPresent() && now.get().version() == version);
   }
 
   static <T> SortedMap<byte[], T> one(byte[] key, T value) {

@@ -76,7 +76,12 @@ public final class ShardedStore<K, V> implements AutoCloseable {
     this.access = new ShardAccess(this::shard, locks);
     this.transactions =
         new Transactions(
-            this::shard, this::shardOf, access, locks, environment.random("transactions"));
+            this::shard,
+            this::shardOf,
+            access,
+            locks,
+            environment.random("transactions"),
+            environment.clock());
     this.host = raft.map(own -> new ShardHost(own, name, loop, members, options, new Work()));
     this.layout =
         new AgreedLayout(

@@ -5,10 +5,12 @@ import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.Transaction;
 import io.quorate.consensus.store.Versioned;
+import io.quorate.core.Clock;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -49,18 +51,21 @@ final class Transactions {
   private final ShardAccess access;
   private final LockBreaker locks;
   private final RandomGenerator random;
+  private final Clock clock;
 
   Transactions(
       IntFunction<ConsistentStore<byte[], byte[]>> stores,
       ToIntFunction<byte[]> shardOf,
       ShardAccess access,
       LockBreaker locks,
-      RandomGenerator random) {
+      RandomGenerator random,
+      Clock clock) {
     this.stores = stores;
     this.shardOf = shardOf;
     this.access = access;
     this.locks = locks;
     this.random = random;
+    this.clock = clock;
   }
 
   CompletableFuture<Optional<Versioned<byte[]>>> get(byte[] key, Read mode) {
@@ -211,6 +216,8 @@ final class Transactions {
     private final Footprint own;
     private final SortedMap<Integer, Footprint> parts;
     private final byte[] id;
+    private final long startNanos = clock.monotonicNanos();
+    private final long startMillis = clock.wallMillis();
 
     /** The versions of the locks in each shard. */
     private final SortedMap<Integer, Long> locked = new TreeMap<>();
@@ -229,7 +236,8 @@ final class Transactions {
 
     CompletableFuture<Boolean> run() {
       return lockAll(shard -> shard != home)
-          .thenCompose(done -> done ? decide() : CompletableFuture.completedFuture(false))
+          .thenCompose(
+              done -> done && !isOld() ? decide() : CompletableFuture.completedFuture(false))
           .handle(
               (committed, failure) -> {
                 if (failure == null && committed) {
@@ -337,23 +345,51 @@ final class Transactions {
 
     /** Aborts this transaction unless it has been committed. */
     private CompletableFuture<Boolean> findOut(IndeterminateException unknown) {
-      return locks
-          .abort(home, id)
-          .thenCompose(
-              aborted ->
-                  aborted
-                      ? CompletableFuture.completedFuture(false)
-                      : stores
-                          .apply(home)
-                          .get(StoredKey.transaction(id))
-                          .thenApply(
-                              found ->
-                                  found.isEmpty()
-                                      || Verdict.CODEC.decode(found.get().value()).committed()))
-          .exceptionally(
-              failure -> {
-                throw unknown;
+      return CompletableFuture.completedFuture(id)
+          .thenCompose(own -> locks.abort(home, own))
+          .thenCompose(aborted -> aborted ? wasOpen() : formerVerdict())
+          .handle(
+              (committed, failure) -> {
+                if (failure != null || committed.isEmpty()) {
+                  throw unknown;
+                }
+                return committed.get();
               });
+    }
+
+    /**
+     * Returns false if this transaction had no verdict because it was open, and nothing if it may
+     * have been completed by others: a commit is forgotten once all its locks are gone.
+     */
+    private CompletableFuture<Optional<Boolean>> wasOpen() {
+      SortedMap<byte[], Long> keys = lockedKeys();
+      byte[] key = keys.firstKey();
+      return locks
+          .isLocked(shardOf.applyAsInt(key), key, keys.get(key))
+          .thenApply(open -> open ? Optional.of(false) : Optional.empty());
+    }
+
+    /** Returns whether the verdict that was there a moment ago is a commit; empty if unknown. */
+    private CompletableFuture<Optional<Boolean>> formerVerdict() {
+      return stores
+          .apply(home)
+          .get(StoredKey.transaction(id))
+          .thenApply(
+              found ->
+                  found
+                      .map(verdict -> Verdict.CODEC.decode(verdict.value()).committed())
+                      // Only a commit is forgotten so soon.
+                      .or(() -> isOld() ? Optional.empty() : Optional.of(true)));
+    }
+
+    /**
+     * Returns whether an abort of this transaction may be forgotten soon. The monotonic clock may
+     * stand still while a machine is suspended.
+     */
+    private boolean isOld() {
+      Duration limit = LockBreaker.MEMORY.dividedBy(2);
+      return clock.monotonicNanos() - startNanos > limit.toNanos()
+          || clock.wallMillis() - startMillis > limit.toMillis();
     }
 
     /** Removes all locks, after the writes if the transaction was committed. */

@@ -4,19 +4,25 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.StoreEvent;
 import io.quorate.consensus.store.StoreWatch;
 import io.quorate.consensus.store.WatchOptions;
+import io.quorate.core.AgreedValue;
+import io.quorate.core.Environment;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -187,6 +193,13 @@ class ShardedStoreTest {
 
     assertThat(await(store(2).forEach(item -> visited.add(item.value())))).isEqualTo(2_500);
     assertThat(visited).hasSize(2_500);
+  }
+
+  /** The item with the layout. */
+  private AgreedValue<byte[]> item() {
+    return ConsistentStore.remote(
+            nodes.get(4).environment(), "agreed", ids.subList(0, 3), Codec.STRING, Codec.BYTES)
+        .item("accounts");
   }
 
   @Test

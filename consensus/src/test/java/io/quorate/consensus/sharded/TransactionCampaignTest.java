@@ -52,8 +52,8 @@ class TransactionCampaignTest {
             new Mutant(
                 "reads are not checked a second time",
                 PACKAGE + "Transactions",
-                ": areCurrent(footprint.reads())",
-                ": CompletableFuture.completedFuture(true)"));
+                ": areCurrent(footprint);",
+                ": CompletableFuture.completedFuture(true);"));
     for (Mutant mutant : mutants) {
       MutantLab lab = new MutantLab(mutant, Path.of("src/main/java"), "io.quorate.consensus.");
 

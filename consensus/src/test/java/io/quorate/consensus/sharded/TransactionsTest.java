@@ -9,16 +9,21 @@ import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.StoreEvent;
 import io.quorate.consensus.store.StoreWatch;
 import io.quorate.consensus.store.WatchOptions;
+import io.quorate.core.Clock;
 import io.quorate.core.EventLoop;
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.callback.Failures;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -193,7 +198,14 @@ class TransactionsTest {
     ShardAccess access = new ShardAccess(stores, locks);
     // This source of ids is not random, so another node can know the id in advance.
     byte[] id = new byte[ShardLock.ID_BYTES];
-    Transactions transactions = new Transactions(stores, layout::shardOf, access, locks, () -> 0L);
+    Transactions transactions =
+        new Transactions(
+            stores,
+            layout::shardOf,
+            access,
+            locks,
+            () -> 0L,
+            cluster.nodes.get(0).environment().clock());
     Footprint footprint = Footprint.empty();
     for (String key : List.of("ada", "bob")) {
       footprint.writes().put(Codec.STRING.encode(key), Write.of(Codec.LONG.encode(1L)));
@@ -209,6 +221,76 @@ class TransactionsTest {
   }
 
   @Test
+  void a_transaction_whose_answer_was_lost_is_not_applied_twice() {
+    List<CompletableFuture<Boolean>> calls = new ArrayList<>();
+    for (int i = 0; i < 20; i++) {
+      SimNode<ShardedStore<String, Long>> client = cluster.client("client-" + i);
+      String prefix = i + "-";
+      cluster.await(client.service().transact(tx -> putAll(tx, "warm-" + prefix)));
+      calls.add(client.service().transact(tx -> putAll(tx, prefix)));
+      // Some clients are cut off between the decision and its answer.
+      cluster.simulation.run(Duration.ofNanos(1 + 250_000L * i));
+      cluster.simulation.network().isolate(client.id());
+      client.pause(Duration.ofSeconds(90));
+    }
+    cluster.simulation.run(Duration.ofSeconds(80));
+    cluster.simulation.network().heal();
+    cluster.simulation.run(Duration.ofSeconds(30));
+
+    int unknown = 0;
+    for (int i = 0; i < calls.size(); i++) {
+      Throwable failure = calls.get(i).handle((done, e) -> Failures.cause(e)).getNow(null);
+      if (cluster.await(cluster.store(0).get(i + "-ada")).isPresent() && failure != null) {
+        assertThat(failure).isInstanceOf(IndeterminateException.class);
+        unknown++;
+      }
+    }
+    assertThat(unknown).isPositive();
+  }
+
+  private static CompletableFuture<Boolean> putAll(
+      ShardTransaction<String, Long> tx, String prefix) {
+    NAMES.forEach(name -> tx.put(prefix + name, 1L));
+    return CompletableFuture.completedFuture(true);
+  }
+
+  @Test
+  void a_caller_that_was_suspended_for_hours_does_not_commit_with_its_old_locks() {
+    fill(100);
+    SimNode<?> node = cluster.nodes.get(0);
+    ShardLayout layout = ShardLayout.of(cluster.ids, OPTIONS);
+    ShardClients clients = new ShardClients(node.environment(), "accounts");
+    IntFunction<ConsistentStore<byte[], byte[]>> stores = shard -> clients.shard(layout, shard);
+    LockBreaker locks = new LockBreaker(node.environment().eventLoop("test"), stores);
+    long[] wallMillis = {0};
+    Clock suspended =
+        new Clock() {
+          @Override
+          public long monotonicNanos() {
+            return 0;
+          }
+
+          @Override
+          public long wallMillis() {
+            return wallMillis[0];
+          }
+        };
+    Transactions transactions =
+        new Transactions(
+            stores, layout::shardOf, new ShardAccess(stores, locks), locks, () -> 0L, suspended);
+    Footprint footprint = Footprint.empty();
+    for (String key : List.of("ada", "bob")) {
+      footprint.writes().put(Codec.STRING.encode(key), Write.of(Codec.LONG.encode(1L)));
+    }
+
+    CompletableFuture<Boolean> committed = transactions.commit(footprint, Hold.NONE);
+    wallMillis[0] = Duration.ofHours(3).toMillis();
+
+    assertThat(cluster.await(committed)).isFalse();
+    assertThat(balance(1, "ada") + balance(1, "bob")).isEqualTo(200);
+  }
+
+  @Test
   void a_reader_never_misses_a_value_that_moves_between_two_keys() {
     fill(0);
     ShardLayout layout = ShardLayout.of(cluster.ids, OPTIONS);
@@ -216,7 +298,14 @@ class TransactionsTest {
     IntFunction<ConsistentStore<byte[], byte[]>> stores = shard -> clients.shard(layout, shard);
     LockBreaker locks = new LockBreaker(null, stores);
     ShardAccess access = new ShardAccess(stores, locks);
-    Transactions transactions = new Transactions(stores, layout::shardOf, access, locks, () -> 0L);
+    Transactions transactions =
+        new Transactions(
+            stores,
+            layout::shardOf,
+            access,
+            locks,
+            () -> 0L,
+            cluster.nodes.get(0).environment().clock());
     Footprint none = Footprint.empty();
     none.reads().put(Codec.STRING.encode("to do"), Optional.empty());
     none.reads().put(Codec.STRING.encode("done"), Optional.empty());
