@@ -1,5 +1,6 @@
 package io.quorate.consensus.sharded;
 
+import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Scan;
@@ -25,6 +26,9 @@ final class LockBreaker {
 
   /** A delayed request of an aborted transaction must still find the verdict. */
   static final Duration MEMORY = Duration.ofHours(2);
+
+  /** An upper bound for the lengths, version and time to live of one key in a command. */
+  private static final int OVERHEAD_BYTES = 48;
 
   private final EventLoop loop;
   private final IntFunction<ConsistentStore<byte[], byte[]>> stores;
@@ -129,6 +133,27 @@ final class LockBreaker {
         .apply(home)
         .putIfAbsent(StoredKey.transaction(transaction), aborted, MEMORY)
         .thenApply(Optional::isPresent);
+  }
+
+  /**
+   * Checks that one command can {@link #end} the locks on {@code keys}. That command is larger than
+   * the one that takes them, and comes when the transaction is committed already.
+   */
+  static void requireEndable(SortedMap<byte[], Optional<Write>> keys) {
+    long bytes = 0;
+    for (var each : keys.entrySet()) {
+      int value = each.getValue().flatMap(Write::value).map(its -> its.length).orElse(0);
+      bytes += 3L * StoredKey.lock(each.getKey()).length + value + OVERHEAD_BYTES;
+    }
+    int limit = RaftOptions.defaults().maxCommandBytes();
+    if (bytes > limit) {
+      throw new IllegalArgumentException(
+          "the keys and values of one shard need a command of "
+              + bytes
+              + " bytes, at most "
+              + limit
+              + ": split the transaction");
+    }
   }
 
   /**

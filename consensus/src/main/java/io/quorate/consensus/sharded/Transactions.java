@@ -289,14 +289,18 @@ final class Transactions {
     }
 
     private CompletableFuture<Boolean> lock(int shard, Footprint part) {
-      Transaction<byte[], byte[]> transaction = check(shard, part);
-      part.keys()
-          .forEach(
-              (key, write) ->
-                  transaction.put(
-                      StoredKey.lock(key), ShardLock.CODEC.encode(new ShardLock(id, home, write))));
-      return CompletableFuture.completedFuture(transaction)
-          .thenCompose(Transaction::commit)
+      return CompletableFuture.completedFuture(part.keys())
+          .thenCompose(
+              keys -> {
+                LockBreaker.requireEndable(keys);
+                Transaction<byte[], byte[]> transaction = check(shard, part);
+                keys.forEach(
+                    (key, write) ->
+                        transaction.put(
+                            StoredKey.lock(key),
+                            ShardLock.CODEC.encode(new ShardLock(id, home, write))));
+                return transaction.commit();
+              })
           .handle(
               (outcome, failure) -> {
                 Throwable cause = Failures.cause(failure);
@@ -392,13 +396,15 @@ final class Transactions {
           || clock.wallMillis() - startMillis > limit.toMillis();
     }
 
-    /** Removes all locks, after the writes if the transaction was committed. */
+    /** Removes all locks, after the writes if the transaction was committed. Never throws. */
     CompletableFuture<Void> endAll(boolean committed) {
       List<CompletableFuture<Void>> all = new ArrayList<>();
       synchronized (locked) {
         locked.forEach(
             (shard, version) ->
-                all.add(locks.end(shard, version, parts.get(shard).keys(), committed)));
+                all.add(
+                    CompletableFuture.completedFuture(parts.get(shard).keys())
+                        .thenCompose(keys -> locks.end(shard, version, keys, committed))));
       }
       return CompletableFuture.allOf(all.toArray(CompletableFuture[]::new));
     }

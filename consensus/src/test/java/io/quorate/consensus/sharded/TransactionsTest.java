@@ -291,6 +291,32 @@ class TransactionsTest {
   }
 
   @Test
+  void a_transaction_that_is_too_large_for_its_last_step_changes_nothing() {
+    ShardLayout layout = ShardLayout.of(cluster.ids, OPTIONS);
+    List<String> groups =
+        Stream.of("ada/", "bob/")
+            .sorted(Comparator.comparingInt(key -> layout.shardOf(Codec.STRING.encode(key))))
+            .toList();
+
+    CompletableFuture<Boolean> large =
+        cluster
+            .store(0)
+            .transact(
+                tx -> {
+                  tx.put(groups.get(0), 1L);
+                  for (int i = 0; i < 45; i++) {
+                    tx.put(groups.get(1) + i + "k".repeat(10_000), 1L);
+                  }
+                  return CompletableFuture.completedFuture(true);
+                });
+
+    assertThatThrownBy(() -> cluster.await(large))
+        .hasCauseInstanceOf(IllegalArgumentException.class)
+        .hasMessageContaining("split the transaction");
+    assertThat(cluster.await(cluster.store(1).forEach(item -> {}))).isZero();
+  }
+
+  @Test
   void a_reader_never_misses_a_value_that_moves_between_two_keys() {
     fill(0);
     ShardLayout layout = ShardLayout.of(cluster.ids, OPTIONS);
