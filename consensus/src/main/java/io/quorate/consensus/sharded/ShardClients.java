@@ -1,26 +1,59 @@
 package io.quorate.consensus.sharded;
 
 import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.consensus.store.StoreEvent;
+import io.quorate.consensus.store.StoreWatch;
+import io.quorate.consensus.store.WatchOptions;
 import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 
-/** The access of this node to the shards that it has used. Thread-safe. */
+/**
+ * The access of this node to the shards that it uses. An open client asks for the members of its
+ * shard from time to time, so unused clients are closed. Thread-safe.
+ */
 final class ShardClients {
+  /** The time without use after which a client is closed; much longer than any operation. */
+  private static final Duration IDLE = Duration.ofMinutes(2);
+
   private final Environment environment;
   private final String name;
-  private final SortedMap<Integer, Client> clients = new TreeMap<>();
+  private final EventLoop loop;
 
-  /** Replaced clients, which may still have watches and operations. */
-  private final List<ConsistentStore<byte[], byte[]>> former = new ArrayList<>();
+  /** The client for new operations on each shard. */
+  private final SortedMap<Integer, Client> current = new TreeMap<>();
+
+  /** All open clients, including replaced ones that may still have watches and operations. */
+  private final Set<Client> open = new LinkedHashSet<>();
+
+  private boolean closed;
 
   /** A client that was opened with the members {@code first}, and has learned others since. */
-  private record Client(List<NodeId> first, ConsistentStore<byte[], byte[]> store) {
+  private static final class Client {
+    final List<NodeId> first;
+    final ConsistentStore<byte[], byte[]> store;
+    final Set<StoreWatch> watches = new HashSet<>();
+
+    /** True if the client was used since the last search for unused ones. */
+    boolean used;
+
+    Client(List<NodeId> first, ConsistentStore<byte[], byte[]> store) {
+      this.first = first;
+      this.store = store;
+    }
+
     /** Returns whether this client can reach the shard if a minority of {@code owners} is down. */
     boolean knowsMost(List<NodeId> owners) {
       return 2 * owners.stream().filter(first::contains).count() > owners.size();
@@ -30,23 +63,79 @@ final class ShardClients {
   ShardClients(Environment environment, String name) {
     this.environment = environment;
     this.name = name;
+    this.loop = environment.eventLoop(ShardedStore.LOOP);
   }
 
-  synchronized ConsistentStore<byte[], byte[]> shard(ShardLayout layout, int shard) {
+  /**
+   * Returns the client of a shard, for one operation.
+   *
+   * @throws RefusedException if the store is closed
+   */
+  ConsistentStore<byte[], byte[]> shard(ShardLayout layout, int shard) {
+    return client(layout, shard).store;
+  }
+
+  private synchronized Client client(ShardLayout layout, int shard) {
+    if (closed) {
+      throw new RefusedException("store " + name + " is closed");
+    }
     List<NodeId> owners = layout.owners(shard);
-    Client client = clients.get(shard);
+    Client client = current.get(shard);
     if (client == null || !client.knowsMost(owners)) {
-      if (client != null) {
-        former.add(client.store);
+      if (open.isEmpty()) {
+        loop.schedule(IDLE.toNanos(), this::closeUnused);
       }
       client =
           new Client(
               owners,
               ConsistentStore.remote(
                   environment, ShardHost.group(name, shard), owners, Codec.BYTES, Codec.BYTES));
-      clients.put(shard, client);
+      current.put(shard, client);
+      open.add(client);
     }
-    return client.store;
+    client.used = true;
+    return client;
+  }
+
+  /** Watches a shard; its client stays open until the watch is closed. */
+  StoreWatch watch(
+      ShardLayout layout,
+      int shard,
+      WatchOptions<byte[]> options,
+      Consumer<StoreEvent<byte[], byte[]>> listener) {
+    Client client = client(layout, shard);
+    StoreWatch watch = client.store.watch(options, listener);
+    synchronized (this) {
+      client.watches.add(watch);
+    }
+    return new StoreWatch() {
+      @Override
+      public CompletableFuture<Long> begun() {
+        return watch.begun();
+      }
+
+      @Override
+      public void close() {
+        watch.close();
+        synchronized (ShardClients.this) {
+          client.watches.remove(watch);
+        }
+      }
+    };
+  }
+
+  private void closeUnused() {
+    List<Client> unused;
+    synchronized (this) {
+      unused = open.stream().filter(client -> !client.used && client.watches.isEmpty()).toList();
+      unused.forEach(open::remove);
+      current.values().retainAll(open);
+      open.forEach(client -> client.used = false);
+      if (!open.isEmpty()) {
+        loop.schedule(IDLE.toNanos(), this::closeUnused);
+      }
+    }
+    unused.forEach(client -> client.store.close());
   }
 
   /** Completes when all shards answer. */
@@ -59,11 +148,12 @@ final class ShardClients {
   }
 
   void close() {
-    List<ConsistentStore<byte[], byte[]>> all;
+    List<Client> all;
     synchronized (this) {
-      all = new ArrayList<>(former);
-      clients.values().forEach(client -> all.add(client.store));
+      closed = true;
+      all = List.copyOf(open);
+      open.clear();
     }
-    all.forEach(ConsistentStore::close);
+    all.forEach(client -> client.store.close());
   }
 }

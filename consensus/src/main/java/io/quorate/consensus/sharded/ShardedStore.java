@@ -16,6 +16,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
+import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.codec.Codec;
 import java.time.Duration;
@@ -40,6 +41,7 @@ import java.util.function.UnaryOperator;
  * <p>Thread-safe. Futures complete and fail as those of {@link ConsistentStore} do.
  */
 public final class ShardedStore<K, V> implements AutoCloseable {
+  static final String LOOP = "sharded-stores";
   private static final int PAGE = 1_000;
 
   private final Environment environment;
@@ -69,7 +71,7 @@ public final class ShardedStore<K, V> implements AutoCloseable {
     this.name = Text.requireName("name", name);
     this.keys = Objects.requireNonNull(keys, "keys");
     this.values = Objects.requireNonNull(values, "values");
-    this.loop = environment.eventLoop("sharded-stores");
+    this.loop = environment.eventLoop(LOOP);
     this.members = new ShardMembers(environment, name);
     this.clients = new ShardClients(environment, name);
     this.locks = new LockBreaker(loop, this::shard);
@@ -274,13 +276,11 @@ public final class ShardedStore<K, V> implements AutoCloseable {
     }
     layout
         .first()
-        .whenComplete(
-            (now, failure) -> {
-              if (failure != null) {
-                watches.fail(failure);
-              } else {
-                watches.begin(watch(now, options, key, watches));
-              }
+        .thenAccept(now -> watches.begin(watch(now, options, key, watches)))
+        .exceptionally(
+            failure -> {
+              watches.fail(Failures.cause(failure));
+              return null;
             });
     return watches;
   }
@@ -297,7 +297,7 @@ public final class ShardedStore<K, V> implements AutoCloseable {
     List<StoreWatch> all = new ArrayList<>();
     for (int shard = 0; shard < now.shards(); shard++) {
       if (!oneShard || shard == now.shardOf(key.get())) {
-        all.add(clients.shard(now, shard).watch(stored, watches::accept));
+        all.add(clients.watch(now, shard, stored, watches::accept));
       }
     }
     return all;
@@ -427,12 +427,15 @@ public final class ShardedStore<K, V> implements AutoCloseable {
   private final class Work implements ShardHost.Leading {
     @Override
     public CompletableFuture<Void> endForming(ShardLayout forming) {
-      return clients.ready(forming).thenCompose(answered -> layout.formed());
+      return CompletableFuture.completedFuture(forming)
+          .thenCompose(clients::ready)
+          .thenCompose(answered -> layout.formed());
     }
 
     @Override
     public CompletableFuture<Void> complete(int shard, Scan.Item<byte[], byte[]> verdict) {
-      return locks.complete(shard, verdict);
+      return CompletableFuture.completedFuture(verdict)
+          .thenCompose(its -> locks.complete(shard, its));
     }
   }
 

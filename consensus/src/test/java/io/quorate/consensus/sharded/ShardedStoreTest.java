@@ -195,6 +195,45 @@ class ShardedStoreTest {
     assertThat(visited).hasSize(2_500);
   }
 
+  @Test
+  void a_closed_store_refuses_operations() {
+    form(3);
+
+    store(4).close();
+
+    assertThatThrownBy(() -> await(store(4).put("a", 1L)))
+        .hasCauseInstanceOf(RefusedException.class)
+        .hasMessageContaining("store accounts is closed");
+    assertThatThrownBy(() -> await(store(4).watch(WatchOptions.all(), event -> {}).begun()))
+        .hasMessageContaining("store accounts is closed");
+  }
+
+  @Test
+  void a_client_sends_nothing_to_shards_that_it_neither_uses_nor_watches() {
+    try (ShardCluster small = new ShardCluster(1, 3).form(1, OPTIONS)) {
+      ShardedStore<String, Long> client = small.client("client").service();
+      List<StoreEvent<String, Long>> events = new ArrayList<>();
+      small.await(client.watch(WatchOptions.key("a"), events::add).begun());
+      long[] messages = {0};
+      small.simulation.trace(
+          line -> messages[0] += line.contains(" NETWORK ") && line.contains("client") ? 1 : 0);
+      small.simulation.run(Duration.ofMinutes(1));
+      long idle = messages[0];
+
+      small.await(client.ready());
+      client.watch(WatchOptions.all(), event -> {}).close();
+      small.simulation.run(Duration.ofMinutes(5));
+      messages[0] = 0;
+      small.simulation.run(Duration.ofMinutes(1));
+
+      assertThat(messages[0]).isLessThan(idle + OPTIONS.shards());
+      small.await(client.put("b", 1L));
+      small.await(client.put("a", 1L));
+      small.simulation.run(Duration.ofSeconds(1));
+      assertThat(events).hasSize(1);
+    }
+  }
+
   /** The item with the layout. */
   private AgreedValue<byte[]> item() {
     return ConsistentStore.remote(
