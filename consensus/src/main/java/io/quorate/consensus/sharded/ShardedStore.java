@@ -42,7 +42,6 @@ import java.util.function.UnaryOperator;
  */
 public final class ShardedStore<K, V> implements AutoCloseable {
   static final String LOOP = "sharded-stores";
-  private static final int PAGE = 1_000;
 
   private final Environment environment;
   private final Codec<K> keys;
@@ -350,42 +349,8 @@ public final class ShardedStore<K, V> implements AutoCloseable {
    */
   public CompletableFuture<Long> forEach(Consumer<? super Scan.Item<K, V>> action) {
     Objects.requireNonNull(action, "action");
-    return on(now -> forEach(now, 0, new byte[0], 0, action));
-  }
-
-  /**
-   * As above, for the items from a stored key on.
-   *
-   * @param before the number of items before them
-   */
-  private CompletableFuture<Long> forEach(
-      ShardLayout now,
-      int shard,
-      byte[] from,
-      long before,
-      Consumer<? super Scan.Item<K, V>> action) {
-    if (shard == now.shards()) {
-      return CompletableFuture.completedFuture(before);
-    }
-    return access
-        .scan(
-            shard,
-            (store, items) -> store.scan(from, items, Read.LINEARIZABLE),
-            PAGE,
-            Read.LINEARIZABLE)
-        .thenCompose(
-            page -> {
-              items(page).forEach(action);
-              int count = page.items().size();
-              return count < PAGE
-                  ? forEach(now, shard + 1, new byte[0], before + count, action)
-                  : forEach(
-                      now,
-                      shard,
-                      StoredKey.after(StoredKey.key(page.items().get(count - 1).key())),
-                      before + count,
-                      action);
-            });
+    return on(
+        now -> new ShardVisit(access, now.shards(), page -> items(page).forEach(action)).run());
   }
 
   /** The nodes over which the store is spread; empty until it is formed. */
