@@ -6,6 +6,8 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.codec.MalformedException;
+import io.quorate.partitioning.MalformedPlacementException;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -92,10 +94,18 @@ final class AgreedLayout implements Registration {
               if (failure != null && !closed) {
                 loop.schedule(POLL_NANOS, this::look);
               } else if (failure == null && present.isPresent()) {
-                follow(ShardLayout.decode(present.get().value()));
+                follow(present.get().value());
               }
             },
             loop);
+  }
+
+  private void follow(byte[] encoded) {
+    try {
+      follow(ShardLayout.decode(encoded));
+    } catch (MalformedException | MalformedPlacementException e) {
+      unreadable = e;
+    }
   }
 
   private void follow(ShardLayout next) {

@@ -43,6 +43,9 @@ import java.util.function.UnaryOperator;
 public final class ShardedStore<K, V> implements AutoCloseable {
   static final String LOOP = "sharded-stores";
 
+  /** Leaves room for the number of a shard in the name of its group. */
+  private static final int MAX_NAME_LENGTH = 58;
+
   private final Environment environment;
   private final Codec<K> keys;
   private final Codec<V> values;
@@ -68,6 +71,10 @@ public final class ShardedStore<K, V> implements AutoCloseable {
       StoreOptions options) {
     this.environment = environment;
     this.name = Text.requireName("name", name);
+    if (name.length() > MAX_NAME_LENGTH) {
+      throw new IllegalArgumentException(
+          "name must have at most " + MAX_NAME_LENGTH + " characters, had " + name.length());
+    }
     this.keys = Objects.requireNonNull(keys, "keys");
     this.values = Objects.requireNonNull(values, "values");
     this.loop = environment.eventLoop(LOOP);
@@ -287,6 +294,11 @@ public final class ShardedStore<K, V> implements AutoCloseable {
   private List<StoreWatch> watch(
       ShardLayout now, WatchOptions<K> options, Optional<byte[]> key, ShardWatches<K, V> watches) {
     boolean oneShard = key.isPresent() && (!options.prefix() || now.hasGroup(key.get()));
+    if (options.fromIndex().isPresent() && !oneShard) {
+      throw new IllegalArgumentException(
+          "only a watch of one key or one group can begin at an index, since each shard has its"
+              + " own indexes");
+    }
     WatchOptions<byte[]> stored =
         new WatchOptions<>(
             key.map(bytes -> options.prefix() ? StoredKey.prefix(bytes) : StoredKey.value(bytes)),

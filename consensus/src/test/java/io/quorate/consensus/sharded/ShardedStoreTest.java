@@ -247,6 +247,36 @@ class ShardedStoreTest {
     }
   }
 
+  @Test
+  void a_watch_of_several_groups_cannot_begin_at_an_index() {
+    form(3);
+
+    StoreWatch watch = store(0).watch(WatchOptions.prefix("ad").from(5), event -> {});
+
+    assertThatThrownBy(() -> await(watch.begun()))
+        .hasCauseInstanceOf(IllegalArgumentException.class)
+        .hasMessageContaining("only a watch of one key or one group can begin at an index");
+  }
+
+  @Test
+  void a_name_must_leave_room_for_the_numbers_of_shards() {
+    Environment environment = nodes.get(4).environment();
+
+    assertThatThrownBy(
+            () ->
+                ShardedStore.remote(environment, "a".repeat(59), item(), Codec.STRING, Codec.LONG))
+        .hasMessage("name must have at most 58 characters, had 59");
+  }
+
+  @Test
+  void an_item_with_other_data_is_not_mistaken_for_a_store_that_is_not_formed() {
+    await(item().compareAndSet(0, Codec.STRING.encode("other data")));
+    simulation.run(Duration.ofSeconds(1));
+
+    assertThatThrownBy(() -> await(store(0).put("a", 1L)))
+        .hasMessageContaining("the layout of store accounts cannot be read");
+  }
+
   /** The item with the layout. */
   private AgreedValue<byte[]> item() {
     return ConsistentStore.remote(
