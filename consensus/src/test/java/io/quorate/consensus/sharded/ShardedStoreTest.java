@@ -226,6 +226,7 @@ class ShardedStoreTest {
     try (ShardCluster small = new ShardCluster(1, 3).form(1, OPTIONS)) {
       ShardedStore<String, Long> client = small.client("client").service();
       List<StoreEvent<String, Long>> events = new ArrayList<>();
+      small.await(client.put("a", 0L));
       small.await(client.watch(WatchOptions.key("a"), events::add).begun());
       long[] messages = {0};
       small.simulation.trace(
