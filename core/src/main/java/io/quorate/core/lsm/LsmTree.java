@@ -24,6 +24,9 @@ public final class LsmTree<V> implements AutoCloseable {
   /** Files are merged in slices, so that more urgent files are written in between. */
   private static final long SLICE_BYTES = 1 << 20;
 
+  /** A merge takes at most so many bytes of the disk for each byte that it leaves free. */
+  private static final int TAKEN_PER_LEFT = 7;
+
   private final RunFolder folder;
   private final ValueFormat<V> format;
   private final RunBlock block = new RunBlock();
@@ -357,12 +360,15 @@ public final class LsmTree<V> implements AutoCloseable {
   }
 
   private void mergeIfDue() {
-    if (merging || closed) {
-      return;
-    }
-    Optional<MergePolicy.Window> window =
-        MergePolicy.choose(runs.stream().map(SortedRun::size).toList());
-    if (window.isPresent()) {
+    merge(MergePolicy.choose(sizes()));
+  }
+
+  private List<MergePolicy.Size> sizes() {
+    return runs.stream().map(SortedRun::size).toList();
+  }
+
+  private void merge(Optional<MergePolicy.Window> window) {
+    if (window.isPresent() && !merging && !closed) {
       merging = true;
       int to = window.get().to();
       Merge merge = new Merge(runs.subList(window.get().from(), to), to == runs.size());
@@ -407,6 +413,7 @@ public final class LsmTree<V> implements AutoCloseable {
           writer.add(entries.key(), value);
         }
         if (writer.bytes() >= end) {
+          requireRoom();
           folder.write(() -> attempt(this::slice));
           return;
         }
@@ -421,6 +428,16 @@ public final class LsmTree<V> implements AutoCloseable {
       folder.own(() -> merged(inputs, merged));
     }
 
+    /** Ends the merge before it fills the disk, which would stop the writes of users. */
+    private void requireRoom() {
+      long usable = folder.storage.usableBytes();
+      if (usable < writer.bytes() / TAKEN_PER_LEFT) {
+        throw new StorageException(
+            StorageException.Problem.FULL,
+            "only " + usable + " bytes are left on the disk: delete data or enlarge the disk");
+      }
+    }
+
     private void attempt(Runnable work) {
       try {
         work.run();
@@ -430,13 +447,19 @@ public final class LsmTree<V> implements AutoCloseable {
           writer.abandon();
         }
         release();
-        folder.own(() -> merging = false);
+        folder.own(() -> notMerged(inputs));
       }
     }
 
     private void release() {
       inputs.forEach(SortedRun::release);
     }
+  }
+
+  /** Merges newer runs, which would pile up if the same merge failed after each flush. */
+  private synchronized void notMerged(List<SortedRun<V>> inputs) {
+    merging = false;
+    merge(MergePolicy.similar(sizes().subList(0, runs.indexOf(inputs.get(inputs.size() - 1)))));
   }
 
   private synchronized void merged(List<SortedRun<V>> inputs, SortedRun<V> run) {

@@ -27,8 +27,7 @@ final class MergePolicy {
   private MergePolicy() {}
 
   /**
-   * Returns all runs if there are too many deletions, or else the newest window of at least four
-   * runs none of which is more than twice as large as the average of the newer ones in the window.
+   * Returns all runs if there are too many deletions, or else {@linkplain #similar similar} ones.
    *
    * @param sizes the newest run first
    */
@@ -39,6 +38,14 @@ final class MergePolicy {
         return Optional.of(new Window(0, sizes.size()));
       }
     }
+    return similar(sizes);
+  }
+
+  /**
+   * Returns the newest window of at least four runs none of which is more than twice as large as
+   * the average of the newer ones in the window.
+   */
+  static Optional<Window> similar(List<Size> sizes) {
     for (int from = 0; from <= sizes.size() - MIN_RUNS; from++) {
       long sum = sizes.get(from).bytes();
       int to = from + 1;

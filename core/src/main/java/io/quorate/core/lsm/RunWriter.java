@@ -2,13 +2,17 @@ package io.quorate.core.lsm;
 
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.storage.Storage;
+import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageFile;
 import io.quorate.core.storage.StorageOutput;
 import java.util.Arrays;
 import java.util.zip.CRC32C;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Writes a {@link SortedRun}. All methods block; belongs to one thread at a time. */
 final class RunWriter<V> {
+  private static final Logger log = LoggerFactory.getLogger(RunWriter.class);
   private static final int BLOCK_BYTES = 8 << 10;
   private static final byte[] NO_KEY = {};
 
@@ -111,9 +115,13 @@ final class RunWriter<V> {
     return SortedRun.open(storage, directory, new RunFile(name, out.bytes(), crc), format);
   }
 
-  /** Deletes the unfinished file. */
+  /** Deletes the unfinished file, if the disk allows it. */
   void abandon() {
-    file.close();
-    storage.delete(path());
+    try {
+      file.close();
+      storage.delete(path());
+    } catch (StorageException e) {
+      log.warn("file not deleted, the next start deletes it file={}", path(), e);
+    }
   }
 }

@@ -3,7 +3,11 @@ package io.quorate.core.lsm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.Simulation;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.FaultyStorage;
 import io.quorate.core.storage.Storage;
@@ -232,6 +236,72 @@ class LsmTreeTest {
     assertThat(content(tree)).containsExactly("a=1", "b=2");
     assertThat(content(LsmTree.open(folder(storage), FORMAT, files))).containsExactly("a=1", "b=2");
     assertThat(runs()).hasSize(1);
+  }
+
+  @Test
+  void newer_runs_are_merged_while_the_oldest_one_cannot_be() {
+    RunFolder folder = folder(memory);
+    LsmTree<byte[]> tree = new LsmTree<>(folder, FORMAT);
+    for (int i = 0; i < 100; i++) {
+      tree.put(bytes("key-" + i), new byte[1_000]);
+    }
+    String oldest = "state/" + tree.flush().write().get(0).name();
+    finishAll();
+    try (StorageFile file = memory.open(oldest)) {
+      file.write(100, ByteBuffer.wrap(bytes("damage")));
+    }
+
+    for (int i = 0; i < 100; i++) {
+      tree.remove(bytes("key-" + i));
+      tree.flush().write();
+      finishAll();
+    }
+
+    assertThat(runs()).hasSizeLessThan(15);
+  }
+
+  @Test
+  void a_merge_leaves_room_on_the_disk_for_the_log() {
+    try (Simulation simulation = Simulation.seeded(1)) {
+      SimNode<Storage> node = simulation.node(NodeId.of("a"), Environment::storage);
+      Storage storage = node.service();
+      storage.createDirectories("state");
+      LsmTree<byte[]> tree = new LsmTree<>(folder(storage), FORMAT);
+      for (int i = 0; i < 400; i++) {
+        tree.put(bytes("key-" + i), new byte[100_000]);
+        if (i % 100 == 99) {
+          tree.flush().write();
+        }
+      }
+      node.disk().freeBytes(30 << 20);
+
+      while (!owner.isEmpty() || !writer.isEmpty()) {
+        (owner.isEmpty() ? writer : owner).poll().run();
+        assertThat(storage.usableBytes()).isGreaterThan(2 << 20);
+      }
+
+      assertThat(storage.list("state")).hasSize(4);
+      assertThat(tree.get(bytes("key-7"))).hasSize(100_000);
+    }
+  }
+
+  @Test
+  void a_merge_keeps_a_tombstone_while_an_older_run_has_the_key() {
+    LsmTree<byte[]> tree = new LsmTree<>(folder(memory), FORMAT);
+    for (int i = 0; i < 100; i++) {
+      tree.put(bytes("key-" + i), new byte[1_000]);
+    }
+    tree.flush().write();
+    finishAll();
+
+    for (int i = 0; i < 4; i++) {
+      tree.remove(bytes("key-" + i));
+      tree.flush().write();
+      finishAll();
+    }
+
+    assertThat(runs()).hasSize(2);
+    assertThat(tree.get(bytes("key-0"))).isNull();
   }
 
   @Test

@@ -100,6 +100,13 @@ class StoreOnDiskTest extends LocalStoreConformance {
     }
   }
 
+  private static void damageBlocks(Machine machine, String path) {
+    int blockBytes = machine.node.disk().visible(path).length * 3 / 4;
+    for (long at = 10; at < blockBytes; at += 1_000) {
+      machine.node.disk().flipBit(path, at * Byte.SIZE);
+    }
+  }
+
   @Test
   void keys_are_listed_by_their_hashes() {
     try (Machine machine = new Machine(2)) {
