@@ -199,9 +199,11 @@ final class DiskIndex implements Index, IndexFiles {
 
   @Override
   public boolean isNewest(Entry entry, long version) {
-    Place recent = places.getRecent(treeKey(entry.key()));
+    byte[] treeKey = treeKey(entry.key());
+    Place recent = places.getRecent(treeKey);
+    // A tree without files keeps no trace of a removed key.
     return recent == null
-        ? version == places.flushes()
+        ? version == places.flushes() && places.mayBeInFiles(treeKey)
         : recent.segment() == entry.segment && recent.offset() == entry.offset;
   }
 

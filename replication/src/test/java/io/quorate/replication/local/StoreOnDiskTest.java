@@ -108,6 +108,25 @@ class StoreOnDiskTest extends LocalStoreConformance {
   }
 
   @Test
+  void a_key_that_is_forgotten_while_it_is_read_stays_forgotten() {
+    try (Machine machine = new Machine(1)) {
+      LocalStore store = machine.store();
+      for (int i = 0; i < 20; i++) {
+        machine.putDurably(key(i), cell(i + 1, 100));
+      }
+
+      machine.onLoop(
+          () -> {
+            store.read(key(0));
+            store.forget(key(0));
+          });
+      machine.simulation.run(SECOND);
+
+      assertThat(machine.find(key(0))).isEmpty();
+    }
+  }
+
+  @Test
   void keys_are_listed_by_their_hashes() {
     try (Machine machine = new Machine(2)) {
       LocalStore store = machine.store();
