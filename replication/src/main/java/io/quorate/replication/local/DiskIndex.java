@@ -54,6 +54,9 @@ final class DiskIndex implements Index, IndexFiles {
   /** True until the log has been read. */
   private boolean isLoading = true;
 
+  /** True once a file of the index could not be read. */
+  private boolean isUnreadable;
+
   /** The entry of the empty key, which its user writes without looking it up. */
   private Optional<Entry> ofEmptyKey = Optional.empty();
 
@@ -141,8 +144,7 @@ final class DiskIndex implements Index, IndexFiles {
         return Optional.of(saved.get().position());
       } catch (StorageException e) {
         log.warn("index unreadable, the whole log is read directory={}", options.directory(), e);
-        places.close();
-        places = new LsmTree<>(folder, Place.FORMAT);
+        clear();
       }
     }
     folder.restore(List.of());
@@ -156,10 +158,43 @@ final class DiskIndex implements Index, IndexFiles {
     totals = saved.totals();
   }
 
-  /** The log has been read: the index belongs to the loop from now on. */
-  void start() {
+  /**
+   * Opens the index of {@code files}, which belongs to the loop afterwards. Blocks.
+   *
+   * @return the position at which the log continues
+   */
+  Position recover(SegmentFiles files) {
+    Position tail;
+    try {
+      tail = replay(files);
+    } catch (StorageException e) {
+      if (!isUnreadable) {
+        throw e;
+      }
+      log.warn("index unreadable, the whole log is read directory={}", options.directory(), e);
+      storage.delete(options.directory() + "/" + SavedIndex.FILE);
+      tail = replay(files);
+    }
     isLoading = false;
     owner.start();
+    return tail;
+  }
+
+  private Position replay(SegmentFiles files) {
+    try {
+      return Recovery.recover(files, this, this);
+    } catch (RuntimeException e) {
+      clear();
+      throw e;
+    }
+  }
+
+  private void clear() {
+    places.close();
+    places = new LsmTree<>(folder, Place.FORMAT);
+    totals = Totals.NONE;
+    ofEmptyKey = Optional.empty();
+    found(EMPTY, Optional.empty());
   }
 
   /** Reads the disk unless {@link #findAtOnce} has found the key. */
@@ -169,9 +204,18 @@ final class DiskIndex implements Index, IndexFiles {
       return ofEmptyKey.orElse(null);
     }
     if (!findAtOnce(key)) {
-      found(key, Optional.ofNullable(places.get(treeKey(key))));
+      found(key, Optional.ofNullable(read(key)));
     }
     return found.entry.orElse(null);
+  }
+
+  private Place read(Key key) {
+    try {
+      return places.get(treeKey(key));
+    } catch (StorageException e) {
+      isUnreadable = true;
+      throw e;
+    }
   }
 
   private void found(Key key, Optional<Place> place) {
@@ -265,7 +309,12 @@ final class DiskIndex implements Index, IndexFiles {
 
   /** Bounds the memory while the log is read. */
   private void spill() {
-    places.spill(recentBytes);
+    try {
+      places.spill(recentBytes);
+    } catch (StorageException e) {
+      // A node with a full disk must start, so that keys can be read and deleted.
+      log.warn("index not saved, it stays in memory directory={}", options.directory(), e);
+    }
     for (Optional<Runnable> task = owner.next(); task.isPresent(); task = owner.next()) {
       task.get().run();
     }

@@ -85,8 +85,7 @@ final class LogStructuredStore implements LocalStore {
       DiskIndex onDisk = new DiskIndex(environment, loop, options, reads);
       this.index = onDisk;
       this.saved = onDisk;
-      tail = Recovery.recover(files, index, saved);
-      onDisk.start();
+      tail = onDisk.recover(files);
       this.memory = Optional.empty();
     } else {
       HeapIndex inHeap = new HeapIndex(options.sorted());

@@ -100,10 +100,52 @@ class StoreOnDiskTest extends LocalStoreConformance {
     }
   }
 
+  @Test
+  void a_damaged_block_of_the_index_does_not_prevent_a_start_after_a_crash() {
+    try (Machine machine = new Machine(1)) {
+      machine.store();
+      for (int i = 0; i < 520; i++) {
+        machine.putDurably(key(i % 500), cell(i + 1, 100));
+      }
+      machine.node.kill();
+      machine.node.disk().paths().stream()
+          .filter(path -> path.contains("run-"))
+          .forEach(path -> damageBlocks(machine, path));
+
+      machine.node.restart();
+      machine.store();
+
+      for (int i = 20; i < 520; i++) {
+        assertThat(machine.read(key(i % 500))).contains(cell(i + 1, 100));
+      }
+    }
+  }
+
   private static void damageBlocks(Machine machine, String path) {
     int blockBytes = machine.node.disk().visible(path).length * 3 / 4;
     for (long at = 10; at < blockBytes; at += 1_000) {
       machine.node.disk().flipBit(path, at * Byte.SIZE);
+    }
+  }
+
+  @Test
+  void a_store_starts_although_its_disk_has_no_room_for_the_index() {
+    options = SMALL.withOnDisk(false);
+    try (Machine machine = new Machine(1)) {
+      machine.store();
+      for (int i = 0; i < 500; i++) {
+        machine.putDurably(key(i), cell(i + 1, 100));
+      }
+      machine.node.kill();
+      machine.node.disk().freeBytes(0);
+      options = SMALL;
+
+      machine.node.restart();
+      machine.store();
+
+      for (int i = 0; i < 500; i++) {
+        assertThat(machine.read(key(i))).contains(cell(i + 1, 100));
+      }
     }
   }
 
