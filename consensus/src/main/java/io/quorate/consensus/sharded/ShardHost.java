@@ -61,7 +61,7 @@ final class ShardHost {
   private final EventLoop loop;
   private final ShardMembers members;
   private final StoreOptions options;
-  private final Leading leading;
+  private final Clients clients;
   private final SortedMap<Integer, Replica> replicas = new TreeMap<>();
   private final SortedSet<Integer> deleting = new TreeSet<>();
 
@@ -73,8 +73,11 @@ final class ShardHost {
   private int rounds;
   private boolean closed;
 
-  /** The work of the leader of a shard that needs access to other shards. */
-  interface Leading {
+  /** The work that needs access to shards on other nodes. */
+  interface Clients {
+    /** Ends the rest of a shard, so that its leader finds a member that has lost its data. */
+    void wake(int shard);
+
     /** Marks a layout as formed once all its shards answer. */
     CompletableFuture<Void> endForming(ShardLayout layout);
 
@@ -112,13 +115,13 @@ final class ShardHost {
       EventLoop loop,
       ShardMembers members,
       StoreOptions options,
-      Leading leading) {
+      Clients clients) {
     this.raft = raft;
     this.name = name;
     this.loop = loop;
     this.members = members;
     this.options = options;
-    this.leading = leading;
+    this.clients = clients;
   }
 
   static String group(String name, int shard) {
@@ -171,6 +174,7 @@ final class ShardHost {
     for (int i = 0; i < missing.size() && received + i < MAX_RECEIVED; i++) {
       // A node that is added later must not form a group of its own.
       open(missing.get(i), List.of(), true);
+      clients.wake(missing.get(i));
     }
   }
 
@@ -269,7 +273,7 @@ final class ShardHost {
                     loop));
       }
     } else if (shard == 0 && layout.forming()) {
-      begin(replica, leading.endForming(layout));
+      begin(replica, clients.endForming(layout));
     } else if (!owners.get(0).equals(raft.self())) {
       begin(replica, node.transferTo(owners.get(0)));
     }
@@ -303,7 +307,7 @@ final class ShardHost {
                   found.items().stream().map(Scan.Item::version).collect(Collectors.toSet());
               for (Scan.Item<byte[], byte[]> verdict : found.items()) {
                 if (before.contains(verdict.version()) && LockBreaker.isCommit(verdict)) {
-                  leading
+                  clients
                       .complete(shard, verdict)
                       .exceptionally(
                           problem -> {

@@ -400,8 +400,14 @@ public final class ShardedStore<K, V> implements AutoCloseable {
     clients.close();
   }
 
-  /** Performs the work of the leaders of shards. */
-  private final class Work implements ShardHost.Leading {
+  /** Performs the work of the replicas on this node. */
+  private final class Work implements ShardHost.Clients {
+    @Override
+    public void wake(int shard) {
+      // A failure needs no handling: the host opens an empty replica again later.
+      CompletableFuture.completedFuture(shard).thenCompose(number -> shard(number).ready());
+    }
+
     @Override
     public CompletableFuture<Void> endForming(ShardLayout forming) {
       return CompletableFuture.completedFuture(forming)

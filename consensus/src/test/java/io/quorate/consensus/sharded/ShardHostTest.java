@@ -1,6 +1,7 @@
 package io.quorate.consensus.sharded;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.sim.SimNetwork;
@@ -141,6 +142,23 @@ class ShardHostTest {
       assertThat(cluster.await(members.knownBy(shard, List.of(id))))
           .as("shard %s of %s", shard, layout.owners(shard))
           .anyMatch(voters -> voters.contains(id));
+    }
+  }
+
+  @Test
+  void a_member_with_a_new_disk_receives_idle_shards_without_delay() {
+    try (ShardCluster cluster = new ShardCluster(3, 6)) {
+      ShardLayout layout = form(cluster, 3, 6, options(8, 3));
+      cluster.nodes.get(3).crash();
+      cluster.nodes.get(3).wipe();
+      cluster.simulation.run(Duration.ofSeconds(2));
+
+      cluster.nodes.get(3).restart();
+      cluster.simulation.run(Duration.ofSeconds(12));
+      cluster.nodes.get(4).crash();
+
+      assertVotes(cluster, layout, 3, shardsOf(layout, cluster.ids.get(3)));
+      cluster.await(cluster.store(0).ready());
     }
   }
 
