@@ -132,15 +132,24 @@ final class ShardMembers {
   private CompletableFuture<Integer> agrees(
       int shard, NodeId node, SortedSet<NodeId> members, SortedSet<NodeId> silent) {
     return request(shard, node)
-        .handle(
-            (voters, failure) -> {
-              if (failure != null) {
-                silent.add(node);
-              }
-              return failure != null || voters.isEmpty()
-                  ? 0
-                  : voters.equals(members) ? 1 : -members.size();
+        .thenCompose(
+            voters ->
+                voters.isEmpty() || voters.equals(members)
+                    ? CompletableFuture.completedFuture(voters.isEmpty() ? 0 : 1)
+                    : findSilent(shard, voters, silent).thenApply(done -> -members.size()))
+        .exceptionally(
+            failure -> {
+              silent.add(node);
+              return 0;
             });
+  }
+
+  /** Adds those of {@code voters} that do not answer to {@code silent}. */
+  private CompletableFuture<Void> findSilent(
+      int shard, SortedSet<NodeId> voters, SortedSet<NodeId> silent) {
+    return openedBy(shard, voters)
+        .thenAccept(
+            opened -> voters.stream().filter(node -> !opened.contains(node)).forEach(silent::add));
   }
 
   private CompletableFuture<SortedSet<NodeId>> ask(int shard, NodeId node) {

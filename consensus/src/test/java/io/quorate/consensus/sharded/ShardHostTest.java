@@ -163,6 +163,22 @@ class ShardHostTest {
   }
 
   @Test
+  void a_move_without_a_quorum_names_the_former_owners_that_it_needs() {
+    try (ShardCluster cluster = new ShardCluster(3, 6)) {
+      form(cluster, 3, 6, options(2, 3));
+      cluster.nodes.get(4).crash();
+      cluster.nodes.get(5).crash();
+      cluster.store(0).removeMember(cluster.ids.get(4), LIMIT);
+
+      CompletableFuture<Void> removed =
+          cluster.store(0).removeMember(cluster.ids.get(5), Duration.ofSeconds(10));
+
+      assertThatThrownBy(() -> cluster.await(removed))
+          .hasMessageContaining("no answer from [n4, n5]");
+    }
+  }
+
+  @Test
   void several_nodes_add_themselves_at_the_same_time() {
     try (ShardCluster cluster = new ShardCluster(4, 6).form(3, options(4, 3))) {
       List<CompletableFuture<Void>> added =
