@@ -156,7 +156,9 @@ final class LogStructuredStore implements LocalStore {
       indexFailure = Optional.of(e);
       log.error("index unreadable, a restart rebuilds it directory={}", options.directory(), e);
       saved.discard();
-      fail(e);
+      fail(
+          new StorageException(
+              e.problem(), e.getMessage() + "; restart this node to rebuild its index", e));
     }
   }
 
