@@ -33,8 +33,6 @@ final class AsyncAttempt<T, R> implements Attempt {
   private final int number;
   private final boolean hedge;
   final long startNanos;
-  /** Nanoseconds from the start to the deadline; {@code Long.MAX_VALUE} if there is none. */
-  private final long untilDeadline;
   /** Nanoseconds from the start; {@code Long.MAX_VALUE} if it may take for ever. */
   final long allowedNanos;
   /** Calls that had given up before; those since may be part of this attempt. */
@@ -48,6 +46,8 @@ final class AsyncAttempt<T, R> implements Attempt {
   private long pick;
   private boolean pickGoesOn;
   private long admission;
+  /** The token of a failure that the breaker counts if the call fails; else {@code REFUSED}. */
+  long uncounted;
   private long permit;
   private Outcome outcome = Outcome.IGNORED;
   /** Why the attempt was given up if its time was up; else null. */
@@ -65,7 +65,6 @@ final class AsyncAttempt<T, R> implements Attempt {
     this.number = number;
     this.hedge = hedge;
     this.startNanos = startNanos;
-    this.untilDeadline = untilDeadline;
     this.allowedNanos =
         p.timeoutNanos > 0 ? Math.min(p.timeoutNanos, untilDeadline) : untilDeadline;
     this.giveUps = p.retry == null ? 0 : GiveUps.count();
@@ -195,13 +194,9 @@ final class AsyncAttempt<T, R> implements Attempt {
     }
   }
 
-  /**
-   * Tells breaker and picker of an answer; by the one who has settled it.
-   *
-   * @param givenUp whether a guard further in has retried the failure already
-   */
-  void report(Outcome outcome, long nowNanos, Throwable failure, boolean givenUp) {
-    judge(outcome, nowNanos, failure, givenUp);
+  /** Tells breaker and picker of an answer; by the one who has settled it. */
+  void report(Outcome outcome, long nowNanos, Throwable failure) {
+    judge(outcome, nowNanos, failure);
     if (picker != null) {
       p.endPick(picker, pick, this.outcome, nowNanos);
     }
@@ -214,24 +209,22 @@ final class AsyncAttempt<T, R> implements Attempt {
    */
   void reportAbandoned(Outcome outcome, long nowNanos, Throwable lateness) {
     this.lateness = lateness;
-    judge(outcome, nowNanos, lateness, false);
+    judge(outcome, nowNanos, lateness);
     if (picker != null) {
       pickGoesOn = !p.abandonPick(picker, pick, this.outcome, nowNanos);
     }
   }
 
-  private void judge(Outcome outcome, long nowNanos, Throwable failure, boolean givenUp) {
+  private void judge(Outcome outcome, long nowNanos, Throwable failure) {
     Outcome forCallee = p.outcomeForCallee(outcome, failure);
     this.outcome = forCallee;
     cancelTimer.run();
     if (p.breaker != null) {
-      Outcome counted = forCallee;
       if (forCallee == Outcome.FAILURE) {
-        long remainingNanos = untilDeadline - (nowNanos - startNanos);
-        counted =
-            p.outcomeForBreaker(picker, pick, number, remainingNanos, failure, givenUp);
+        uncounted = p.reportFailure(admission, picker, pick, failure);
+      } else {
+        p.breaker.settle(admission, forCallee, nowNanos);
       }
-      p.breaker.settle(admission, counted, nowNanos);
     }
     p.attempted(outcome, nowNanos - startNanos, failure);
   }

@@ -1,5 +1,7 @@
 package io.quorate.resilience;
 
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -20,6 +22,15 @@ import java.util.concurrent.atomic.AtomicReference;
  */
 final class AsyncCall<T, R> extends CallResult<R> {
   private static final int TURN = 1 << 30;
+  private static final VarHandle UNCOUNTED;
+
+  static {
+    try {
+      UNCOUNTED = MethodHandles.lookup().findVarHandle(AsyncCall.class, "uncounted", long.class);
+    } catch (ReflectiveOperationException e) {
+      throw new ExceptionInInitializerError(e);
+    }
+  }
 
   /**
    * An attempt that has failed.
@@ -58,6 +69,8 @@ final class AsyncCall<T, R> extends CallResult<R> {
   /** True if a call further out holds permits until this one's work has ended. */
   private volatile boolean counted;
   private volatile boolean gaveUp;
+  /** {@link AsyncAttempt#uncounted} of the last attempt that was sent and is settled. */
+  private volatile long uncounted;
 
   private AsyncCall(
       Pipeline p,
@@ -363,8 +376,10 @@ final class AsyncCall<T, R> extends CallResult<R> {
             ? new BadResultException(p.name, result)
             : thrown == null ? null : Failures.unwrapped(thrown);
     long nowNanos = p.clock.getAsLong();
-    boolean givenUp = failure != null && wasGivenUp(attempt, failure);
-    attempt.report(outcome, nowNanos, failure, givenUp);
+    attempt.report(outcome, nowNanos, failure);
+    if (outcome == Outcome.FAILURE || !(failure instanceof RejectedException)) {
+      supersede(attempt);
+    }
     endWithWork(attempt, nowNanos);
     if (failure == null) {
       if (attempts > 1) {
@@ -375,9 +390,23 @@ final class AsyncCall<T, R> extends CallResult<R> {
     } else if (outcome == Outcome.SUCCESS && !p.retriesAnyOutcome()) {
       fail(failure);
     } else {
-      failed(failure, outcome, givenUp);
+      failed(failure, outcome, wasGivenUp(attempt, failure));
     }
     return null;
+  }
+
+  /** Makes {@code attempt} the one by which the breaker counts this call. */
+  private void supersede(AsyncAttempt<T, R> attempt) {
+    if (uncounted != attempt.uncounted) {
+      uncounted = attempt.uncounted;
+    }
+  }
+
+  /** Lets the breaker count the failure of the last attempt, since no other attempt follows. */
+  private void countFailure() {
+    if (uncounted != CircuitBreaker.REFUSED) {
+      p.countFailure((long) UNCOUNTED.getAndSet(this, CircuitBreaker.REFUSED));
+    }
   }
 
   /** Returns whether a guard further in has retried {@code failure} within {@code attempt}. */
@@ -421,6 +450,7 @@ final class AsyncCall<T, R> extends CallResult<R> {
     Throwable failure = new TimedOutException(p.name, byDeadline, attempt.allowedNanos);
     Outcome outcome = p.outcomeOf(null, failure);
     attempt.reportAbandoned(outcome, p.clock.getAsLong(), failure);
+    supersede(attempt);
     attempt.stop(counted, () -> ended(attempt, p.clock.getAsLong()));
     failed(failure, outcome, false);
   }
@@ -451,6 +481,7 @@ final class AsyncCall<T, R> extends CallResult<R> {
   }
 
   private void giveUp(Throwable last) {
+    countFailure();
     gaveUp = attempts > 1;
     Throwable told = p.lastWord(last, earlier, attempts);
     if (gaveUp) {
@@ -468,6 +499,7 @@ final class AsyncCall<T, R> extends CallResult<R> {
       p.refund(attempts + 1);
     }
     stopOthers(lateness(result, failure));
+    countFailure();
     if (working.get() == 0) {
       idle.complete(null);
     }
@@ -488,6 +520,7 @@ final class AsyncCall<T, R> extends CallResult<R> {
           p.timeouts.increment();
         }
         attempt.reportAbandoned(outcome, p.clock.getAsLong(), lateness);
+        supersede(attempt);
         attempt.stop(counted, () -> ended(attempt, p.clock.getAsLong()));
       }
     }

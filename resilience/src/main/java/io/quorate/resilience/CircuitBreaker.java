@@ -184,6 +184,16 @@ public final class CircuitBreaker implements Measured {
     }
   }
 
+  /** Counts a call as failed that has been passed to {@link #ignore}. To be called at most once. */
+  void failureAfterIgnore(long token) {
+    Phase now = phase;
+    if (now instanceof Phase.HalfOpen halfOpen && now.isOf(token)) {
+      settleProbe(halfOpen, true, now.options.failurePercent());
+    } else {
+      settle(now, token, true, clock.getAsLong());
+    }
+  }
+
   /** Settles {@code token} by a reading of this breaker's clock that the caller has taken. */
   public void settle(long token, Outcome outcome, long nowNanos) {
     if (outcome == Outcome.IGNORED) {

@@ -199,26 +199,32 @@ final class Pipeline {
   }
 
   /**
-   * The outcome of attempt {@code number}, which has failed, as the breaker counts it. A call counts
-   * once, by its last attempt: the service works if a repeated call succeeds. When a replica with
-   * many calls restarts, only the first failures count.
+   * Reports a failed attempt to the breaker. A call with retries counts once, when it has failed:
+   * the service works if a repeated call succeeds. When a replica with many calls restarts, only
+   * the first failures count.
    *
-   * @param remainingNanos until the deadline
-   * @param givenUp whether a guard further in has retried the failure already
+   * @return the token for {@link #countFailure} if the call fails; {@link CircuitBreaker#REFUSED} if
+   *     nothing is left to count
    */
-  Outcome outcomeForBreaker(
-      Picker<?> picker,
-      long pick,
-      int number,
-      long remainingNanos,
-      Throwable thrown,
-      boolean givenUp) {
-    Throwable failure = thrown == null ? null : Failures.unwrapped(thrown);
-    if (!givenUp && isRepeated(number, remainingNanos, failure) || isSuspect(picker, pick)) {
-      return Outcome.IGNORED;
+  long reportFailure(long admission, Picker<?> picker, long pick, Throwable thrown) {
+    if (isSuspect(picker, pick)) {
+      breaker.ignore(admission);
+      return CircuitBreaker.REFUSED;
     }
-    breaker.failedWith(failure);
-    return Outcome.FAILURE;
+    breaker.failedWith(thrown == null ? null : Failures.unwrapped(thrown));
+    if (retry == null) {
+      breaker.failure(admission);
+      return CircuitBreaker.REFUSED;
+    }
+    breaker.ignore(admission);
+    return admission;
+  }
+
+  /** Counts the last attempt of a failed call, by the token from {@link #reportFailure}. */
+  void countFailure(long uncounted) {
+    if (uncounted != CircuitBreaker.REFUSED) {
+      breaker.failureAfterIgnore(uncounted);
+    }
   }
 
   private boolean isSuspect(Picker<?> picker, long pick) {
@@ -226,20 +232,6 @@ final class Pipeline {
       return picker != null && picker.isSuspect(pick);
     } catch (RuntimeException | Error e) {
       log.warn("picker failed to judge a pick guard={}", name, e);
-      return false;
-    }
-  }
-
-  /** Returns whether another attempt follows, however long the random pause before it is. */
-  private boolean isRepeated(int number, long remainingNanos, Throwable failure) {
-    if (retry == null || number >= retry.maxAttempts() || !budget.isLeft()) {
-      return false;
-    }
-    try {
-      return isRetryable(failure, Outcome.FAILURE)
-          && retry.delayNanos(number + 1, failure, 1) < remainingNanos;
-    } catch (RuntimeException e) {
-      // A predicate or back-off of the user's has thrown: the call ends.
       return false;
     }
   }

@@ -16,6 +16,16 @@ final class SyncCall {
     }
   }
 
+  /** Carries the failure of an attempt that the breaker counts unless another attempt is sent. */
+  private static final class Uncounted extends RuntimeException {
+    final long admission;
+
+    Uncounted(Throwable cause, long admission) {
+      super(null, cause, false, false);
+      this.admission = admission;
+    }
+  }
+
   private SyncCall() {}
 
   /**
@@ -52,6 +62,7 @@ final class SyncCall {
     long nowNanos = startNanos;
     Tried<T> tried = p.noneTried();
     List<Throwable> earlier = List.of();
+    long uncounted = CircuitBreaker.REFUSED;
     for (int number = 1; ; number++) {
       long giveUps = p.retry == null ? 0 : GiveUps.count();
       T target = null;
@@ -69,11 +80,17 @@ final class SyncCall {
         }
         long untilDeadline = bounded ? endNanos - nowNanos : Long.MAX_VALUE;
         return attempt(
-            p, timed, untilDeadline, picker, pick, target, work, number, nowNanos, held, giveUps);
+            p, timed, untilDeadline, picker, pick, target, work, number, nowNanos, held);
+      } catch (Uncounted failure) {
+        thrown = failure.getCause();
+        uncounted = failure.admission;
       } catch (Throwable failure) {
         thrown = failure;
+        boolean isSent = !(Failures.unwrapped(failure) instanceof RejectedException);
+        uncounted = isSent ? CircuitBreaker.REFUSED : uncounted;
       }
       if (!goesOn(p, bounded, endNanos, number, thrown, giveUps)) {
+        p.countFailure(uncounted);
         throw Failures.<RuntimeException>sneak(
             thrown instanceof BrokenPart
                 ? thrown.getCause()
@@ -211,8 +228,7 @@ final class SyncCall {
       Object work,
       int number,
       long nowNanos,
-      long held,
-      long giveUps)
+      long held)
       throws Exception {
     long admission = CircuitBreaker.REFUSED;
     long permit = held;
@@ -260,22 +276,22 @@ final class SyncCall {
       } else if (permit > 0) {
         p.endOwnPermit(permit, started, forCallee, endNanos);
       }
+      long uncounted = CircuitBreaker.REFUSED;
       if (admission != CircuitBreaker.REFUSED) {
-        Outcome counted = forCallee;
         if (forCallee == Outcome.FAILURE) {
-          boolean givenUp =
-              p.retry != null && GiveUps.areWithin(Failures.unwrapped(failure), giveUps);
-          long remainingNanos = untilDeadline - (endNanos - nowNanos);
-          counted =
-              p.outcomeForBreaker(picker, pick, number, remainingNanos, failure, givenUp);
+          uncounted = p.reportFailure(admission, picker, pick, failure);
+        } else {
+          settle(p.breaker, admission, forCallee, timed, endNanos);
         }
-        settle(p.breaker, admission, counted, timed, endNanos);
       }
       if (picker != null) {
         p.endPick(picker, pick, forCallee, endNanos);
       }
       if (started && timed) {
         p.attempted(outcome, endNanos - nowNanos, failure);
+      }
+      if (uncounted != CircuitBreaker.REFUSED) {
+        throw new Uncounted(failure, uncounted);
       }
     }
   }
@@ -286,8 +302,6 @@ final class SyncCall {
       breaker.settle(admission, outcome, nowNanos);
     } else if (outcome == Outcome.SUCCESS) {
       breaker.success(admission);
-    } else if (outcome == Outcome.FAILURE) {
-      breaker.failure(admission);
     } else {
       breaker.ignore(admission);
     }
