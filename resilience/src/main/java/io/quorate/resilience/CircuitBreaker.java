@@ -352,7 +352,7 @@ public final class CircuitBreaker implements Measured {
                 clock);
         return holding == LeasedSlots.NONE
             ? REFUSED
-            : halfOpen.probe(holding);
+            : halfOpen.probe(holding, nowNanos);
       } else if (now instanceof Phase.Forced forced) {
         return forced.state() == State.FORCED_OPEN ? REFUSED : now.token(0, 0);
       } else {

@@ -219,35 +219,36 @@ abstract class Phase {
     /** The time without calls after which an outage says nothing about the callee. */
     private static final long OUTDATED_NANOS = 600_000_000_000L;
 
-    final long sinceNanos;
     final LeasedSlots probes;
     /** Probes that are out for longer than a lease; other probes have their places. */
     private final Set<Long> overdue = ConcurrentHashMap.newKeySet();
     final AtomicInteger successes = new AtomicInteger();
     private final AtomicInteger failures = new AtomicInteger();
-    private volatile boolean isProbed;
+
+    /** The end of the open time, or of the lease of the latest probe. */
+    private volatile long quietSinceNanos;
 
     HalfOpen(
         int epoch, int streak, long openings, long sinceNanos, CircuitBreakerOptions options) {
       super(epoch, streak, openings, options);
-      this.sinceNanos = sinceNanos;
+      this.quietSinceNanos = sinceNanos;
       this.probes = new LeasedSlots(options.probes(), overdue);
     }
 
     @Override
     Phase with(CircuitBreakerOptions changed, long nowNanos, LongSupplier clock) {
-      return new HalfOpen(epoch + 1, streak, openings, sinceNanos, changed);
+      return new HalfOpen(epoch + 1, streak, openings, quietSinceNanos, changed);
     }
 
     /** Returns the token of the probe in the place {@code holding}. */
-    long probe(long holding) {
-      isProbed = true;
+    long probe(long holding, long nowNanos) {
+      quietSinceNanos = nowNanos + options.probeLease().toNanos();
       return token(LeasedSlots.slot(holding), LeasedSlots.tick(holding));
     }
 
     /** Returns whether there has been no call for long: then most of the next ones would fail. */
     boolean isOutdated(long nowNanos) {
-      return !isProbed && nowNanos - sinceNanos > OUTDATED_NANOS;
+      return nowNanos - quietSinceNanos > OUTDATED_NANOS;
     }
 
     /**

@@ -249,6 +249,16 @@ class CircuitBreakerTest {
   }
 
   @Test
+  void a_single_probe_before_a_long_time_without_calls_does_not_keep_it_half_open() {
+    halfOpen(breaker, time);
+    breaker.success(breaker.tryAcquire());
+    time.advance(1800 * SECOND);
+
+    assertThat(breaker.tryAcquire()).isNotEqualTo(REFUSED);
+    assertThat(breaker.state()).isEqualTo(CLOSED);
+  }
+
+  @Test
   void a_clock_that_steps_forward_an_hour_ends_the_open_time() {
     fail(breaker, 4);
 
