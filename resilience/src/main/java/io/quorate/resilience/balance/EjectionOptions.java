@@ -13,7 +13,8 @@ import java.time.Duration;
  * @param minSuccessRate success rate that ejects when it is lower, relative to the success rate of
  *     the other replicas: a failure that all share ejects none; 0 to 1
  * @param minCalls calls over which the success rate is judged; at least 1
- * @param maxEjectedShare share of the replicas that may be ejected at once, rounded down; 0 to 1
+ * @param maxEjectedShare share of the replicas that may be ejected at once, rounded down; 0 to 1.
+ *     If a further replica fails, the ejected ones are tried again after {@code firstEjection}
  * @param firstEjection how long the first ejection lasts; it doubles each time that the replica
  *     fails again, so that a dead one is tried less and less often
  * @param longestEjection bound of the doubling. An ejection also ends after 20,000 calls to all

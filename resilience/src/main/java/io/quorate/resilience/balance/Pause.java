@@ -88,6 +88,11 @@ final class Pause {
     trialNanos = nowNanos + Math.max(betweenTrialsNanos, TRIAL_PARTS * tookNanos);
   }
 
+  /** Returns whether the pause has lasted as long as a first one. */
+  boolean mayEnd(long nowNanos) {
+    return nanos - (untilNanos - nowNanos) >= firstNanos;
+  }
+
   /** Ends the pause early. */
   void end(long nowNanos) {
     nanos -= untilNanos - nowNanos;
@@ -106,8 +111,7 @@ final class Pause {
 
   /** Ends the pause if it has lasted for {@link #MAX_CALLS} and as long as a first one. */
   void endAfterManyCalls(long calls, long nowNanos) {
-    long leftNanos = untilNanos - nowNanos;
-    if ((calls - callsBefore & Member.COUNT_MASK) >= MAX_CALLS && nanos - leftNanos >= firstNanos) {
+    if ((calls - callsBefore & Member.COUNT_MASK) >= MAX_CALLS && mayEnd(nowNanos)) {
       end(nowNanos);
     }
   }

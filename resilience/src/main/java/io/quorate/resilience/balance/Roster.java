@@ -386,7 +386,7 @@ final class Roster<T> {
           } else if (member.ejected) {
             endTrial(member, tookNanos, nowNanos);
           } else {
-            ejectLocked(member, true, tookNanos, nowNanos);
+            ejectOrTryOthers(member, true, tookNanos, nowNanos);
           }
         });
   }
@@ -402,9 +402,27 @@ final class Roster<T> {
     change(
         nowNanos -> {
           if (Outliers.isFailing(member, members.values(), ejection.consecutiveFailures())) {
-            ejectLocked(member, false, 0, nowNanos);
+            ejectOrTryOthers(member, false, 0, nowNanos);
           }
         });
+  }
+
+  /**
+   * Ejects a member. If too many are ejected already, ends their pauses instead: they may have
+   * recovered, while this member is known to fail.
+   */
+  private void ejectOrTryOthers(
+      Member<T> member, boolean failedAgain, long tookNanos, long nowNanos) {
+    ejectLocked(member, failedAgain, tookNanos, nowNanos);
+    if (member.ejected || member.removed) {
+      return;
+    }
+    for (Member<T> other : members.values()) {
+      if (other.ejected && other.pause.mayEnd(nowNanos)) {
+        other.pause.end(nowNanos);
+        readmit(other, nowNanos);
+      }
+    }
   }
 
   /**

@@ -124,4 +124,32 @@ class UnrelatedFailuresTest {
 
     assertThat(failed).isLessThan(40);
   }
+
+  @Test
+  void a_recovered_replica_takes_over_when_the_other_one_goes_down() {
+    LoadBalancer<String> balancer = replicas("r", 2);
+
+    failuresWhileDown(balancer, "r0", 600);
+    failuresWhileDown(balancer, "r1", 2);
+
+    assertThat(failuresWhileDown(balancer, "r1", 60)).as("of 600 calls").isLessThan(15);
+  }
+
+  /** Sends ten calls a second without retries, and returns how many of them fail. */
+  private int failuresWhileDown(LoadBalancer<String> balancer, String down, int seconds) {
+    Guard guard = Guard.named("service").time(time, time).seed(1).build();
+    int failed = 0;
+    for (int i = 0; i < 10 * seconds; i++) {
+      time.runFor(100 * MILLI);
+      CompletableFuture<String> answer =
+          guard.callAsync(
+              balancer,
+              (replica, attempt) ->
+                  replica.equals(down)
+                      ? CompletableFuture.failedFuture(new SocketException("refused"))
+                      : CompletableFuture.completedFuture("answer"));
+      failed += answer.isCompletedExceptionally() ? 1 : 0;
+    }
+    return failed;
+  }
 }
