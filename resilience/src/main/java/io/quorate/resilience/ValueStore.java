@@ -184,14 +184,8 @@ interface ValueStore<K, V> {
 
     @Override
     public void clear() {
-      clear(recent);
-      clear(lasting);
-    }
-
-    private void clear(Order<K> queue) {
-      for (Order.Place<K> place = queue.poll(); place != null; place = queue.poll()) {
-        map.remove(place.element);
-      }
+      // Not by the queues: a key is in neither of them while another thread moves it.
+      map.keySet().forEach(this::remove);
     }
 
     @Override
