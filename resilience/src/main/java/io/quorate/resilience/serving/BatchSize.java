@@ -27,7 +27,7 @@ final class BatchSize {
   private long batches;
   private double typicalNanos;
 
-  /** An upper bound for the time that one row takes: that of the last single one, or less. */
+  /** An upper bound for the time that one request takes: that of the last single one, or less. */
   private long singleNanos = Long.MAX_VALUE;
 
   BatchSize(BatchOptions options) {
@@ -47,9 +47,10 @@ final class BatchSize {
   /**
    * Records a batch.
    *
+   * @param count the number of rows in all requests
    * @param most the largest number of rows that the model takes
    */
-  void computed(int count, long tookNanos, int most) {
+  void computed(int requests, int count, long tookNanos, int most) {
     // One slow batch, such as the first of a model or one during a pause of the JVM, changes
     // little.
     double sample = batches == 0 ? tookNanos : Math.min(tookNanos, 2 * typicalNanos + LEAST_NANOS);
@@ -58,17 +59,18 @@ final class BatchSize {
     if (tooLarge < Integer.MAX_VALUE && batches % RETRY_BATCHES == 0) {
       tooLarge++;
     }
-    singleNanos = count == 1 ? tookNanos : Math.min(singleNanos, tookNanos);
+    singleNanos = requests == 1 ? tookNanos : Math.min(singleNanos, tookNanos);
+    int perRequest = count / requests;
     if (tookNanos > limitNanos()) {
       rows = Math.max(1, rows * SMALLER);
-    } else if (count >= rows(most)) {
-      rows = Math.min(Math.min(options.maxRows(), tooLarge - 1), rows + 1);
+    } else if (count > rows(most) - perRequest) {
+      rows = Math.min(Math.min(options.maxRows(), tooLarge - 1), rows + perRequest);
     }
   }
 
   /**
-   * The time that a batch may take. A model may need more than the target for a single row. Smaller
-   * batches would not help then: requests would only wait longer for their turn.
+   * The time that a batch may take. A model may need more than the target for a single request.
+   * Smaller batches would not help then: requests would only wait longer for their turn.
    */
   private long limitNanos() {
     return Math.max(options.target().toNanos(), 2 * Math.min(singleNanos, Long.MAX_VALUE / 2));

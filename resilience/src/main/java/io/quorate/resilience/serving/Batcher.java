@@ -310,7 +310,7 @@ public final class Batcher<I, O> implements AutoCloseable {
       }
       return;
     }
-    size.computed(rows, clock.getAsLong() - beganNanos, maxRows);
+    size.computed(requests.size(), rows, clock.getAsLong() - beganNanos, maxRows);
     if (whole != null && ++whole.goodHalves == 2) {
       size.tooLarge(whole.rows);
     }

@@ -386,4 +386,12 @@ class BatcherTest {
     assertThatThrownBy(() -> small.submit("d", Deadline.none()).join())
         .hasMessageContaining("small is closed");
   }
+
+  @Test
+  void requests_of_several_rows_are_computed_together() {
+    IntStream.range(0, 100).forEach(i -> batcher.submit("a+b+c+d+e+f+g+h", Deadline.none()));
+    time.run();
+
+    assertThat(model.batches).hasSizeLessThan(20).allMatch(batch -> batch.size() <= 8);
+  }
 }
