@@ -10,7 +10,9 @@ final class BatchSize {
   /** Batches that must have been computed before the estimate is used. */
   private static final int MIN_BATCHES = 10;
 
-  /** Batches after which one more row than before is tried. */
+  /**
+   * Batches after which a size that has failed is tried again: the failure may have been transient.
+   */
   private static final int RETRY_BATCHES = 100;
 
   /** Lets an estimate of zero grow. */
@@ -56,8 +58,8 @@ final class BatchSize {
     double sample = batches == 0 ? tookNanos : Math.min(tookNanos, 2 * typicalNanos + LEAST_NANOS);
     typicalNanos = batches == 0 ? sample : (typicalNanos + sample) / 2;
     batches++;
-    if (tooLarge < Integer.MAX_VALUE && batches % RETRY_BATCHES == 0) {
-      tooLarge++;
+    if (batches % RETRY_BATCHES == 0) {
+      tooLarge = Integer.MAX_VALUE;
     }
     singleNanos = requests == 1 ? tookNanos : Math.min(singleNanos, tookNanos);
     int perRequest = count / requests;

@@ -394,4 +394,26 @@ class BatcherTest {
 
     assertThat(model.batches).hasSizeLessThan(20).allMatch(batch -> batch.size() <= 8);
   }
+
+  @Test
+  void batches_grow_again_after_a_transient_failure() {
+    List<Integer> sizes = new ArrayList<>();
+    Batcher<Integer, Integer> flaky =
+        Batcher.of(
+            "flaky",
+            inputs -> {
+              sizes.add(inputs.size());
+              if (sizes.size() == 2) {
+                throw new IllegalStateException("device busy");
+              }
+              return inputs;
+            },
+            BatchOptions.defaults(),
+            time,
+            time);
+    IntStream.range(0, 4_000).forEach(i -> flaky.submit(i, Deadline.none()));
+    time.run();
+
+    assertThat(sizes).hasSizeLessThan(250).contains(64);
+  }
 }
