@@ -43,6 +43,9 @@ public final class Batcher<I, O> implements AutoCloseable {
     final Model<I, O> next;
     final CompletableFuture<O> answer = new CompletableFuture<>();
 
+    /** True if the request has left the queue, or is just being taken from it. */
+    volatile boolean isTaken;
+
     /** True if the model has been called with this request. */
     volatile boolean isBegun;
 
@@ -167,16 +170,35 @@ public final class Batcher<I, O> implements AutoCloseable {
     }
     Request<I, O> request = new Request<>(input, rows, deadline, null);
     long remainingNanos = deadline.remainingNanos();
-    if (remainingNanos < Long.MAX_VALUE) {
-      Runnable cancel = timer.schedule(remainingNanos, () -> expire(request));
-      request.answer.whenComplete((value, failure) -> cancel.run());
-    }
+    Runnable cancel =
+        remainingNanos < Long.MAX_VALUE
+            ? timer.schedule(remainingNanos, () -> expire(request))
+            : () -> {};
+    request.answer.whenComplete(
+        (value, failure) -> {
+          cancel.run();
+          // A request that has expired or was cancelled makes room at once, however slow the model
+          // is.
+          if (!request.isTaken && take(request) && !closed) {
+            dropped.increment();
+          }
+        });
     queue.add(request);
     if (closed) {
       request.answer.completeExceptionally(refusal());
     }
     steps.start();
     return request.answer;
+  }
+
+  /** Removes a request from the queue; true for one caller only. */
+  private boolean take(Request<I, O> request) {
+    request.isTaken = true;
+    boolean isRemoved = queue.remove(request);
+    if (isRemoved) {
+      waiting.decrementAndGet();
+    }
+    return isRemoved;
   }
 
   private void expire(Request<I, O> request) {
@@ -241,6 +263,7 @@ public final class Batcher<I, O> implements AutoCloseable {
         half.requests().forEach(request -> request.answer.completeExceptionally(reason));
       }
       for (Request<I, O> request = queue.poll(); request != null; request = queue.poll()) {
+        request.isTaken = true;
         if (request.next == null) {
           waiting.decrementAndGet();
         }
@@ -260,9 +283,7 @@ public final class Batcher<I, O> implements AutoCloseable {
     for (Request<I, O> next = queue.peek();
         next != null && next.next == null && (rows == 0 || rows + next.rows <= most);
         next = queue.peek()) {
-      queue.remove();
-      waiting.decrementAndGet();
-      if (isWorthIt(next, rows > 0 || !queue.isEmpty(), completions)) {
+      if (take(next) && isWorthIt(next, rows > 0 || !queue.isEmpty(), completions)) {
         batch.add(next);
         rows += next.rows;
       }

@@ -416,4 +416,20 @@ class BatcherTest {
 
     assertThat(sizes).hasSizeLessThan(250).contains(64);
   }
+
+  @Test
+  void requests_whose_callers_have_gone_make_room_while_the_model_is_busy() {
+    Batcher<String, Integer> small =
+        Batcher.of("small", model, BatchOptions.defaults().withMaxWaiting(2), time, time);
+    small.submit("expires", in(5));
+    small.submit("cancelled", Deadline.none()).cancel(true);
+    time.pass(10 * ManualTime.MILLI);
+
+    small.submit("a", Deadline.none());
+    small.submit("b", Deadline.none());
+    time.run();
+
+    assertThat(small.computed()).isEqualTo(2);
+    assertThat(small.dropped()).isEqualTo(2);
+  }
 }
