@@ -7,6 +7,12 @@ package io.quorate.resilience.serving;
 final class BatchSize {
   private static final double SMALLER = 0.9;
 
+  /**
+   * Under overload, the oldest requests are always close to their deadlines. Without a margin, each
+   * batch that takes longer than usual would be wasted.
+   */
+  private static final double OVERLOAD_MARGIN = 1.5;
+
   /** Batches that must have been computed before the estimate is used. */
   private static final int MIN_BATCHES = 10;
 
@@ -41,9 +47,14 @@ final class BatchSize {
     return Math.min((int) rows, most);
   }
 
-  /** Returns whether a batch usually takes longer than {@code remainingNanos}. */
-  boolean isTooSlowFor(long remainingNanos) {
-    return batches >= MIN_BATCHES && remainingNanos <= typicalNanos;
+  /**
+   * Returns whether a batch is likely to take longer than {@code remainingNanos}.
+   *
+   * @param waiting the number of other requests that could take the place in the batch
+   */
+  boolean isTooSlowFor(long remainingNanos, int waiting) {
+    double margin = waiting >= rows ? OVERLOAD_MARGIN : 1;
+    return batches >= MIN_BATCHES && remainingNanos <= margin * typicalNanos;
   }
 
   /**

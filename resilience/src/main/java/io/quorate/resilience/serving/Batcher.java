@@ -298,7 +298,7 @@ public final class Batcher<I, O> implements AutoCloseable {
       return false;
     }
     long remainingNanos = request.deadline.remainingNanos();
-    if (remainingNanos > 0 && !(othersWait && size.isTooSlowFor(remainingNanos))) {
+    if (remainingNanos > 0 && !(othersWait && size.isTooSlowFor(remainingNanos, waiting.get()))) {
       return true;
     }
     dropped.increment();

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
@@ -431,5 +432,32 @@ class BatcherTest {
 
     assertThat(small.computed()).isEqualTo(2);
     assertThat(small.dropped()).isEqualTo(2);
+  }
+
+  @Test
+  void at_five_times_the_capacity_nine_tenths_of_it_are_answered_in_time() {
+    Random random = new Random(1);
+    List<CompletableFuture<Integer>> answers = new ArrayList<>();
+    AtomicReference<Batcher<Integer, Integer>> itself = new AtomicReference<>();
+    long endNanos = 5_000 * ManualTime.MILLI;
+    // One input takes 1 ms, give or take 30 %. Five requests arrive in each millisecond.
+    Model<Integer, Integer> varying =
+        inputs -> {
+          long fifths = Math.round(5 * inputs.size() * (0.7 + 0.6 * random.nextDouble()));
+          for (long i = 0; i < fifths; i++) {
+            time.pass(ManualTime.MILLI / 5);
+            if (time.getAsLong() < endNanos) {
+              answers.add(itself.get().submit(1, in(100)));
+            }
+          }
+          return inputs;
+        };
+    itself.set(Batcher.of("varying", varying, BatchOptions.defaults(), time, time));
+    itself.get().submit(1, in(100));
+    time.run();
+
+    assertThat(answers.stream().filter(answer -> !answer.isCompletedExceptionally()).count())
+        .isGreaterThan(4_500);
+    assertThat(itself.get().late()).isZero();
   }
 }
