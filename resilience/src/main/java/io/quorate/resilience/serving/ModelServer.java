@@ -77,6 +77,8 @@ public final class ModelServer<I, O> implements AutoCloseable {
    * reason why the model cannot be loaded.
    */
   public CompletableFuture<O> predict(String name, String version, I input, Deadline deadline) {
+    Objects.requireNonNull(input, "input");
+    Objects.requireNonNull(deadline, "deadline");
     ModelSlot<I, O> slot = models.use(new Key(name, version));
     if (!slot.ready.isDone() && slot.requests > options.batches().maxWaiting()) {
       models.release(slot);
@@ -94,26 +96,45 @@ public final class ModelServer<I, O> implements AutoCloseable {
 
   private CompletableFuture<O> afterLoading(ModelSlot<I, O> slot, I input, Deadline deadline) {
     CompletableFuture<O> answer = new CompletableFuture<>();
-    if (deadline.remainingNanos() < Long.MAX_VALUE) {
-      Runnable cancel =
-          timer.schedule(
-              deadline.remainingNanos(),
-              () ->
-                  answer.completeExceptionally(
-                      RejectedException.deadlineExceeded(slot.key.toString())));
-      answer.whenComplete((value, failure) -> cancel.run());
-    }
-    slot.ready
-        .thenCompose(batcher -> batcher.submit(input, deadline))
-        .whenComplete(
-            (value, failure) -> {
-              if (failure == null) {
-                answer.complete(value);
-              } else {
-                answer.completeExceptionally(unwrapped(failure));
-              }
+    long remainingNanos = deadline.remainingNanos();
+    Runnable expire =
+        () -> answer.completeExceptionally(RejectedException.deadlineExceeded(slot.key.toString()));
+    Runnable cancelTimer =
+        remainingNanos < Long.MAX_VALUE ? timer.schedule(remainingNanos, expire) : () -> {};
+    Runnable withdraw =
+        slot.whenReady(
+            () -> {
+              cancelTimer.run();
+              slot.ready.whenComplete(
+                  (batcher, failure) -> {
+                    if (failure != null) {
+                      answer.completeExceptionally(unwrapped(failure));
+                    } else if (!answer.isDone()) {
+                      forward(batcher.submit(input, deadline), answer);
+                    }
+                  });
             });
+    answer.whenComplete(
+        (value, failure) -> {
+          cancelTimer.run();
+          withdraw.run();
+        });
     return answer;
+  }
+
+  /**
+   * Completes {@code answer} like {@code request}, and cancels the request if the caller has gone.
+   */
+  private static <O> void forward(CompletableFuture<O> request, CompletableFuture<O> answer) {
+    answer.whenComplete((value, failure) -> request.cancel(false));
+    request.whenComplete(
+        (value, failure) -> {
+          if (failure == null) {
+            answer.complete(value);
+          } else {
+            answer.completeExceptionally(failure);
+          }
+        });
   }
 
   static Throwable unwrapped(Throwable failure) {

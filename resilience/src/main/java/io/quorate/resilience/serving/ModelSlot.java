@@ -6,7 +6,9 @@ import io.quorate.resilience.Timer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -55,8 +57,31 @@ final class ModelSlot<I, O> extends ModelMemory.Share {
   /** Completes when the model has been closed or could not be loaded. */
   final CompletableFuture<Void> ended = new CompletableFuture<>();
 
+  /** Requests that wait for {@link #ready}. A future could not drop those that have expired. */
+  private final Queue<Runnable> waiting = new ConcurrentLinkedQueue<>();
+
   ModelSlot(Key key) {
     this.key = key;
+    ready.whenComplete((batcher, failure) -> runWaiting());
+  }
+
+  /**
+   * Runs {@code request} once the load has ended, in the order of arrival. Needs no lock.
+   *
+   * @return withdraws the request
+   */
+  Runnable whenReady(Runnable request) {
+    waiting.add(request);
+    if (ready.isDone()) {
+      runWaiting();
+    }
+    return () -> waiting.remove(request);
+  }
+
+  private void runWaiting() {
+    for (Runnable request = waiting.poll(); request != null; request = waiting.poll()) {
+      request.run();
+    }
   }
 
   /**

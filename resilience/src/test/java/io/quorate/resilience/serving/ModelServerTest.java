@@ -365,4 +365,34 @@ class ModelServerTest {
 
     assertThat(events).contains("answered");
   }
+
+  @Test
+  void requests_that_wait_for_a_model_keep_their_order_and_end_with_their_callers() {
+    List<Integer> answered = new ArrayList<>();
+    List<CompletableFuture<String>> answers = new ArrayList<>();
+    for (int i = 0; i < 4; i++) {
+      int number = i;
+      answers.add(server.predict("ranker", "v1", "x", Deadline.none()));
+      answers.get(i).thenRun(() -> answered.add(number));
+    }
+    answers.get(1).cancel(true);
+    time.run();
+
+    assertThat(answered).containsExactly(0, 2, 3);
+    assertThat(server.measuredAs("gpu").figures())
+        .filteredOn(figure -> figure.name().equals("resilience.serving.model.computed"))
+        .extracting(Figure::read)
+        .containsExactly(3.0);
+  }
+
+  @Test
+  void a_request_without_an_input_does_not_keep_its_model_in_use() {
+    predict("big", "1");
+
+    assertThatThrownBy(() -> server.predict("big", "1", null, Deadline.none())).hasMessage("input");
+
+    CompletableFuture<String> answer = server.predict("new", "1", "x", Deadline.none());
+    time.run();
+    assertThat(answer).isCompletedWithValue("new 1");
+  }
 }
