@@ -19,6 +19,9 @@ final class ModelMemory<S extends ModelMemory.Share> {
 
     /** True if the model is being closed. */
     boolean isClosing;
+
+    /** The part of {@link #bytes} that will be released soon. */
+    long comingBytes;
   }
 
   /**
@@ -34,7 +37,7 @@ final class ModelMemory<S extends ModelMemory.Share> {
   /** The sum of all shares, including those of models that are being closed. */
   private long usedBytes;
 
-  /** The shares of models that are being closed. */
+  /** The shares of models that are being closed and are not overdue. */
   private long closingBytes;
 
   ModelMemory(long maxBytes) {
@@ -106,13 +109,21 @@ final class ModelMemory<S extends ModelMemory.Share> {
   /** Records that a model is being closed, so that others need not be closed for its memory. */
   void closing(S share) {
     share.isClosing = true;
+    share.comingBytes = share.bytes;
     closingBytes += share.bytes;
+  }
+
+  /** Records that the memory of a closing model may not be released for long. */
+  void overdue(S share) {
+    closingBytes -= share.comingBytes;
+    share.comingBytes = 0;
   }
 
   /** Records that the memory of a model has been released. */
   void release(S share) {
     usedBytes -= share.bytes;
-    closingBytes -= share.isClosing ? share.bytes : 0;
+    closingBytes -= share.comingBytes;
+    share.comingBytes = 0;
     share.bytes = 0;
   }
 }

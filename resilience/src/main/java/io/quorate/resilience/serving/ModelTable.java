@@ -258,6 +258,7 @@ final class ModelTable<I, O> {
                 }
                 slot.model = model;
                 slot.batcher = batcher;
+                slot.usedNanos = clock.getAsLong();
                 isOver = isOver(slot);
               } finally {
                 lock.unlock();
@@ -266,6 +267,8 @@ final class ModelTable<I, O> {
               slot.ready.complete(batcher);
               if (isOver) {
                 end(slot);
+              } else {
+                grant(); // The model is idle already if all its requests have expired.
               }
             })
         .whenComplete(
@@ -408,10 +411,23 @@ final class ModelTable<I, O> {
 
   /** Closes the model of a removed slot as soon as no batch uses it. */
   private void end(ModelSlot<I, O> slot) {
+    Runnable cancel = timer.schedule(ModelSlot.LONGEST_WAIT_NANOS / 2, () -> overdue(slot));
+    slot.ended.thenRun(cancel);
     slot.batcher.close();
     slot.batcher
         .ended()
         .thenRunAsync(() -> slot.close(clock, timer, () -> released(slot)), timer.executor());
+  }
+
+  /** Lets other models be evicted instead of one that hangs in a batch or while it closes. */
+  private void overdue(ModelSlot<I, O> slot) {
+    lock.lock();
+    try {
+      memory.overdue(slot);
+    } finally {
+      lock.unlock();
+    }
+    grant();
   }
 
   private void released(ModelSlot<I, O> slot) {

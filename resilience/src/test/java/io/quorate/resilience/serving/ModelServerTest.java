@@ -395,4 +395,45 @@ class ModelServerTest {
     time.run();
     assertThat(answer).isCompletedWithValue("new 1");
   }
+
+  @Test
+  void a_model_whose_requests_have_expired_during_its_load_makes_room() {
+    server.predict("big", "1", "x", Deadline.after(Duration.ofMillis(10), time));
+    duringLoad =
+        () -> {
+          duringLoad = () -> {};
+          other = server.predict("new", "1", "x", Deadline.none());
+          time.run();
+          time.pass(100 * ManualTime.MILLI);
+        };
+    time.run();
+
+    time.pass(100 * ManualTime.MILLI);
+    time.run();
+
+    assertThat(other).isCompletedWithValue("new 1");
+  }
+
+  @Test
+  void a_model_that_hangs_in_a_batch_does_not_keep_others_out() {
+    List<Boolean> answered = new ArrayList<>();
+    duringBatch =
+        () -> {
+          duringBatch = () -> {};
+          time.pass(10 * ManualTime.MILLI);
+          for (int i = 0; i < 9; i++) {
+            predict("m" + i, "1");
+          }
+          other = server.predict("new", "1", "x", Deadline.none());
+          time.run();
+          time.pass(Duration.ofSeconds(5).toNanos());
+          time.run();
+          answered.add(other.isDone() && !other.isCompletedExceptionally());
+        };
+
+    server.predict("hung", "1", "x", Deadline.after(Duration.ofMillis(10), time));
+    time.run();
+
+    assertThat(answered).containsExactly(true);
+  }
 }
