@@ -33,7 +33,7 @@ public final class ModelServer<I, O> implements AutoCloseable {
 
     /**
      * The memory that a model will occupy; 0 if unknown. If known, room is made before the model is
-     * loaded, and not only afterwards.
+     * loaded. Otherwise room is made afterwards, and only four such models are loaded at a time.
      */
     default long bytes(String name, String version) {
       return 0;

@@ -1,5 +1,6 @@
 package io.quorate.resilience.serving;
 
+import io.quorate.resilience.Bulkhead;
 import io.quorate.resilience.Figure;
 import io.quorate.resilience.Guard;
 import io.quorate.resilience.Measured;
@@ -43,6 +44,9 @@ final class ModelTable<I, O> {
   /** The number of failures that are remembered. Names may come from users. */
   private static final int MAX_FAILURES = 1_000;
 
+  /** The number of models that may be in memory before their size is known and has been granted. */
+  private static final int MAX_UNCOUNTED = 4;
+
   private final ModelServer.Loader<I, O> loader;
   private final ServingOptions options;
   private final LongSupplier clock;
@@ -60,6 +64,9 @@ final class ModelTable<I, O> {
 
   /** Interrupts loaders that hang. */
   private final Guard loading;
+
+  /** Queues the loads of models whose size the loader does not state. */
+  private final Guard uncounted;
 
   /** True if a warning has named a model of unknown size. */
   private final AtomicBoolean isSizeMissing = new AtomicBoolean();
@@ -83,6 +90,12 @@ final class ModelTable<I, O> {
     this.timer = timer;
     this.loading =
         Guard.named("model loader").time(clock, timer).timeout(options.loadTimeout()).build();
+    this.uncounted =
+        Guard.named("model loader")
+            .time(clock, timer)
+            .limit(Bulkhead.of("loads of unknown size", MAX_UNCOUNTED))
+            .waitForPermit(options.loadTimeout())
+            .build();
   }
 
   /** Removes the memory of a failed load, so that the next request tries again. */
@@ -182,7 +195,7 @@ final class ModelTable<I, O> {
     start
         .thenApplyAsync(
             now -> bounded(slot, () -> loader.bytes(slot.key.name(), slot.key.version())), executor)
-        .thenCompose(bytes -> claim(slot, bytes))
+        .thenCompose(bytes -> bytes > 0 ? claim(slot, bytes) : turn(slot))
         .thenApplyAsync(room -> open(slot), executor)
         .thenCompose(model -> begin(slot, model))
         .whenComplete(
@@ -192,6 +205,24 @@ final class ModelTable<I, O> {
               }
             });
     start.complete(null);
+  }
+
+  /** Completes when a model of unknown size may be loaded. The turn ends with the load. */
+  private CompletableFuture<Void> turn(ModelSlot<I, O> slot) {
+    CompletableFuture<Void> turn = new CompletableFuture<>();
+    uncounted
+        .callAsync(
+            attempt -> {
+              turn.complete(null);
+              return slot.ready.handle((batcher, failure) -> slot);
+            })
+        .whenComplete(
+            (done, refusal) -> {
+              if (refusal != null) {
+                turn.completeExceptionally(refusal);
+              }
+            });
+    return turn;
   }
 
   private Model<I, O> open(ModelSlot<I, O> slot) {

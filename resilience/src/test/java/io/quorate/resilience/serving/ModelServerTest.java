@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class ModelServerTest {
@@ -435,5 +436,23 @@ class ModelServerTest {
     time.run();
 
     assertThat(answered).containsExactly(true);
+  }
+
+  @Test
+  void many_cold_models_of_unknown_size_exceed_the_memory_by_four_models_at_most() {
+    ModelServer<String, String> plain =
+        ModelServer.open(
+            (name, version) -> new Named(name, 10), ServingOptions.memory(1_000), time, time);
+    List<CompletableFuture<String>> answers =
+        IntStream.range(0, 1_000)
+            .mapToObj(i -> plain.predict("m" + i, "1", "x", Deadline.none()))
+            .toList();
+    for (int i = 0; i < 1_000; i++) {
+      time.run();
+      time.pass(ManualTime.MILLI);
+    }
+
+    assertThat(answers).allMatch(answer -> answer.isDone() && !answer.isCompletedExceptionally());
+    assertThat(mostBytes).isLessThanOrEqualTo(1_040);
   }
 }
