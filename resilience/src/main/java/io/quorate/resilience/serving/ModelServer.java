@@ -79,6 +79,9 @@ public final class ModelServer<I, O> implements AutoCloseable {
   public CompletableFuture<O> predict(String name, String version, I input, Deadline deadline) {
     Objects.requireNonNull(input, "input");
     Objects.requireNonNull(deadline, "deadline");
+    if (models.isClosed()) {
+      return CompletableFuture.failedFuture(ModelTable.closedServer());
+    }
     ModelSlot<I, O> slot = models.use(new Key(name, version));
     if (!slot.ready.isDone() && slot.requests > options.batches().maxWaiting()) {
       models.release(slot);
@@ -150,6 +153,9 @@ public final class ModelServer<I, O> implements AutoCloseable {
    */
   public CompletableFuture<Void> load(String name, String version) {
     Key key = new Key(name, version);
+    if (models.isClosed()) {
+      return CompletableFuture.failedFuture(ModelTable.closedServer());
+    }
     models.forgetFailure(key);
     ModelSlot<I, O> slot = models.use(key);
     CompletableFuture<Void> loaded = new CompletableFuture<>();

@@ -4,6 +4,7 @@ import io.quorate.resilience.Bulkhead;
 import io.quorate.resilience.Figure;
 import io.quorate.resilience.Guard;
 import io.quorate.resilience.Measured;
+import io.quorate.resilience.RejectedException;
 import io.quorate.resilience.Timer;
 import io.quorate.resilience.serving.ModelMemory.Claim;
 import io.quorate.resilience.serving.ModelServer.Loaded;
@@ -262,8 +263,12 @@ final class ModelTable<I, O> {
     }
   }
 
-  private static IllegalStateException closedServer() {
-    return new IllegalStateException("the model server is closed");
+  boolean isClosed() {
+    return closed;
+  }
+
+  static RejectedException closedServer() {
+    return RejectedException.limitExceeded("the model server is closed");
   }
 
   /** Makes a model available, as soon as there is room for what it really occupies. */

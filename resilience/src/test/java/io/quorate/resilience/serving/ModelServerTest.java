@@ -347,7 +347,9 @@ class ModelServerTest {
     time.run();
 
     assertThat(openBytes).isZero();
-    assertThatThrownBy(() -> predict("c", "1")).hasMessageContaining("closed");
+    assertThatThrownBy(() -> predict("c", "1"))
+        .hasCauseInstanceOf(RejectedException.class)
+        .hasMessageContaining("closed");
   }
 
   @Test
