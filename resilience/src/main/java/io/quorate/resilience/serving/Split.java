@@ -15,6 +15,7 @@ import java.util.Objects;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.DoubleSupplier;
 import java.util.stream.IntStream;
 
 /**
@@ -255,16 +256,15 @@ public final class Split {
     return !shadows.isEmpty();
   }
 
-  /** The version that receives a copy of a call; empty if none. */
-  String shadowOf(double random) {
-    double sum = 0;
+  /** The versions that receive a copy of a call; {@code random} yields 0 to 1 for each of them. */
+  List<String> shadowsOf(DoubleSupplier random) {
+    List<String> chosen = new ArrayList<>();
     for (Map.Entry<String, Double> shadow : shadows.entrySet()) {
-      sum += shadow.getValue() / 100;
-      if (random < sum) {
-        return shadow.getKey();
+      if (100 * random.getAsDouble() < shadow.getValue()) {
+        chosen.add(shadow.getKey());
       }
     }
-    return "";
+    return chosen;
   }
 
   private long hash(String user) {

@@ -4,6 +4,7 @@ import io.quorate.resilience.Bulkhead;
 import io.quorate.resilience.Outcome;
 import io.quorate.resilience.RealTime;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.SplittableRandom;
@@ -150,9 +151,10 @@ public final class SplitRouter {
     tell(() -> listener.onAssigned(user, version));
     CompletableFuture<R> answer = new CompletableFuture<>();
     attempt(current, version, "", call, answer);
-    String shadow = shadow(current);
-    if (!shadow.isEmpty() && !shadow.equals(version)) {
-      answer.thenAccept(value -> copy(shadow, value, call));
+    for (String shadow : shadows(current)) {
+      if (!shadow.equals(version)) {
+        answer.thenAccept(value -> copy(shadow, value, call));
+      }
     }
     return answer;
   }
@@ -271,13 +273,13 @@ public final class SplitRouter {
     return own / (own + current.percentOf(current.main()));
   }
 
-  private String shadow(Split current) {
+  private List<String> shadows(Split current) {
     if (!current.hasShadows()) {
-      return "";
+      return List.of();
     }
     lock.lock();
     try {
-      return current.shadowOf(random.nextDouble());
+      return current.shadowsOf(random::nextDouble);
     } finally {
       lock.unlock();
     }

@@ -278,4 +278,19 @@ class SplitRouterTest {
 
     assertThat(trials).isBetween(350, 650);
   }
+
+  @Test
+  void each_shadow_gets_its_share_of_the_calls() {
+    List<String> called = new ArrayList<>();
+
+    router(Split.all("v7").shadow("v8", 100).shadow("v9", 100))
+        .call(
+            "user",
+            version -> {
+              called.add(version);
+              return CompletableFuture.completedFuture(version);
+            });
+
+    assertThat(called).containsExactly("v7", "v8", "v9");
+  }
 }
