@@ -29,15 +29,10 @@ final class FailureComparison {
     this.allCalls = PRIOR_CALLS;
   }
 
-  /**
-   * Continues with another share of the calls. Evidence against the version remains. If it was
-   * sufficient, but the version is still on trial, half of it remains.
-   */
+  /** Continues with another share of the calls. Evidence against the version remains. */
   FailureComparison withShare(double share) {
     FailureComparison next = new FailureComparison(share);
-    for (int i = 0; i < evidence.length; i++) {
-      next.evidence[i] = evidence[i] >= DECISION ? DECISION / 2 : evidence[i];
-    }
+    System.arraycopy(evidence, 0, next.evidence, 0, evidence.length);
     return next;
   }
 

@@ -102,13 +102,17 @@ public final class SplitRouter {
    * split from the one before, for example {@code split().with("v8", 5)}.
    */
   public void adopt(Split next) {
+    Optional<Split> without = Optional.empty();
     lock.lock();
     try {
       if (next.number() > split.number()) {
         comparisons.keySet().retainAll(next.trials());
         comparisons.replaceAll((trial, before) -> before.withShare(share(next, trial)));
         split = next;
-        worse = new TreeSet<>();
+        TreeSet<String> still = new TreeSet<>(worse);
+        still.retainAll(next.trials());
+        worse = still;
+        without = still.isEmpty() ? without : Optional.of(withoutWorse());
       } else if (!next.equals(split)) {
         log.warn(
             "split ignored, since it is not derived from the present one: {}, {}", next, split);
@@ -116,12 +120,28 @@ public final class SplitRouter {
     } finally {
       lock.unlock();
     }
+    without.ifPresent(this::propose);
+  }
+
+  /** The split without the versions that this router has rolled back. Called under the lock. */
+  private Split withoutWorse() {
+    Split without = split;
+    for (String version : worse) {
+      without = without.without(version);
+    }
+    return without;
+  }
+
+  private void propose(Split next) {
+    log.warn("version rolled back, it fails more often than {} split={}", next.main(), next);
+    tell(() -> executor.execute(() -> tell(() -> onWorse.accept(next))));
   }
 
   /**
    * Sets a callback for a version that is worse than the main one. It receives the split without
    * that version, to be proposed to the other routers by compare-and-set. This router stops sending
-   * calls to the version at once.
+   * calls to the version at once, and repeats the proposal for each new split in which the version
+   * is still on trial. A single router passes {@code router::adopt}.
    */
   public void onWorse(Consumer<Split> propose) {
     this.onWorse = Objects.requireNonNull(propose, "propose");
@@ -248,18 +268,14 @@ public final class SplitRouter {
             TreeSet<String> more = new TreeSet<>(worse);
             more.add(trial);
             worse = more;
-            without = Optional.of(current.without(trial));
+            without = Optional.of(withoutWorse());
           }
         }
       }
     } finally {
       lock.unlock();
     }
-    without.ifPresent(
-        next -> {
-          log.warn("version rolled back, it fails more often than {} split={}", next.main(), next);
-          executor.execute(() -> onWorse.accept(next));
-        });
+    without.ifPresent(this::propose);
   }
 
   private FailureComparison comparison(Split current, String trial) {

@@ -87,19 +87,42 @@ class SplitRouterTest {
   }
 
   @Test
-  void a_bad_version_that_another_change_brings_back_is_found_sooner_than_before() {
+  void a_change_that_overtakes_a_rollback_does_not_bring_the_version_back() {
     SplitRouter router = router(Split.all("v7").with("v8", 50));
+    String user = userOfTrial(router);
     Random random = new Random(1);
-    List<Integer> calls = new ArrayList<>();
-    for (int round = 1; round <= 2; round++) {
-      int count = 0;
-      for (; proposed.size() < round; count++) {
-        call(router, random, version -> version.equals("v8"));
-      }
-      calls.add(count);
-      router.adopt(router.split().shadow("v9", round)); // made before the proposal was known
+    while (proposed.isEmpty()) {
+      call(router, random, version -> version.equals("v8"));
     }
-    assertThat(calls.get(1)).isLessThan(calls.get(0));
+
+    router.adopt(router.split().with("v8", 60)); // made before the proposal was known
+
+    assertThat(router.versionOf(user)).isEqualTo("v7");
+    assertThat(proposed).hasSize(2).endsWith(router.split().without("v8"));
+
+    router.adopt(proposed.get(1));
+    router.adopt(router.split().allowing("v8").with("v8", 50));
+    assertThat(router.versionOf(user)).isEqualTo("v8");
+  }
+
+  @Test
+  void a_proposal_that_fails_affects_no_call() {
+    SplitRouter router = router(Split.all("v7").with("v8", 50));
+    router.onWorse(
+        without -> {
+          throw new IllegalStateException("the store is down");
+        });
+
+    for (int i = 0; i < 500; i++) {
+      CompletableFuture<String> answer =
+          router.call(
+              "user-" + i,
+              version ->
+                  version.equals("v8")
+                      ? CompletableFuture.<String>failedFuture(new IllegalStateException("broken"))
+                      : CompletableFuture.completedFuture(version));
+      assertThat(answer).isCompletedWithValue("v7");
+    }
   }
 
   @Test
