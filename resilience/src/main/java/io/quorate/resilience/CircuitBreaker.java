@@ -184,13 +184,20 @@ public final class CircuitBreaker implements Measured {
     }
   }
 
-  /** Counts a call as failed that has been passed to {@link #ignore}. To be called at most once. */
-  void failureAfterIgnore(long token) {
+  /** Ends a failed call without counting it; returns the token for {@link #countPostponed}. */
+  long postpone(long token) {
+    ignore(token);
+    return Phase.mirrored(token, clock.getAsLong());
+  }
+
+  /** Counts a postponed failure. To be called at most once. */
+  void countPostponed(long postponed) {
     Phase now = phase;
-    if (now instanceof Phase.HalfOpen halfOpen && now.isOf(token)) {
+    if (now instanceof Phase.HalfOpen halfOpen && now.isOf(postponed)) {
       settleProbe(halfOpen, true, now.options.failurePercent());
     } else {
-      settle(now, token, true, clock.getAsLong());
+      long nowNanos = clock.getAsLong();
+      settle(now, Phase.mirrored(postponed, nowNanos), true, nowNanos);
     }
   }
 

@@ -58,6 +58,15 @@ abstract class Phase {
     return Ticks.since(token >>> TICK_SHIFT, Ticks.of(nowNanos)) > slowTicks;
   }
 
+  /**
+   * Replaces the start time in {@code token} by the time since then. Applied again later, it yields
+   * the token of a call of the same duration that ends at that time.
+   */
+  static long mirrored(long token, long nowNanos) {
+    long ticks = Ticks.of(nowNanos) - (token >>> TICK_SHIFT);
+    return ticks << TICK_SHIFT | token & (1L << TICK_SHIFT) - 1;
+  }
+
   /** The place of the probe behind {@code token}. */
   static long holding(long token) {
     return LeasedSlots.holding((int) (token >>> PROBE_SHIFT) & 15, token >>> TICK_SHIFT);

@@ -216,14 +216,13 @@ final class Pipeline {
       breaker.failure(admission);
       return CircuitBreaker.REFUSED;
     }
-    breaker.ignore(admission);
-    return admission;
+    return breaker.postpone(admission);
   }
 
   /** Counts the last attempt of a failed call, by the token from {@link #reportFailure}. */
   void countFailure(long uncounted) {
     if (uncounted != CircuitBreaker.REFUSED) {
-      breaker.failureAfterIgnore(uncounted);
+      breaker.countPostponed(uncounted);
     }
   }
 

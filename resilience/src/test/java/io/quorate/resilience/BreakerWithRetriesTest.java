@@ -110,4 +110,16 @@ class BreakerWithRetriesTest {
     assertThat(asked).hasValue(2);
     assertCounted(1, 1);
   }
+
+  @Test
+  void the_pause_before_a_refused_retry_does_not_make_a_call_slow() {
+    breaker.setOptions(CircuitBreakerOptions.defaults().withSlowCalls(Duration.ofMillis(5), 50));
+    Guard guard = guard().limit(RateLimiter.of("quota", 1, Duration.ofSeconds(1), 1, time)).build();
+
+    guard.callAsync(BreakerWithRetriesTest::failed);
+    time.advance(SECOND);
+
+    assertCounted(1, 1);
+    assertThat(breaker.stats().slowCalls()).isZero();
+  }
 }
