@@ -13,8 +13,8 @@ import java.util.stream.IntStream;
  * often: every replica gets the same load, whatever the numbers.
  *
  * <p>The ring is sorted by the text of the targets, so the order in which a registry names them does
- * not matter. Targets without a {@code toString} of their own stay in the given order, which must
- * then be the same for all clients.
+ * not matter. Targets that are equal by identity, such as client objects, stay in the given order,
+ * which must then be the same for all clients.
  *
  * @param clientIndex which of the clients this is, in {@code [0, clientCount)}
  * @param clientCount how many clients there are
@@ -69,8 +69,11 @@ public record Subset(int clientIndex, int clientCount, int minReplicas) {
   static int[] order(List<? extends Replica<?>> replicas) {
     String[] texts = new String[replicas.size()];
     for (int i = 0; i < texts.length; i++) {
-      texts[i] = replicas.get(i).target().toString();
-      if (IDENTITY.matcher(texts[i]).find()) {
+      Object target = replicas.get(i).target();
+      texts[i] = target.toString();
+      // The text of an object with a state, such as a client, may change or differ between callers.
+      if (target.hashCode() == System.identityHashCode(target)
+          || IDENTITY.matcher(texts[i]).find()) {
         return IntStream.range(0, texts.length).toArray();
       }
     }

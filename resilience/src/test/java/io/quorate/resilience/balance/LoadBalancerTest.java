@@ -815,4 +815,23 @@ class LoadBalancerTest {
 
     assertThat(called).hasSize(3);
   }
+
+  @Test
+  void a_subset_does_not_follow_the_changing_text_of_client_objects() {
+    List<Replica<StringBuilder>> replicas = new ArrayList<>();
+    for (int i = 0; i < 12; i++) {
+      replicas.add(Replica.of(new StringBuilder("client " + i)));
+    }
+    LoadBalancer<StringBuilder> balancer =
+        LoadBalancer.<StringBuilder>builder().subset(new Subset(0, 12, 3)).seed(1).build(replicas);
+    Set<StringBuilder> called = new HashSet<>();
+    for (int i = 0; i < 100; i++) {
+      balancer.set(replicas);
+      long token = balancer.pick(0, Tried.none(), 0);
+      called.add(balancer.target(token).insert(0, "used "));
+      balancer.done(token, Outcome.SUCCESS, 0);
+    }
+
+    assertThat(called).hasSizeLessThanOrEqualTo(3);
+  }
 }
