@@ -3,6 +3,7 @@ package io.quorate.resilience.serving;
 import io.quorate.resilience.Bulkhead;
 import io.quorate.resilience.Outcome;
 import io.quorate.resilience.RealTime;
+import io.quorate.resilience.RejectedException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -12,7 +13,6 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
@@ -107,7 +107,7 @@ public final class SplitRouter {
     try {
       if (next.number() > split.number()) {
         comparisons.keySet().retainAll(next.trials());
-        comparisons.replaceAll((trial, before) -> before.withShare(share(next, trial)));
+        comparisons.forEach((trial, comparison) -> comparison.expect(share(next, trial)));
         split = next;
         TreeSet<String> still = new TreeSet<>(worse);
         still.retainAll(next.trials());
@@ -170,7 +170,7 @@ public final class SplitRouter {
     String version = versionOf(user);
     tell(() -> listener.onAssigned(user, version));
     CompletableFuture<R> answer = new CompletableFuture<>();
-    attempt(current, version, "", call, answer);
+    attempt(current, version, call, answer);
     for (String shadow : shadows(current)) {
       if (!shadow.equals(version)) {
         answer.thenAccept(value -> copy(shadow, value, call));
@@ -187,15 +187,10 @@ public final class SplitRouter {
     }
   }
 
-  /**
-   * Completes {@code answer}; the main version answers if a version on trial fails.
-   *
-   * @param failed the version on trial that has failed to answer; empty if none
-   */
+  /** Completes {@code answer}; the main version answers if a version on trial fails. */
   private <R> void attempt(
       Split current,
       String version,
-      String failed,
       Function<String, ? extends CompletionStage<R>> call,
       CompletableFuture<R> answer) {
     long beganNanos = clock.getAsLong();
@@ -216,27 +211,45 @@ public final class SplitRouter {
             return;
           }
           if (failure != null && !version.equals(current.main())) {
-            attempt(current, current.main(), version, call, answer);
-            return;
-          }
-          if (failed.isEmpty()) {
-            judge(current, version, failure != null || isSlow(beganNanos));
-          } else if (current.percentOf(version) == 0) {
-            // The main version has no other calls to compare with.
-            judge(current, version, failure != null);
-            judge(current, failed, true);
-          } else if (failure == null) {
-            judge(current, failed, true);
-          }
-          if (failure == null) {
-            answer.complete(value);
+            fallBack(current, version, call, answer);
           } else {
-            answer.completeExceptionally(
-                failure instanceof CompletionException && failure.getCause() != null
-                    ? failure.getCause()
-                    : failure);
+            judge(current, version, failure != null || isSlow(beganNanos));
+            complete(answer, value, failure);
           }
         });
+  }
+
+  /** Lets the main version answer a call that {@code trial} has failed. */
+  private <R> void fallBack(
+      Split current,
+      String trial,
+      Function<String, ? extends CompletionStage<R>> call,
+      CompletableFuture<R> answer) {
+    Consumer<Boolean> verdict = suspect(current, trial);
+    CompletableFuture<R> attempt = begin(current.main(), call);
+    attempt.whenComplete(
+        (value, failure) -> {
+          // A main version that was refused or had no time left does not excuse the trial.
+          boolean failedToo =
+              failure != null
+                  && !answer.isDone()
+                  && !(ModelServer.unwrapped(failure) instanceof RejectedException);
+          boolean hasOtherCalls = current.percentOf(current.main()) > 0;
+          if (!hasOtherCalls) {
+            judge(current, current.main(), failure != null);
+          }
+          verdict.accept(!failedToo || !hasOtherCalls);
+          complete(answer, value, failure);
+        });
+    answer.whenComplete((value, failure) -> attempt.cancel(true));
+  }
+
+  private static <R> void complete(CompletableFuture<R> answer, R value, Throwable failure) {
+    if (failure == null) {
+      answer.complete(value);
+    } else {
+      answer.completeExceptionally(ModelServer.unwrapped(failure));
+    }
   }
 
   private boolean isSlow(long beganNanos) {
@@ -263,12 +276,8 @@ public final class SplitRouter {
       }
       for (String trial : current.trials()) {
         if (!worse.contains(trial) && (!onTrial || trial.equals(version))) {
-          boolean decided = comparison(current, trial).add(onTrial, failed);
-          if (decided) {
-            TreeSet<String> more = new TreeSet<>(worse);
-            more.add(trial);
-            worse = more;
-            without = Optional.of(withoutWorse());
+          if (comparison(current, trial).add(onTrial, failed)) {
+            without = Optional.of(rollBack(trial));
           }
         }
       }
@@ -276,6 +285,42 @@ public final class SplitRouter {
       lock.unlock();
     }
     without.ifPresent(this::propose);
+  }
+
+  /** Records a failure of {@code trial}. The result takes true if the version is to blame. */
+  private Consumer<Boolean> suspect(Split current, String trial) {
+    lock.lock();
+    try {
+      if (current != split || !current.trials().contains(trial) || worse.contains(trial)) {
+        return isConfirmed -> {};
+      }
+      FailureComparison comparison = comparison(current, trial);
+      FailureComparison.Suspicion suspicion = comparison.suspect();
+      return isConfirmed -> {
+        Optional<Split> without = Optional.empty();
+        lock.lock();
+        try {
+          if (suspicion.end(isConfirmed)
+              && comparisons.get(trial) == comparison
+              && !worse.contains(trial)) {
+            without = Optional.of(rollBack(trial));
+          }
+        } finally {
+          lock.unlock();
+        }
+        without.ifPresent(this::propose);
+      };
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Stops the calls to {@code trial} and returns the split to propose. Called under the lock. */
+  private Split rollBack(String trial) {
+    TreeSet<String> more = new TreeSet<>(worse);
+    more.add(trial);
+    worse = more;
+    return withoutWorse();
   }
 
   private FailureComparison comparison(Split current, String trial) {

@@ -3,6 +3,7 @@ package io.quorate.resilience.serving;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.resilience.RejectedException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -315,5 +316,60 @@ class SplitRouterTest {
             });
 
     assertThat(called).containsExactly("v7", "v8", "v9");
+  }
+
+  @Test
+  void a_lost_connection_that_fails_calls_to_both_versions_rolls_nothing_back() {
+    SplitRouter router = router(Split.all("v7").with("v8", 20));
+    List<CompletableFuture<String>> sent = new ArrayList<>();
+    for (int i = 0; i < 500; i++) {
+      router.call(
+          "user-" + i,
+          version -> {
+            sent.add(new CompletableFuture<>());
+            return sent.get(sent.size() - 1);
+          });
+    }
+
+    List.copyOf(sent).forEach(call -> call.completeExceptionally(new IllegalStateException()));
+    sent.forEach(call -> call.complete("answer of the main version"));
+
+    assertThat(sent).hasSizeGreaterThan(550);
+    assertThat(proposed).isEmpty();
+  }
+
+  @Test
+  void a_busy_user_who_begins_late_does_not_roll_a_good_version_back() {
+    SplitRouter router = router(Split.all("v7").with("v8", 5));
+    String busy = userOfTrial(router);
+    Random random = new Random(1);
+    RuntimeException broken = new IllegalStateException("broken");
+    for (int i = 0; i < 60_000; i++) {
+      router.call(
+          i > 50_000 && i % 2 == 0 ? busy : "user-" + i,
+          version ->
+              random.nextInt(50) == 0
+                  ? CompletableFuture.<String>failedFuture(broken)
+                  : CompletableFuture.completedFuture(version));
+    }
+
+    assertThat(proposed).isEmpty();
+  }
+
+  @Test
+  void a_version_that_uses_up_the_deadline_is_rolled_back() {
+    SplitRouter router = router(Split.all("v7").with("v8", 10));
+    for (int i = 0; i < 1_000; i++) {
+      boolean onTrial = router.versionOf("user-" + i).equals("v8");
+      router.call(
+          "user-" + i,
+          version ->
+              onTrial
+                  ? CompletableFuture.<String>failedFuture(
+                      RejectedException.deadlineExceeded(version))
+                  : CompletableFuture.completedFuture(version));
+    }
+
+    assertThat(proposed).hasSize(1);
   }
 }
