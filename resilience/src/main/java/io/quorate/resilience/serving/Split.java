@@ -252,6 +252,10 @@ public final class Split {
     return Collections.unmodifiableSortedSet(trials.navigableKeySet());
   }
 
+  boolean isShadow(String version) {
+    return shadows.containsKey(version);
+  }
+
   boolean hasShadows() {
     return !shadows.isEmpty();
   }

@@ -6,6 +6,7 @@ import io.quorate.resilience.RealTime;
 import io.quorate.resilience.RejectedException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.SplittableRandom;
@@ -14,6 +15,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
@@ -54,8 +56,8 @@ public final class SplitRouter {
   private final Optional<Duration> slow;
   private final Listener listener;
 
-  /** A copy that is never answered occupies its place for a minute. */
-  private final Bulkhead shadows = Bulkhead.of("shadows", MAX_SHADOWS, Duration.ofMinutes(1));
+  /** The copies in flight, by version. */
+  private final Map<String, Bulkhead> copies = new ConcurrentHashMap<>();
 
   private final ReentrantLock lock = new ReentrantLock();
   // Guarded by the lock.
@@ -108,6 +110,7 @@ public final class SplitRouter {
       if (next.number() > split.number()) {
         comparisons.keySet().retainAll(next.trials());
         comparisons.forEach((trial, comparison) -> comparison.expect(share(next, trial)));
+        copies.keySet().removeIf(version -> !next.isShadow(version));
         split = next;
         TreeSet<String> still = new TreeSet<>(worse);
         still.retainAll(next.trials());
@@ -348,6 +351,10 @@ public final class SplitRouter {
 
   private <R> void copy(
       String version, R answer, Function<String, ? extends CompletionStage<R>> call) {
+    // A copy that is never answered occupies its place for a minute.
+    Bulkhead shadows =
+        copies.computeIfAbsent(
+            version, any -> Bulkhead.of("shadows", MAX_SHADOWS, Duration.ofMinutes(1)));
     long place = shadows.tryAcquire(clock.getAsLong());
     if (place == 0) {
       return;

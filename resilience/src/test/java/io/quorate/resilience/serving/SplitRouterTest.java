@@ -372,4 +372,22 @@ class SplitRouterTest {
 
     assertThat(proposed).hasSize(1);
   }
+
+  @Test
+  void a_shadow_that_hangs_takes_no_copies_from_another() {
+    SplitRouter router = router(Split.all("v7").shadow("v8", 100).shadow("v9", 100));
+    AtomicInteger copies = new AtomicInteger();
+    for (int i = 0; i < 100; i++) {
+      router.call(
+          "user",
+          version -> {
+            copies.addAndGet(version.equals("v9") ? 1 : 0);
+            return version.equals("v8")
+                ? new CompletableFuture<String>()
+                : CompletableFuture.completedFuture(version);
+          });
+    }
+
+    assertThat(copies).hasValue(100);
+  }
 }
