@@ -116,7 +116,7 @@ public final class Batcher<I, O> implements AutoCloseable {
     this.size = new BatchSize(options);
     this.clock = Objects.requireNonNull(clock, "clock");
     this.timer = Objects.requireNonNull(timer, "timer");
-    this.steps = new SerialSteps(new Work(), timer.executor());
+    this.steps = new SerialSteps(new Work(), timer);
   }
 
   /** Creates a batcher that computes on threads of the library. The caller closes the model. */

@@ -89,11 +89,13 @@ public final class ModelServer<I, O> implements AutoCloseable {
           RejectedException.limitExceeded(
               options.batches().maxWaiting() + " requests wait until " + slot.key + " is loaded"));
     }
-    CompletableFuture<O> answer =
+    CompletableFuture<O> request =
         slot.ready.isDone() && !slot.ready.isCompletedExceptionally()
             ? slot.ready.join().submit(input, deadline)
             : afterLoading(slot, input, deadline);
-    answer.whenComplete((value, failure) -> models.release(slot));
+    CompletableFuture<O> answer = new CompletableFuture<>();
+    // Released first: the caller's continuation may wait for another model that needs the memory.
+    forward(request, answer, () -> models.release(slot));
     return answer;
   }
 
@@ -113,7 +115,7 @@ public final class ModelServer<I, O> implements AutoCloseable {
                     if (failure != null) {
                       answer.completeExceptionally(unwrapped(failure));
                     } else if (!answer.isDone()) {
-                      forward(batcher.submit(input, deadline), answer);
+                      forward(batcher.submit(input, deadline), answer, () -> {});
                     }
                   });
             });
@@ -126,12 +128,15 @@ public final class ModelServer<I, O> implements AutoCloseable {
   }
 
   /**
-   * Completes {@code answer} like {@code request}, and cancels the request if the caller has gone.
+   * Runs {@code first} and completes {@code answer} when {@code request} ends; cancels the request
+   * if the caller has gone.
    */
-  private static <O> void forward(CompletableFuture<O> request, CompletableFuture<O> answer) {
+  private static <O> void forward(
+      CompletableFuture<O> request, CompletableFuture<O> answer, Runnable first) {
     answer.whenComplete((value, failure) -> request.cancel(false));
     request.whenComplete(
         (value, failure) -> {
+          first.run();
           if (failure == null) {
             answer.complete(value);
           } else {

@@ -1,13 +1,17 @@
 package io.quorate.resilience.serving;
 
+import io.quorate.resilience.Timer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * Runs the steps of a task one at a time on an executor. While one thread completes the futures of
- * a step, another one runs the next step: a continuation that blocks delays no later step.
+ * a step, another one runs the next step: a continuation that blocks delays no later step, and the
+ * other futures of its step for a moment only.
  */
 final class SerialSteps {
   /** The task. Its steps see the changes of earlier steps without further synchronization. */
@@ -22,13 +26,18 @@ final class SerialSteps {
     void refuse(RuntimeException reason);
   }
 
+  /** The time after which another thread helps to complete the futures of a step. */
+  private static final long PATIENCE_NANOS = 5_000_000;
+
   private final Task task;
+  private final Timer timer;
   private final Executor executor;
   private final AtomicBoolean running = new AtomicBoolean();
 
-  SerialSteps(Task task, Executor executor) {
+  SerialSteps(Task task, Timer timer) {
     this.task = task;
-    this.executor = executor;
+    this.timer = timer;
+    this.executor = timer.executor();
   }
 
   /** Runs steps until none is left, unless another thread does. */
@@ -50,8 +59,25 @@ final class SerialSteps {
       List<Runnable> completions = new ArrayList<>();
       task.step(completions);
       goesOn = goesOn() && !isHandedOver();
-      completions.forEach(Runnable::run);
+      complete(new ConcurrentLinkedQueue<>(completions));
     } while (goesOn);
+  }
+
+  private void complete(Queue<Runnable> completions) {
+    Runnable next = completions.poll();
+    Runnable cancelHelp = completions.isEmpty() ? () -> {} : planHelp(completions);
+    for (; next != null; next = completions.poll()) {
+      next.run();
+    }
+    cancelHelp.run();
+  }
+
+  private Runnable planHelp(Queue<Runnable> completions) {
+    try {
+      return timer.schedule(PATIENCE_NANOS, () -> executor.execute(() -> complete(completions)));
+    } catch (RuntimeException e) {
+      return () -> {}; // A timer that has been shut down: this thread completes all futures.
+    }
   }
 
   /** Returns whether a step is left. If not, any thread may start again. */

@@ -460,4 +460,24 @@ class BatcherTest {
         .isGreaterThan(4_500);
     assertThat(itself.get().late()).isZero();
   }
+
+  @Test
+  void a_continuation_that_blocks_delays_the_other_answers_of_its_batch_for_a_moment() {
+    submit(100, Deadline.none());
+    time.run();
+    List<CompletableFuture<Integer>> answers = submit(2, Deadline.none());
+
+    CompletableFuture<Boolean> isOtherAnswered =
+        answers
+            .get(0)
+            .thenApply(
+                first -> {
+                  time.pass(5 * ManualTime.MILLI);
+                  time.run();
+                  return answers.get(1).isDone();
+                });
+    time.run();
+
+    assertThat(isOtherAnswered).isCompletedWithValue(true);
+  }
 }

@@ -457,4 +457,22 @@ class ModelServerTest {
     assertThat(answers).allMatch(answer -> answer.isDone() && !answer.isCompletedExceptionally());
     assertThat(mostBytes).isLessThanOrEqualTo(1_040);
   }
+
+  @Test
+  void a_continuation_may_wait_for_a_model_that_needs_the_memory_of_the_first() {
+    predict("big", "1");
+
+    CompletableFuture<String> second =
+        server
+            .predict("big", "1", "x", Deadline.none())
+            .thenApply(
+                first -> {
+                  other = server.predict("new", "1", "x", Deadline.none());
+                  time.run();
+                  return other.getNow("not answered");
+                });
+    time.run();
+
+    assertThat(second).isCompletedWithValue("new 1");
+  }
 }
