@@ -80,7 +80,7 @@ final class ModelMemory<S extends ModelMemory.Share> {
     for (Iterator<Claim<S>> claims = waiting.iterator(); claims.hasNext(); ) {
       Claim<S> claim = claims.next();
       long neededBytes = claim.bytes() - claim.share().bytes;
-      if (neededBytes <= freeBytes) {
+      if (neededBytes <= Math.max(0, freeBytes + borrowable(claim))) {
         freeBytes -= neededBytes;
         usedBytes += neededBytes;
         claim.share().bytes = claim.bytes();
@@ -92,18 +92,48 @@ final class ModelMemory<S extends ModelMemory.Share> {
       if (idle.stream().mapToLong(share -> share.bytes).sum() < missingBytes) {
         continue;
       }
-      while (missingBytes > 0) {
-        S first = idle.remove(0);
-        evicted.add(first);
-        closing(first);
-        comingBytes += first.bytes;
-        missingBytes -= first.bytes;
+      for (S share : victims(idle, missingBytes)) {
+        idle.remove(share);
+        evicted.add(share);
+        closing(share);
+        comingBytes += share.bytes;
       }
       // Later claims must not take what this one waits for.
       comingBytes -= neededBytes - freeBytes;
       freeBytes = 0;
     }
     return granted;
+  }
+
+  /**
+   * The memory of other models that are loaded and wait for more, if this one does too. Otherwise
+   * models that are larger than their estimates would wait for each other.
+   */
+  private long borrowable(Claim<S> claim) {
+    return claim.share().bytes == 0
+        ? 0
+        : waiting.stream()
+            .filter(other -> other != claim)
+            .mapToLong(other -> other.share().bytes)
+            .sum();
+  }
+
+  /**
+   * The first idle models that free {@code bytes}, without those that a later one makes needless.
+   */
+  private List<S> victims(List<S> idle, long bytes) {
+    List<S> victims = new ArrayList<>();
+    long spareBytes = -bytes;
+    for (int i = 0; spareBytes < 0; i++) {
+      victims.add(idle.get(i));
+      spareBytes += idle.get(i).bytes;
+    }
+    for (int i = victims.size() - 1; i >= 0; i--) {
+      if (victims.get(i).bytes <= spareBytes) {
+        spareBytes -= victims.remove(i).bytes;
+      }
+    }
+    return victims;
   }
 
   /** Records that a model is being closed, so that others need not be closed for its memory. */

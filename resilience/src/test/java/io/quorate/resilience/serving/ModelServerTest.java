@@ -475,4 +475,47 @@ class ModelServerTest {
 
     assertThat(second).isCompletedWithValue("new 1");
   }
+
+  @Test
+  void a_small_model_stays_if_a_large_one_has_to_go_anyway() {
+    ModelServer<String, String> sized =
+        ModelServer.open(
+            (name, version) -> new Named(name, name.equals("small") ? 10 : 60),
+            ServingOptions.memory(100),
+            time,
+            time);
+    for (String name : List.of("small", "first", "second")) {
+      sized.load(name, "1");
+      time.run();
+    }
+
+    assertThat(events).containsExactly("close first");
+  }
+
+  @Test
+  void models_that_are_larger_than_their_estimates_do_not_wait_for_each_other() {
+    ModelServer<String, String> optimistic =
+        ModelServer.open(
+            new ModelServer.Loader<String, String>() {
+              @Override
+              public Model<String, String> load(String name, String version) {
+                return new Named(name, 60);
+              }
+
+              @Override
+              public long bytes(String name, String version) {
+                return 50;
+              }
+            },
+            ServingOptions.memory(100),
+            time,
+            time);
+
+    CompletableFuture<String> first = optimistic.predict("a", "1", "x", Deadline.none());
+    CompletableFuture<String> second = optimistic.predict("b", "1", "x", Deadline.none());
+    time.run();
+
+    assertThat(first).isCompletedWithValue("a");
+    assertThat(second).isCompletedWithValue("b");
+  }
 }
