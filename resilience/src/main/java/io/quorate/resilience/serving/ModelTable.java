@@ -15,9 +15,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -60,6 +62,9 @@ final class ModelTable<I, O> {
 
   /** Models that could not be loaded lately, the oldest first. */
   private final Map<Key, ModelSlot<I, O>> failures = new LinkedHashMap<>();
+
+  /** Models that have left {@link #slots} and are not closed yet. */
+  private final Set<ModelSlot<I, O>> leaving = ConcurrentHashMap.newKeySet();
 
   private final ModelMemory<ModelSlot<I, O>> memory;
 
@@ -115,19 +120,29 @@ final class ModelTable<I, O> {
     lock.lock();
     try {
       failures.remove(key);
-      slot = slots.remove(key);
-      if (slot == null) {
-        return CompletableFuture.completedFuture(null);
+      slot = slots.get(key);
+      if (slot != null) {
+        slot.isUnloaded = true;
+        leave(slot);
       }
-      slot.isUnloaded = true;
-      isIdle = isOver(slot);
+      isIdle = slot != null && isOver(slot);
     } finally {
       lock.unlock();
     }
     if (isIdle) {
       end(slot);
     }
-    return slot.ended.copy();
+    return CompletableFuture.allOf(
+        leaving.stream()
+            .filter(other -> other.key.equals(key))
+            .map(other -> other.ended)
+            .toArray(CompletableFuture<?>[]::new));
+  }
+
+  private void leave(ModelSlot<I, O> slot) {
+    slots.remove(slot.key, slot);
+    leaving.add(slot);
+    slot.ended.thenRun(() -> leaving.remove(slot));
   }
 
   /** Returns whether an unloaded model has served its last request; true once. */
@@ -420,7 +435,7 @@ final class ModelTable<I, O> {
         }
       }
       granted = memory.grant(idle, evicted);
-      evicted.forEach(slot -> slots.remove(slot.key, slot));
+      evicted.forEach(this::leave);
       boolean isWaiting = memory.hasClaims() && againNanos < Long.MAX_VALUE && !isGrantPlanned;
       isGrantPlanned |= isWaiting;
       againNanos = isWaiting ? againNanos : 0;
@@ -537,7 +552,7 @@ final class ModelTable<I, O> {
       closed = true;
       open = slots.values().stream().filter(slot -> slot.model != null).toList();
       unfinished = slots.values().stream().filter(slot -> slot.model == null).toList();
-      open.forEach(slot -> slots.remove(slot.key, slot));
+      open.forEach(this::leave);
     } finally {
       lock.unlock();
     }

@@ -518,4 +518,16 @@ class ModelServerTest {
     assertThat(first).isCompletedWithValue("a");
     assertThat(second).isCompletedWithValue("b");
   }
+
+  @Test
+  void unloading_a_model_twice_waits_for_its_close_both_times() {
+    predict("ranker", "v1");
+    server.unload("ranker", "v1");
+
+    CompletableFuture<Void> again = server.unload("ranker", "v1");
+    assertThat(again).isNotDone();
+    time.run();
+
+    assertThat(again).isCompleted();
+  }
 }
