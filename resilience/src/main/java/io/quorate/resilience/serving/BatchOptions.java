@@ -7,8 +7,9 @@ import java.time.Duration;
  *
  * @param maxRows the largest number of rows that are computed together; at least 1
  * @param maxWaiting the largest number of waiting requests; further ones are refused; at least 1
- * @param target desired time for a batch: if one takes longer, the next batches are smaller. A
- *     model that needs longer for a single request gets twice the time of one request
+ * @param target desired time for a batch: if one takes longer, the next batches are smaller. Keep
+ *     it below a third of the deadlines. A model that needs longer for a single request gets twice
+ *     the time of one request
  */
 public record BatchOptions(int maxRows, int maxWaiting, Duration target) {
   public BatchOptions {

@@ -32,6 +32,9 @@ final class BatchSize {
   /** Batches of this size and above fail, although their halves do not. */
   private int tooLarge = Integer.MAX_VALUE;
 
+  /** The largest batch that has succeeded lately. */
+  private int largest;
+
   private long batches;
   private double typicalNanos;
 
@@ -71,7 +74,9 @@ final class BatchSize {
     batches++;
     if (batches % RETRY_BATCHES == 0) {
       tooLarge = Integer.MAX_VALUE;
+      largest = 0;
     }
+    largest = Math.max(largest, count);
     singleNanos = requests == 1 ? tookNanos : Math.min(singleNanos, tookNanos);
     int perRequest = count / requests;
     if (tookNanos > limitNanos()) {
@@ -89,8 +94,14 @@ final class BatchSize {
     return Math.max(options.target().toNanos(), 2 * Math.min(singleNanos, Long.MAX_VALUE / 2));
   }
 
-  /** A batch has failed, and both its halves have succeeded: its size was the cause. */
+  /**
+   * A batch has failed, and both its halves have succeeded: its size was the cause, unless such a
+   * batch has succeeded lately.
+   */
   void tooLarge(int count) {
+    if (count <= largest) {
+      return;
+    }
     tooLarge = Math.max(2, count);
     rows = Math.max(1, Math.min(rows, count / 2));
   }

@@ -480,4 +480,30 @@ class BatcherTest {
 
     assertThat(isOtherAnswered).isCompletedWithValue(true);
   }
+
+  @Test
+  void inputs_that_fail_only_together_do_not_shrink_batches_of_a_proven_size() {
+    List<Integer> sizes = new ArrayList<>();
+    Batcher<Integer, Integer> picky =
+        Batcher.of(
+            "picky",
+            inputs -> {
+              sizes.add(inputs.size());
+              if (inputs.stream().distinct().count() > 1) {
+                throw new IllegalArgumentException("rows must be alike");
+              }
+              return inputs;
+            },
+            BatchOptions.defaults(),
+            time,
+            time);
+    IntStream.range(0, 2_200).forEach(i -> picky.submit(0, Deadline.none()));
+    time.run();
+    sizes.clear();
+
+    IntStream.range(0, 128).forEach(i -> picky.submit(i < 32 ? 1 : 0, Deadline.none()));
+    time.run();
+
+    assertThat(sizes).containsExactly(64, 32, 32, 64);
+  }
 }
