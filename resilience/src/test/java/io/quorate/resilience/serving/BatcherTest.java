@@ -308,6 +308,7 @@ class BatcherTest {
   @Test
   void a_request_of_many_rows_counts_as_many() {
     model.maxRows = 4;
+    batcher.replace(model); // A batcher reads the limit when it receives the model.
     List<CompletableFuture<Integer>> answers =
         IntStream.range(0, 40).mapToObj(i -> batcher.submit("a+b+c", Deadline.none())).toList();
     time.run();
