@@ -18,7 +18,7 @@ import picocli.CommandLine.Command;
 /** Lists and runs the programs of this jar. */
 @Command(
     name = "examples",
-    description = "Programs that show Quorate's primitives at work.",
+    description = "Example programs for Quorate.",
     mixinStandardHelpOptions = true,
     versionProvider = Release.class,
     subcommands = {

@@ -7,6 +7,6 @@ public final class Release implements IVersionProvider {
   @Override
   public String[] getVersion() {
     String version = Release.class.getPackage().getImplementationVersion();
-    return new String[] {"quorate " + (version == null ? "(not from its jar)" : version)};
+    return new String[] {"quorate " + (version == null ? "(development build)" : version)};
   }
 }

@@ -50,7 +50,7 @@ public final class TemporaryDirectory implements AutoCloseable {
     try {
       delete(path);
     } catch (IOException | UncheckedIOException e) {
-      System.err.println("left behind: " + path + " (" + e.getMessage() + ")");
+      System.err.println("could not delete " + path + " (" + e.getMessage() + ")");
     }
   }
 

@@ -36,25 +36,25 @@ public final class BreakerProgram implements Callable<Integer> {
   @Option(
       names = "--rate",
       defaultValue = "40",
-      description = "Calls a second, 1 to 100 (default ${DEFAULT-VALUE}).")
+      description = "Calls per second, 1 to 100 (default ${DEFAULT-VALUE}).")
   private int rate;
 
   @Option(
       names = "--down-from",
       defaultValue = "3",
-      description = "The second in which the dependency fails (default ${DEFAULT-VALUE}).")
+      description = "Start of the outage, in seconds (default ${DEFAULT-VALUE}).")
   private int downFrom;
 
   @Option(
       names = "--down-seconds",
       defaultValue = "9",
-      description = "How long it is down (default ${DEFAULT-VALUE}).")
+      description = "Duration of the outage, in seconds (default ${DEFAULT-VALUE}).")
   private int downSeconds;
 
   @Option(
       names = "--seed",
       defaultValue = "1",
-      description = "Of the jitter (default ${DEFAULT-VALUE}).")
+      description = "Random seed (default ${DEFAULT-VALUE}).")
   private long seed;
 
   private long nowNanos;
@@ -83,7 +83,7 @@ public final class BreakerProgram implements Callable<Integer> {
             // Nothing here waits, so the timer is never asked.
             .time(() -> nowNanos, (delayNanos, task) -> () -> {})
             .build();
-    out.println("second  circuit    one character a call: . answered  x failed  - rejected");
+    out.println("second  circuit    one character per call: . answered  x failed  - rejected");
     int seconds = downFrom + 3 * downSeconds;
     for (int second = 0; second < seconds; second++) {
       StringBuilder calls = new StringBuilder();
@@ -136,17 +136,17 @@ public final class BreakerProgram implements Callable<Integer> {
     long whileDown = (long) rate * downSeconds;
     out.printf(
         Locale.ROOT,
-        "%nWhile it was down, %,d of %,d calls reached the dependency; the rest were rejected.%n",
+        "%nDuring the outage, %,d of %,d calls reached the dependency; the rest were rejected.%n",
         failed,
         whileDown);
     out.printf(
         Locale.ROOT,
-        "%,d answers came from the fallback, no call was left without one.%n",
+        "The fallback answered %,d calls; no call went unanswered.%n",
         failed + spared);
     Duration away = Duration.ofSeconds(downFrom + downSeconds);
     out.printf(
         Locale.ROOT,
-        "The circuit opened %d times and answered again %.2f s after the dependency did.%n",
+        "The circuit opened %d times and closed %.2f s after the dependency recovered.%n",
         breaker.stats().openings(),
         (firstAnswerNanos - away.toNanos()) / 1e9);
   }

@@ -43,7 +43,7 @@ import picocli.CommandLine.Spec;
  */
 @Command(
     name = "embeddings",
-    description = "Processes train a table that fits into none of them; one is killed.",
+    description = "Trains a table larger than any one heap; one process is killed.",
     mixinStandardHelpOptions = true,
     versionProvider = Release.class)
 public final class EmbeddingsProgram implements Callable<Integer> {
@@ -57,26 +57,26 @@ public final class EmbeddingsProgram implements Callable<Integer> {
   @Option(
       names = "--nodes",
       defaultValue = "4",
-      description = "Processes with rows, 3 to 16 (default ${DEFAULT-VALUE}).")
+      description = "Number of processes, 3 to 16 (default ${DEFAULT-VALUE}).")
   private int nodes;
 
   @Option(
       names = "--heap",
       paramLabel = "MB",
       defaultValue = "256",
-      description = "Of each process, 48 to 65536 (default ${DEFAULT-VALUE}).")
+      description = "Heap size of each process, 48 to 65536 (default ${DEFAULT-VALUE}).")
   private int heap;
 
   @Option(
       names = "--epochs",
       defaultValue = "1",
-      description = "How often each visitor is learned, 1 to 100 (default ${DEFAULT-VALUE}).")
+      description = "Number of epochs, 1 to 100 (default ${DEFAULT-VALUE}).")
   private int epochs;
 
   @Option(
       names = "--seed",
       defaultValue = "1",
-      description = "Seed; equal seeds give equal bits (default ${DEFAULT-VALUE}).")
+      description = "Random seed; the same seed gives the same model (default ${DEFAULT-VALUE}).")
   private long seed;
 
   @Option(names = "--no-kill", description = "Do not kill a process.")
@@ -182,7 +182,7 @@ public final class EmbeddingsProgram implements Callable<Integer> {
         out.print(visitors.latencies());
         tellSizes(processes);
         out.print(visitors.judge(report));
-        out.printf("%nDigest of what all workers have: %s%n", report.digest());
+        out.printf("%nDigest of the model: %s%n", report.digest());
       }
     }
   }

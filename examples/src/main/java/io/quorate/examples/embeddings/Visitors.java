@@ -85,11 +85,11 @@ final class Visitors implements AutoCloseable {
     thread.join();
     long[] sorted = nanos.stream().mapToLong(Long::longValue).sorted().toArray();
     if (sorted.length == 0) {
-      return "No rows were looked up: training was over before the first checkpoint.\n";
+      return "No rows were looked up: training ended before the first checkpoint.\n";
     }
     return String.format(
         Locale.ROOT,
-        "%nServed while it trained: %,d lookups of %d rows, p50 %.2f ms, p99 %.2f ms%n",
+        "%nServed during training: %,d lookups of %d rows, p50 %.2f ms, p99 %.2f ms%n",
         sorted.length,
         ROWS,
         sorted[sorted.length / 2] / 1e6,
@@ -128,7 +128,7 @@ final class Visitors implements AutoCloseable {
     }
     return String.format(
         Locale.ROOT,
-        "The next visit of %,d users, kept from the model, is among the ten areas that fit best%n"
+        "Top-10 prediction of the held-out next visit of %,d users%n"
             + "  HR@10 %.3f, MRR %.3f%n  item-item cosine: HR@10 %.3f%n",
         judged.size(),
         (double) hits / judged.size(),

@@ -46,8 +46,7 @@ final class Watch implements TrainingListener {
       longestNanos = Math.max(longestNanos, now - lastNanos);
       lastNanos = now;
       if (++after == 20) {
-        out.printf(
-            Locale.ROOT, "  * the longest wait for a step since: %.2f s%n", longestNanos / 1e9);
+        out.printf(Locale.ROOT, "  * longest step since then: %.2f s%n", longestNanos / 1e9);
       }
     }
     if (done * LINES / steps > (done - 1) * LINES / steps) {

@@ -34,7 +34,7 @@ import picocli.CommandLine.Spec;
  */
 @Command(
     name = "jobs",
-    description = "A queue of short, long and deadly jobs on nodes that crash.",
+    description = "A queue of short, long and poison jobs on nodes that crash.",
     mixinStandardHelpOptions = true,
     versionProvider = Release.class)
 public final class JobsProgram implements Callable<Integer> {
@@ -53,19 +53,19 @@ public final class JobsProgram implements Callable<Integer> {
   @Option(
       names = "--jobs",
       defaultValue = "300",
-      description = "How many are published, 1 to 10000 (default ${DEFAULT-VALUE}).")
+      description = "Number of jobs, 1 to 10000 (default ${DEFAULT-VALUE}).")
   private int jobs;
 
   @Option(
       names = "--crashes",
       defaultValue = "20",
-      description = "How many nodes crash at any time, 0 to 1000 (default ${DEFAULT-VALUE}).")
+      description = "Number of node crashes, 0 to 1000 (default ${DEFAULT-VALUE}).")
   private int crashes;
 
   @Option(
       names = "--seed",
       defaultValue = "1",
-      description = "Of the simulation (default ${DEFAULT-VALUE}).")
+      description = "Random seed (default ${DEFAULT-VALUE}).")
   private long seed;
 
   /** The number of times that each job was started, and completed. */

@@ -78,7 +78,7 @@ final class BackupExchange extends ChannelInboundHandlerAdapter {
     Backups store = stores.get(head.uri().substring(PATH.length()));
     String method = head.method().name();
     if (store == null) {
-      answer(context, HttpReply.text(404, "no such store, there are " + stores.keySet()));
+      answer(context, HttpReply.text(404, "no such store; available: " + stores.keySet()));
     } else if (method.equals("GET")) {
       send(context, store, head.protocolVersion().equals(HttpVersion.HTTP_1_1));
     } else if (method.equals("PUT")) {

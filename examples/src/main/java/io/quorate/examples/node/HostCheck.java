@@ -51,12 +51,12 @@ final class HostCheck extends ChannelInboundHandlerAdapter {
   private Optional<HttpReply> check(HttpRequest request, boolean loopback) {
     List<String> hosts = request.headers().getAll(HttpHeaderNames.HOST);
     if (hosts.size() > 1) {
-      return Optional.of(HttpReply.text(400, "one header Host is allowed, there are " + hosts));
+      return Optional.of(HttpReply.text(400, "only one Host header is allowed, found " + hosts));
     }
     if (hosts.isEmpty()) {
       boolean required = request.protocolVersion().equals(HttpVersion.HTTP_1_1);
       return required
-          ? Optional.of(HttpReply.text(400, "the header Host is missing"))
+          ? Optional.of(HttpReply.text(400, "the Host header is missing"))
           : Optional.empty();
     }
     String name = nameIn(hosts.get(0));

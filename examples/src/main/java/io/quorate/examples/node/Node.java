@@ -253,7 +253,7 @@ final class Node implements AutoCloseable {
             .orElseThrow(
                 () ->
                     new IllegalArgumentException(
-                        "none of --join " + options.join() + " answers"));
+                        "no address in --join " + options.join() + " answers"));
     Home mine =
         new Home(options.id(), founders, new TreeMap<>()).claim(environment.storage());
     SortedMap<NodeId, Address> peers = new TreeMap<>(mine.peers());
@@ -319,7 +319,7 @@ final class Node implements AutoCloseable {
     boolean open = quorum.ifOpen().isPresent();
     return led && open
         ? HttpReply.text(200, "ready")
-        : HttpReply.text(503, led ? "the quorum store not open yet" : "no leader");
+        : HttpReply.text(503, led ? "the quorum store is not open yet" : "no leader");
   }
 
   private String status() {
@@ -346,7 +346,7 @@ final class Node implements AutoCloseable {
     try {
       metrics.writePrometheus(text);
     } catch (IOException e) {
-      throw new UncheckedIOException("a string has no room", e);
+      throw new UncheckedIOException("cannot format the metrics", e);
     }
     return text.toString();
   }

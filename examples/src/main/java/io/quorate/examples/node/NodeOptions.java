@@ -56,7 +56,7 @@ record NodeOptions(
               + timeout.toSeconds());
     }
     if (cluster.isEmpty() && join.isEmpty()) {
-      throw new IllegalArgumentException("give --cluster or --join");
+      throw new IllegalArgumentException("--cluster or --join is required");
     }
     if (cluster.containsKey(id)) {
       join = List.of();

@@ -37,10 +37,13 @@ public final class NodeProgram implements Callable<Integer> {
   @Option(names = "--id", required = true, description = "This node's id.")
   private String id;
 
-  @Option(names = "--listen", required = true, description = "HOST:PORT for its peers.")
+  @Option(
+      names = "--listen",
+      required = true,
+      description = "HOST:PORT for connections from other nodes.")
   private String listen;
 
-  @Option(names = "--http", required = true, description = "HOST:PORT for users.")
+  @Option(names = "--http", required = true, description = "HOST:PORT of the HTTP API.")
   private String http;
 
   @Option(names = "--dir", required = true, description = "Data directory; created if missing.")
@@ -57,24 +60,24 @@ public final class NodeProgram implements Callable<Integer> {
   @Option(
       names = "--peers",
       description = {
-        "HOST:PORT,... where any of the others accept their peers, this node perhaps among them.",
-        "One name may lead to all, as that of a headless service does."
+        "HOST:PORT,...: the --listen addresses of some nodes; may include this node.",
+        "A DNS name that resolves to all nodes, such as a headless service, works too."
       })
   private String peers;
 
   @Option(
       names = "--join",
       description = {
-        "HOST:PORT,... where members of a running cluster serve users: a node that --cluster does",
-        "not list is added to it. DELETE /cluster/ID at any member takes a node out again."
+        "HOST:PORT,...: the --http addresses of members of a running cluster to join.",
+        "Ignored if --cluster lists this node. DELETE /cluster/ID removes a node."
       })
   private String join;
 
   @Option(
       names = "--tls",
       description = {
-        "A directory with tls.crt, tls.key and ca.crt. Without it peers talk in plain text.",
-        "The certificate names this node: DNS name ID."
+        "A directory with tls.crt, tls.key and ca.crt. Without it, traffic is not encrypted.",
+        "The certificate must have the node's id as a DNS name."
       })
   private Path tls;
 
@@ -82,8 +85,8 @@ public final class NodeProgram implements Callable<Integer> {
       names = "--names",
       split = ",",
       description = {
-        "NAME,... further host names by which users on this machine reach the node, such as the one",
-        "that a proxy passes on. Others are refused, since web pages could use them."
+        "NAME,...: additional host names that local clients may use, such as that of a proxy.",
+        "Other names are refused to prevent DNS rebinding."
       })
   private Set<String> names = Set.of();
 
@@ -91,7 +94,7 @@ public final class NodeProgram implements Callable<Integer> {
       names = "--timeout",
       paramLabel = "SECONDS",
       defaultValue = "3",
-      description = "Time limit of an operation; afterwards its result is unknown.")
+      description = "Time-out of an operation; after it, the result is unknown.")
   private long timeout;
 
   @Override

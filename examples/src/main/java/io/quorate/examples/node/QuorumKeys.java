@@ -68,7 +68,7 @@ final class QuorumKeys implements KeyValueStore {
       Function<QuorumStore<String, byte[]>, CompletableFuture<Answer>> operation) {
     if (!opening.isDone() || opening.isCompletedExceptionally()) {
       return CompletableFuture.completedFuture(
-          new Answer.Refused("this cluster has not agreed yet on who holds which keys"));
+          new Answer.Refused("the cluster has not agreed on a placement yet"));
     }
     return Answers.of(operation.apply(opening.join()));
   }

@@ -59,7 +59,8 @@ final class RecoveryPages {
       case "members" -> forceMembers(request);
       case "keys" -> acceptLoss();
       default ->
-          throw new BadRequestException(404, "there are /recovery/members and /recovery/keys");
+          throw new BadRequestException(
+              404, "no such page; use /recovery/members or /recovery/keys");
     };
   }
 
@@ -85,7 +86,7 @@ final class RecoveryPages {
     return quorum
         .get()
         .map(store -> await(store.acceptLoss()))
-        .orElseGet(() -> HttpReply.text(503, "the quorum store not open yet"));
+        .orElseGet(() -> HttpReply.text(503, "the quorum store is not open yet"));
   }
 
   private static HttpReply await(CompletableFuture<?> future) {

@@ -137,7 +137,7 @@ final class Steward implements AutoCloseable {
         return;
       } catch (ExecutionException | TimeoutException | RuntimeException e) {
         // No quorum just now, or another was faster: the next round looks again.
-        log.debug("membership upkeep interrupted, will retry node={}", self, e);
+        log.debug("membership change failed, will retry node={}", self, e);
       }
     }
   }
@@ -273,7 +273,7 @@ final class Steward implements AutoCloseable {
         quorum.isPresent() ? Optional.of(await(quorum.get().placement())) : Optional.empty();
     boolean placed = placement.map(state -> state.nodes().contains(self)).orElse(false);
     if (!entries.containsKey(self)) {
-      world.progress(entered ? "entered, waiting for the logs" : "asking to be entered");
+      world.progress(entered ? "registered, waiting for the logs" : "registering");
     } else if (entries.get(self).phase() == ClusterEntry.Phase.REMOVED) {
       world.progress("removed");
     } else if (!votes) {

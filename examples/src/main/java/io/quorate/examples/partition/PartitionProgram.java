@@ -26,7 +26,7 @@ import picocli.CommandLine.Spec;
  */
 @Command(
     name = "partition",
-    description = "One partition, every kind of store: which side answers.",
+    description = "Shows how each store behaves during a network partition.",
     mixinStandardHelpOptions = true,
     versionProvider = Release.class)
 public final class PartitionProgram implements Callable<Integer> {
@@ -40,10 +40,12 @@ public final class PartitionProgram implements Callable<Integer> {
   @Option(
       names = "--seed",
       defaultValue = "1",
-      description = "Of the simulated network and disks (default ${DEFAULT-VALUE}).")
+      description = "Random seed of the simulation (default ${DEFAULT-VALUE}).")
   private long seed;
 
-  @Option(names = "--real", description = "Over loopback TCP and real files instead.")
+  @Option(
+      names = "--real",
+      description = "Use loopback TCP and real files instead of the simulator.")
   private boolean real;
 
   private PrintWriter out;
@@ -54,7 +56,7 @@ public final class PartitionProgram implements Callable<Integer> {
   public Integer call() throws IOException {
     out = spec.commandLine().getOut();
     if (!real) {
-      out.printf("Three simulated nodes, seed %d; equal seeds print equal tables.%n", seed);
+      out.printf("Three simulated nodes, seed %d; the same seed prints the same table.%n", seed);
       return run(new SimulatedWorld(seed));
     }
     out.println("Three nodes over loopback TCP, with real files.");
@@ -160,7 +162,7 @@ public final class PartitionProgram implements Callable<Integer> {
     out.printf(
         "%-24s  %-23s  %-23s  %-24s  %s%n", "", "n1 n2", "n3", "after healing,", "as");
     out.printf(
-        ROW, "store", "write", "read", "write", "read", "on all nodes", "promised");
+        ROW, "store", "write", "read", "write", "read", "on all nodes", "specified");
     boolean kept = true;
     for (Observed row : observed) {
       List<String> after = answers(row.mode());

@@ -74,9 +74,9 @@ final class Controls implements AutoCloseable {
         case WELL -> ((ServingNode) node).mood(ServingNode.Mood.WELL);
         default -> throw new AssertionError("unhandled action " + action);
       }
-      scene.chronicle.event("by hand: " + node.id() + " " + said(action));
+      scene.chronicle.event("manual action: " + node.id() + " " + said(action));
     } catch (Exception e) {
-      scene.chronicle.event("by hand: " + node.id() + " did not start: " + e.getMessage());
+      scene.chronicle.event("manual action: " + node.id() + " did not start: " + e.getMessage());
     }
   }
 

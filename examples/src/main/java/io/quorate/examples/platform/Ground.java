@@ -79,7 +79,7 @@ final class Ground implements AutoCloseable {
       }
     } catch (IOException | UncheckedIOException e) {
       // Nodes that still write may be faster; the system's temporary files are swept anyway.
-      System.err.println("left behind: " + path);
+      System.err.println("could not delete " + path);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

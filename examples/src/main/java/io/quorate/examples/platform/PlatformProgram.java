@@ -38,7 +38,7 @@ public final class PlatformProgram implements Callable<Integer> {
       names = "--rate",
       defaultValue = "500",
       description =
-          "Requests a second, or max to search for the highest rate (default ${DEFAULT-VALUE}).")
+          "Requests per second, or max to search for the highest rate (default ${DEFAULT-VALUE}).")
   private String rate;
 
   @Option(names = "--epochs", description = "Epochs; chosen by the size of the data by default.")
@@ -64,7 +64,10 @@ public final class PlatformProgram implements Callable<Integer> {
       description = "Directory for the nodes' files; must be empty. Deleted at exit by default.")
   private Path directory;
 
-  @Option(names = "--json", paramLabel = "FILE", description = "Also writes the results here.")
+  @Option(
+      names = "--json",
+      paramLabel = "FILE",
+      description = "Also write the results to this file.")
   private Path json;
 
   @Option(
@@ -106,14 +109,15 @@ public final class PlatformProgram implements Callable<Integer> {
         Platform platform = new Platform(scene.exam, ground.path(), scene.chronicle)) {
       scene.platform(platform);
       if (page != null) {
-        scene.chronicle.event("watch it at " + page.address());
+        scene.chronicle.event("live page at " + page.address());
       }
       Scorecard score = new Story(settings, out, scene, platform, ground.path()).play();
       score.print(out);
       if (json != null) {
         Files.writeString(json, score.json());
       }
-      out.println(score.allMet() ? "\nEvery promise was kept." : "\nNot every promise was kept.");
+      out.println(
+          score.allMet() ? "\nAll requirements were met." : "\nSome requirements were not met.");
       int exitCode = score.allMet() ? 0 : BROKEN_PROMISE;
       if (page != null && seconds == null) {
         goOn(scene, page, ground, exitCode);
@@ -125,7 +129,7 @@ public final class PlatformProgram implements Callable<Integer> {
   /** Serves on, for whoever looks on, until the process is told to stop. */
   private static void goOn(Scene scene, UiServer page, Ground ground, int exitCode)
       throws InterruptedException {
-    scene.chronicle.title("Serving on at " + page.address() + " until interrupted (Ctrl-C)");
+    scene.chronicle.title("Still serving at " + page.address() + " until interrupted (Ctrl-C)");
     Load load =
         new Load(scene.platform().front(), scene.exam.heldOut(), AFTERWARDS_PER_SECOND);
     scene.load(load);

@@ -72,9 +72,9 @@ final class RateSearch {
     scene.chronicle.event(
         String.format(
             Locale.ROOT,
-            "%,.0f requests a second: %,.0f answered, p99 %.1f ms, %.3f %% in time: %s",
+            "%,.0f requests per second: %,.0f answered, p99 %.1f ms, %.3f %% in time: %s",
             rate, load.answeredPerSecond(), p99, 100 * load.availability(),
-            isWell ? "well" : "too many"));
+            isWell ? "passed" : "overloaded"));
     if (!isWell) {
       settle();
     }
@@ -96,7 +96,7 @@ final class RateSearch {
                 .allMatch(router -> router.stats().get(0).share() > 0.99);
           },
           SETTLING,
-          "the return of all regions");
+          "the recovery of all regions");
     } catch (Exception e) {
       scene.chronicle.event(e.getMessage());
     }

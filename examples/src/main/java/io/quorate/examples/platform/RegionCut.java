@@ -44,7 +44,7 @@ final class RegionCut implements Fault {
   @Override
   public String mend() throws Exception {
     platform.wiring.heal(nodes());
-    Waiting.until(() -> share() > 0, BACK, "the return of region " + region);
+    Waiting.until(() -> share() > 0, BACK, "the recovery of region " + region);
     return "region " + region + " is reachable again and its share of the traffic grows";
   }
 

@@ -47,6 +47,6 @@ abstract class ReplicaFault implements Fault {
           return state != State.UNHEALTHY && state != State.EJECTED;
         },
         BACK,
-        "the return of " + replica.id());
+        "the recovery of " + replica.id());
   }
 }

@@ -15,7 +15,7 @@ final class ReplicaSlow extends ReplicaFault {
   String harm() {
     replica.mood(ServingNode.Mood.SLOW);
     return "replica " + replica.id() + " takes "
-        + ServingNode.SLOWNESS.toMillis() + " ms longer, over ten times as long";
+        + ServingNode.SLOWNESS.toMillis() + " ms longer, more than 10 times its usual latency";
   }
 
   @Override

@@ -131,7 +131,7 @@ final class ServingNode extends PlatformNode {
         case PING -> pong(request);
         case ASK -> admit(request, in.text(), in.text());
         case RELOAD -> load().whenComplete((loaded, failure) -> answer(request, failure));
-        default -> request.refuse("no such question");
+        default -> request.refuse("malformed request");
       }
     } catch (MalformedException e) {
       request.refuse(e.getMessage());

@@ -129,7 +129,7 @@ final class Story {
     scene.load(load);
     Ledger ledger = new Ledger(platform);
     chronicle.event(
-        String.format(Locale.ROOT, "users send %,.0f requests a second", rate));
+        String.format(Locale.ROOT, "users send %,.0f requests per second", rate));
     float[] parameters = training.rest().parameters();
     chronicle.event("training continued in the background; its last checkpoint becomes model 2");
     long failedBefore = load.failed();
@@ -196,13 +196,13 @@ final class Story {
 
   private void scale() throws Exception {
     chronicle.title(
-        "Throughput as replicas are added (each prediction made to take "
+        "Throughput as replicas are added (each prediction is delayed by "
             + Scaling.SERVICE.toMillis() + " ms)");
     List<Scaling.Point> points = new Scaling(platform, exam.heldOut()).measure();
     for (Scaling.Point point : points) {
       chronicle.fact(
           String.format(
-              Locale.ROOT, "%d %-8s  %,6.0f a second",
+              Locale.ROOT, "%d %-8s  %,6.0f per second",
               point.replicas(), point.replicas() == 1 ? "replica" : "replicas", point.perSecond()));
     }
     int all = platform.replicas().size();

@@ -66,7 +66,7 @@ final class Trial {
     try {
       chronicle.event(fault.mend());
     } catch (Exception e) {
-      chronicle.event("not mended, " + fault.name() + ": " + e.getMessage());
+      chronicle.event("not repaired, " + fault.name() + ": " + e.getMessage());
     }
   }
 

@@ -38,7 +38,7 @@ import picocli.CommandLine.Spec;
  */
 @Command(
     name = "recommender",
-    description = "Three regions recommend: cache, model, stale, popular answers.",
+    description = "Serves recommendations with fallbacks in three regions.",
     mixinStandardHelpOptions = true,
     versionProvider = Release.class)
 public final class RecommenderProgram implements Callable<Integer> {
@@ -69,13 +69,13 @@ public final class RecommenderProgram implements Callable<Integer> {
   @Option(
       names = "--visitors",
       defaultValue = "1500",
-      description = "How many are asked for, 30 to 100000 (default ${DEFAULT-VALUE}).")
+      description = "Number of visitors, 30 to 100000 (default ${DEFAULT-VALUE}).")
   private int visitors;
 
   @Option(
       names = "--seed",
       defaultValue = "1",
-      description = "Of the simulation and generated data (default ${DEFAULT-VALUE}).")
+      description = "Random seed (default ${DEFAULT-VALUE}).")
   private long seed;
 
   private final Map<Source, int[]> hits = new EnumMap<>(Source.class);
@@ -184,7 +184,7 @@ public final class RecommenderProgram implements Callable<Integer> {
     return new RegionRouter.Listener() {
       @Override
       public void onLeft(String region) {
-        event("the client leaves " + region);
+        event("the client fails over from " + region);
       }
 
       @Override

@@ -32,7 +32,7 @@ import picocli.CommandLine.Spec;
  */
 @Command(
     name = "reload",
-    description = "Replicas hear of new models by publish and subscribe, badly.",
+    description = "Announces new models over an unreliable topic.",
     mixinStandardHelpOptions = true,
     versionProvider = Release.class)
 public final class ReloadProgram implements Callable<Integer> {
@@ -50,19 +50,21 @@ public final class ReloadProgram implements Callable<Integer> {
   @Option(
       names = "--models",
       defaultValue = "50",
-      description = "How many are published, 1 to 1000 (default ${DEFAULT-VALUE}).")
+      description = "Number of models, 1 to 1000 (default ${DEFAULT-VALUE}).")
   private int models;
 
   @Option(
       names = "--trouble",
       defaultValue = "10",
-      description = "Percent of notices lost, and doubled, 0 to 50 (default ${DEFAULT-VALUE}).")
+      description =
+          "Percentage of messages lost, and of messages duplicated, 0 to 50 (default"
+              + " ${DEFAULT-VALUE}).")
   private int trouble;
 
   @Option(
       names = "--seed",
       defaultValue = "1",
-      description = "Of the simulation (default ${DEFAULT-VALUE}).")
+      description = "Random seed (default ${DEFAULT-VALUE}).")
   private long seed;
 
   @Override
@@ -71,14 +73,14 @@ public final class ReloadProgram implements Callable<Integer> {
     Arguments.require(spec, "--trouble", trouble, 0, 50);
     PrintWriter out = spec.commandLine().getOut();
     out.printf(
-        "%d models, one every 100 ms, to %d replicas; %d %% of the notices are lost, %d %% doubled,"
-            + "%nall delayed by up to 150 ms, so that they overtake each other.%n%n",
+        "%d models, one every 100 ms, to %d replicas; %d %% of the messages are lost, %d %%"
+            + " duplicated,%nand all delayed by up to 150 ms, so they arrive out of order.%n%n",
         models, REPLICAS, trouble, trouble);
     Seen ours = run(true);
     Seen textbook = run(false);
-    out.printf("%-46s %12s %12s%n", "", "two rules", "textbook");
-    row(out, "notices lost", ours.lost(), textbook.lost());
-    row(out, "notices doubled", ours.doubled(), textbook.doubled());
+    out.printf("%-46s %12s %12s%n", "", "versioned", "naive");
+    row(out, "messages lost", ours.lost(), textbook.lost());
+    row(out, "messages duplicated", ours.doubled(), textbook.doubled());
     row(out, "an older model replaced a newer one", ours.wentBack(), textbook.wentBack());
     row(out, "answers", ours.answers(), textbook.answers());
     row(out, "answers with a wrong model version", ours.wrong(), textbook.wrong());

@@ -28,7 +28,7 @@ import picocli.CommandLine.Spec;
 /** Places keys on nodes, adds a node, removes another, and prints moves and balance. */
 @Command(
     name = "ring",
-    description = "Adds and removes a node: what moves, and how even the load is.",
+    description = "Shows key movement and load balance as nodes join and leave.",
     mixinStandardHelpOptions = true,
     versionProvider = Release.class)
 public final class RingProgram implements Callable<Integer> {
@@ -47,19 +47,19 @@ public final class RingProgram implements Callable<Integer> {
   @Option(
       names = "--nodes",
       defaultValue = "5",
-      description = "How many nodes there are at first, 2 to 100 (default ${DEFAULT-VALUE}).")
+      description = "Initial number of nodes, 2 to 100 (default ${DEFAULT-VALUE}).")
   private int nodes;
 
   @Option(
       names = "--keys",
       defaultValue = "100000",
-      description = "How many keys are placed (default ${DEFAULT-VALUE}).")
+      description = "Number of keys (default ${DEFAULT-VALUE}).")
   private int keys;
 
   @Option(
       names = "--virtual-nodes",
       defaultValue = "160",
-      description = "Points of each node on the ring (default ${DEFAULT-VALUE}).")
+      description = "Virtual nodes per node (default ${DEFAULT-VALUE}).")
   private int virtualNodes;
 
   @Option(

@@ -28,7 +28,7 @@ import picocli.CommandLine.Spec;
 /** Three replicas through reloads, deaths, overload and a bad version, with figures. */
 @Command(
     name = "serving",
-    description = "Three model replicas: reloads, a death, overload, a canary.",
+    description = "Three model replicas: reloads, a crash, overload, a canary.",
     mixinStandardHelpOptions = true,
     versionProvider = Release.class)
 public final class ServingProgram implements Callable<Integer> {
@@ -45,13 +45,13 @@ public final class ServingProgram implements Callable<Integer> {
   @Option(
       names = "--rate",
       defaultValue = "300",
-      description = "Requests a second, 10 to 600 (default ${DEFAULT-VALUE}).")
+      description = "Requests per second, 10 to 600 (default ${DEFAULT-VALUE}).")
   private int rate;
 
   @Option(
       names = "--seed",
       defaultValue = "1",
-      description = "Of jitter and users (default ${DEFAULT-VALUE}).")
+      description = "Random seed (default ${DEFAULT-VALUE}).")
   private long seed;
 
   private Goals goals;
@@ -118,13 +118,13 @@ public final class ServingProgram implements Callable<Integer> {
     List<ModelReplica> replicas = replicas();
     try (Predictor predictor = new Predictor(replicas, new LoadBalancer.Listener<>() {}, seed)) {
       double capacity = REPLICAS * 8 / 0.018;
-      goals.tell("S2", "capacity by the model's times, requests/s", Math.rint(capacity));
+      goals.tell("S2", "theoretical capacity, requests/s", Math.rint(capacity));
       for (int factor : new int[] {2, 5}) {
         Load load = new Load(predictor).run(factor * capacity, seconds);
         String at = factor + "x overload: ";
         goals.atLeast("S2", at + "answered in time / capacity, at least 0.9",
             load.answered.count() / (capacity * seconds), 0.9);
-        goals.atMost("S2", at + "p99 of a typed refusal, at most 5 ms",
+        goals.atMost("S2", at + "p99 of a rejection, at most 5 ms",
             load.rejected.millis(0.99), 5);
         goals.atMost("S2", at + "neither answered nor refused in time", load.failed.get(), 0);
       }
@@ -243,7 +243,7 @@ public final class ServingProgram implements Callable<Integer> {
     int users = 100_000;
     long chosen =
         IntStream.range(0, users).filter(i -> good.versionOf("user-" + i).equals("v2")).count();
-    goals.atMost("S7", "canary of 5 %: its share is off by so many points, at most 1",
+    goals.atMost("S7", "canary of 5 %: error of its share in percentage points, at most 1",
         Math.abs(100.0 * chosen / users - 5), 1);
     Split bad = Split.all("v2").with("v3", 5);
     SplitRouter router = SplitRouter.builder(bad).executor(Runnable::run).build();
@@ -256,9 +256,9 @@ public final class ServingProgram implements Callable<Integer> {
       String answer = router.call(user, version -> canaryCall(version, tried, random)).join();
       wrong += !answer.equals("v2") && !bad.versionOf(user).equals("v3") ? 1 : 0;
     }
-    goals.atMost("S7", "a version that fails 1 in 4 is rolled back after requests, at most 200",
+    goals.atMost("S7", "requests until a version with 25 % errors is rolled back, at most 200",
         router.split().rolledBack().contains("v3") ? tried.get() : Double.NaN, 200);
-    goals.atMost("S7", "users beside the canary who noticed", wrong, 0);
+    goals.atMost("S7", "affected users outside the canary", wrong, 0);
   }
 
   private static CompletableFuture<String> canaryCall(

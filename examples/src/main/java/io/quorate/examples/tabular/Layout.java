@@ -216,8 +216,8 @@ record Layout(CsvFile csv, List<String> header, List<CsvFile.Line> rows, int lab
                 + header.get(i)
                 + ": "
                 + cell
-                + " may have thousands or three decimals: write it without a mark, or with other"
-                + " than three decimals");
+                + " may have thousands or three decimals: omit the separator, or use another number"
+                + " of decimals");
       }
     }
     return NumberStyle.POINT;

@@ -125,7 +125,7 @@ public final class TableReader {
         String rare = known.get(label) < known.get(other) ? label : other;
         throw at(
             rows.stream().filter(row -> layout.label(row).equals(rare)).findFirst().orElseThrow(),
-            "\"" + label + "\" and \"" + other + "\" are different labels: write them alike");
+            "\"" + label + "\" and \"" + other + "\" are different labels: spell them the same");
       }
     }
     CsvFile.Line last = rows.get(rows.size() - 1);

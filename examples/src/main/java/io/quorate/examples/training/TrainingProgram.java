@@ -49,16 +49,19 @@ public final class TrainingProgram implements Callable<Integer> {
   @Option(
       names = "--label",
       paramLabel = "COLUMN",
-      description = "Which column of the table has the labels; found out if not given.")
+      description = "Column with the labels; detected by default.")
   private String label;
 
   @Option(
       names = "--workers",
       defaultValue = "4",
-      description = "How many; 1 to 64 (default ${DEFAULT-VALUE}).")
+      description = "Number of workers, 1 to 64 (default ${DEFAULT-VALUE}).")
   private int workers;
 
-  @Option(names = "--epochs", defaultValue = "12", description = "Default ${DEFAULT-VALUE}.")
+  @Option(
+      names = "--epochs",
+      defaultValue = "12",
+      description = "Number of epochs (default ${DEFAULT-VALUE}).")
   private int epochs;
 
   @Option(
@@ -70,7 +73,7 @@ public final class TrainingProgram implements Callable<Integer> {
   @Option(
       names = "--seed",
       defaultValue = "1",
-      description = "Seed; equal seeds give equal bits (default ${DEFAULT-VALUE}).")
+      description = "Random seed; the same seed gives the same model (default ${DEFAULT-VALUE}).")
   private long seed;
 
   @Option(

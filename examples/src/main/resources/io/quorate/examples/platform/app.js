@@ -53,7 +53,7 @@ function chart(target, series, unit) {
   target.replaceChildren();
   if (points.length < 2) {
     target.append(svg("text", { x: width / 2, y: height / 2, class: "axis",
-      "text-anchor": "middle" }, "nothing yet"));
+      "text-anchor": "middle" }, "no data yet"));
     return;
   }
   const xs = points.map((p) => p[0]);
@@ -121,7 +121,7 @@ function drawRing(ring, up) {
 function condition(node) {
   if (!node.up) {
     const waits = node.kind === "replica" && !serving;
-    return waits ? ["idle", "waits for a model"] : ["bad", "down"];
+    return waits ? ["idle", "waiting for a model"] : ["bad", "down"];
   }
   if (node.cut) return ["bad", "cut off"];
   if (node.kind === "replica") {
@@ -130,7 +130,7 @@ function condition(node) {
     if (node.state && !["available", "starting"].includes(node.state)) return ["warn", node.state];
   }
   if (node.kind === "store" && node.caughtUp === false) return ["warn", "catching up"];
-  return ["good", "well"];
+  return ["good", "healthy"];
 }
 
 function facts(node) {
@@ -140,7 +140,7 @@ function facts(node) {
   }
   if (node.kind === "store") {
     return node.keys === undefined ? "" :
-      `${count(node.keys)} keys` + (node.hints ? `, ${count(node.hints)} hints for others` : "");
+      `${count(node.keys)} keys` + (node.hints ? `, ${count(node.hints)} hints` : "");
   }
   return `${count(node.picks || 0)} calls, ${count(node.failures || 0)} failed`
     + `, feature breaker ${node.breaker}`
@@ -161,8 +161,8 @@ function drawNode(node) {
   row.id = "node-" + node.id;
   const head = element("div");
   head.append(element("b", "", node.id));
-  if (node.up && node.role === "leader") head.append(element("span", "badge", "leads the store"));
-  if (node.leadsTraining) head.append(element("span", "badge", "trains"));
+  if (node.up && node.role === "leader") head.append(element("span", "badge", "Raft leader"));
+  if (node.leadsTraining) head.append(element("span", "badge", "training master"));
   if (node.up && node.version) head.append(element("span", "badge", "model " + node.version));
   const [className, text] = condition(node);
   head.append(element("span", "state " + className, text));
@@ -171,8 +171,8 @@ function drawNode(node) {
   buttons.append(node.up ? button(node, "kill", "kill") : button(node, "start", "start"), " ");
   if (node.up && node.kind === "replica") {
     buttons.append(node.mood === "well"
-      ? button(node, "slow", "slow down") : button(node, "well", "make well"), " ");
-    if (node.mood === "well") buttons.append(button(node, "fail", "make fail"), " ");
+      ? button(node, "slow", "slow down") : button(node, "well", "restore"), " ");
+    if (node.mood === "well") buttons.append(button(node, "fail", "inject errors"), " ");
   }
   buttons.append(node.cut ? button(node, "heal", "heal") : button(node, "cut", "cut off"));
   below.append(buttons);
@@ -184,7 +184,7 @@ function routes(region) {
   if (!region.routes) return "no users yet";
   const shares = Object.entries(region.routes).filter(([, share]) => share > 0.0005)
     .map(([name, share]) => `${Math.round(100 * share)} % to ${name}`);
-  return "its users are sent " + shares.join(", ");
+  return "traffic: " + shares.join(", ");
 }
 
 function drawRegions(regions) {
@@ -251,7 +251,7 @@ function draw(state) {
     byId("text").placeholder = state.prompt;
     prompted = true;
   }
-  if (state.serving && !serving) byId("answer").textContent = "The model answers.";
+  if (state.serving && !serving) byId("answer").textContent = "The model is ready.";
   serving = state.serving;
   drawTiles(state);
   drawLog(state.lines);
@@ -277,10 +277,10 @@ async function poll() {
   try {
     const response = await fetch("state?after=" + lastLine);
     draw(await response.json());
-    connection.textContent = "live, twice a second";
+    connection.textContent = "live";
     connection.className = "";
   } catch (e) {
-    connection.textContent = "The platform does not answer any more: what you see is old.";
+    connection.textContent = "Connection lost. The data on this page is stale.";
     connection.className = "lost";
   }
   setTimeout(poll, POLL_MILLIS);
@@ -294,7 +294,7 @@ byId("form").addEventListener("submit", async (event) => {
       { text: byId("text").value, region: byId("region").value });
     answer.className = "";
     answer.replaceChildren(element("strong", "", reply.answer),
-      ` (${Math.round(100 * reply.probability)} % sure), says ${reply.replica}`
+      ` (${Math.round(100 * reply.probability)} % confidence), from ${reply.replica}`
       + ` with model ${reply.version}, after ${millis(reply.millis)}`);
   } catch (e) {
     answer.className = "failed";

@@ -11,7 +11,7 @@ class BreakerProgramTest {
     String out = Run.program("breaker", "--seed", "7").isOk();
 
     assertThat(out).contains("CLOSED", "OPEN", "<- down", "<- healthy again");
-    assertThat(number("down, ([0-9,]+) of", out)).isBetween(10L, 60L);
+    assertThat(number("outage, ([0-9,]+) of", out)).isBetween(10L, 60L);
     assertThat(number("of ([0-9,]+) calls", out)).isEqualTo(360);
     // The open time doubles from 0.1 s to 5 s, and the outage takes 9 s.
     assertThat(number("opened ([0-9]+) times", out)).isBetween(6L, 9L);

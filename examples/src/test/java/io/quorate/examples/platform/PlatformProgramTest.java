@@ -56,14 +56,14 @@ class PlatformProgramTest {
             "the leader of the strong store, is killed",
             "refuses to start: corrupt file features/cells/segment-",
             "has restored all its data from its peers",
-            "takes 20 ms longer, over ten times as long",
+            "takes 20 ms longer, more than 10 times its usual latency",
             "fails fast, though its health checks pass",
             "store node ",
             "loses its network",
             "is reachable again",
             "replica ",
             "6 replicas",
-            "Not every promise was kept.");
+            "Some requirements were not met.");
     assertThat(exitCode).as(told).isEqualTo(1);
     Map<String, Boolean> met = met(json);
     assertThat(met)

@@ -272,7 +272,7 @@ class UiServerTest {
     awaitNode("ap-serve-2", "version", "1");
 
     assertThat(state().getAsJsonArray("lines").toString())
-        .contains("by hand: ap-serve-2 is killed", "by hand: us-store-1 is cut off");
+        .contains("manual action: ap-serve-2 is killed", "manual action: us-store-1 is cut off");
   }
 
   @Test
@@ -302,11 +302,11 @@ class UiServerTest {
   void a_browser_shows_the_platform() throws Exception {
     scene.chronicle.event("<b id=\"unescaped\">not bold</b>");
     try (Browser browser = browser()) {
-      browser.await(text("#connection") + " === 'live, twice a second'");
+      browser.await(text("#connection") + " === 'live'");
 
       assertThat(browser.evaluate(text("#node-eu-control"))).contains("committed", "kill");
       assertThat(browser.evaluate(text("#node-ap-serve-2"))).contains("model 1", "feature breaker");
-      assertThat(browser.evaluate(text("#regions"))).contains("leads the store");
+      assertThat(browser.evaluate(text("#regions"))).contains("Raft leader");
       assertThat(browser.evaluate(text("#log"))).contains("<b id=\"unescaped\">not bold</b>");
       assertThat(browser.evaluate("document.getElementById('unescaped')")).isEqualTo("null");
     }
@@ -351,14 +351,14 @@ class UiServerTest {
   @Test
   void a_person_asks_the_model_in_a_browser() throws Exception {
     try (Browser browser = browser()) {
-      browser.await(text("#answer") + " === 'The model answers.'");
+      browser.await(text("#answer") + " === 'The model is ready.'");
       browser.click("#text");
       browser.type("90,3");
       browser.click("#form button");
 
       browser.await(text("#answer") + ".includes('with model 1, after')");
 
-      assertThat(browser.evaluate(text("#answer"))).contains("% sure), says eu-serve-");
+      assertThat(browser.evaluate(text("#answer"))).contains("% confidence), from eu-serve-");
     }
   }
 
@@ -388,7 +388,7 @@ class UiServerTest {
 
       awaitNode("eu-store-2", "cut", "true");
       act("eu-store-2", "heal");
-      browser.await(text("#node-eu-store-2 .state") + " === 'well'");
+      browser.await(text("#node-eu-store-2 .state") + " === 'healthy'");
     }
   }
 }

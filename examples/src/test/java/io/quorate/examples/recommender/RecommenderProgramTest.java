@@ -30,7 +30,7 @@ class RecommenderProgramTest {
     assertThat(row("model down, visitors never seen", out)).isEqualTo("0 0 0 100 0");
     assertThat(row("profile store down, visitors of an hour ago", out)).isEqualTo("0 0 100 0 0");
     assertThat(row("profile store down, visitors never seen", out)).isEqualTo("0 0 0 100 0");
-    assertThat(out).contains("eu is killed", "leaves eu", "back at eu", "generated");
+    assertThat(out).contains("eu is killed", "fails over from eu", "back at eu", "generated");
   }
 
   private static String row(String scene, String out) {

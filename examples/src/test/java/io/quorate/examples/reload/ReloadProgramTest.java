@@ -14,8 +14,8 @@ class ReloadProgramTest {
       long seed) {
     String out = Run.program("reload", "--seed", Long.toString(seed)).isOk();
 
-    assertThat(number("notices lost", 1, out)).isPositive();
-    assertThat(number("notices doubled", 1, out)).isPositive();
+    assertThat(number("messages lost", 1, out)).isPositive();
+    assertThat(number("messages duplicated", 1, out)).isPositive();
     assertThat(number("replaced a newer one", 1, out)).isZero();
     assertThat(number("a wrong model version", 1, out)).isZero();
   }

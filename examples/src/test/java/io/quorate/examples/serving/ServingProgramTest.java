@@ -29,9 +29,9 @@ class ServingProgramTest {
     assertThat(out)
         .containsPattern("older version than the user had seen +0  yes")
         .containsPattern("requests past their deadline +0  yes")
-        .containsPattern("rolled back after requests, at most 200 +\\d+  yes")
-        .containsPattern("users beside the canary who noticed +0  yes")
-        .containsPattern("off by so many points, at most 1 +0\\.\\d+  yes");
+        .containsPattern("errors is rolled back, at most 200 +\\d+  yes")
+        .containsPattern("affected users outside the canary +0  yes")
+        .containsPattern("share in percentage points, at most 1 +0\\.\\d+  yes");
   }
 
   @Test
