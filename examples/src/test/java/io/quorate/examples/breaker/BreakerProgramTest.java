@@ -13,8 +13,8 @@ class BreakerProgramTest {
     assertThat(out).contains("CLOSED", "OPEN", "<- down", "<- healthy again");
     assertThat(number("outage, ([0-9,]+) of", out)).isBetween(10L, 60L);
     assertThat(number("of ([0-9,]+) calls", out)).isEqualTo(360);
-    // The open time doubles from 0.1 s to 5 s, and the outage takes 9 s.
-    assertThat(number("opened ([0-9]+) times", out)).isBetween(6L, 9L);
+    // Open times double from 0.1 s, give or take 20 %: six never cover the outage of 9 s, eight do.
+    assertThat(number("opened ([0-9]+) times", out)).isBetween(7L, 8L);
   }
 
   @Test
