@@ -7,10 +7,13 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
+import io.quorate.examples.node.ClusterEntry.Phase;
 import io.quorate.replication.quorum.MoveProgress;
 import io.quorate.replication.quorum.PlacementChange;
 import io.quorate.replication.quorum.PlacementState;
 import io.quorate.replication.quorum.QuorumStore;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -25,33 +28,37 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Brings about, step by step, what the {@link Registry} says. Every node does what concerns itself;
- * who leads a Raft group changes its members, one at a time, a newcomer as a learner first; and who
- * leads the registry has the keys of the quorum store moved. Whoever dies is followed by another,
- * and each step may be done twice.
+ * Makes the stores follow the {@link Registry}. Each node registers itself, the leader of each Raft
+ * group changes that group, and the leader of the registry moves the keys of the quorum store. Each
+ * step is idempotent, so a new leader can repeat it. Runs on its own thread.
  *
- * <p>A thread of its own; it may wait, a few seconds at a time.
+ * <p>New applications should use {@link io.quorate.consensus.coordination.NodeList} instead. This
+ * program cannot, because nodes of its earlier releases do not run that group and enforce the
+ * registry whenever they lead.
  */
 final class Steward implements AutoCloseable {
   /** The parts of a node on which the steward acts. */
   interface World {
-    /** Members are to be reached there; called with all that are known. */
+    /** Updates the addresses of peers from all known entries. */
     void reach(SortedMap<NodeId, ClusterEntry> entries);
 
-    /** These are the members now. */
+    /** Sets the current members. */
     void members(SortedSet<NodeId> members);
 
     /** The quorum store, once it is open. */
     Optional<QuorumStore<String, byte[]>> quorum();
 
-    /** A newcomer has come so far. */
+    /** Reports the progress of this node while it joins. */
     void progress(String line);
   }
 
   private static final Logger log = LoggerFactory.getLogger(Steward.class);
   private static final long PERIOD_MILLIS = 250;
   private static final long WAIT_SECONDS = 5;
-  /** A move that failed, as to a node that is down, is not begun again at once. */
+  private static final Duration PATIENCE = Duration.ofSeconds(2);
+  private static final CompletableFuture<Void> DONE = CompletableFuture.completedFuture(null);
+
+  /** Rounds before a failed move is repeated; its target may be down. */
   private static final int ROUNDS_AFTER_FAILURE = 20;
 
   private final NodeId self;
@@ -69,10 +76,10 @@ final class Steward implements AutoCloseable {
   private volatile boolean closed;
 
   /**
-   * Begins when it is told to {@link #start}.
+   * Does nothing until {@link #start} is called.
    *
-   * @param listen where this node really accepts its peers
-   * @param groups that members take part in, the registry's among them
+   * @param listen the advertised address of this node
+   * @param groups all Raft groups, including that of the registry
    */
   Steward(
       Address listen,
@@ -102,13 +109,13 @@ final class Steward implements AutoCloseable {
     return moved;
   }
 
-  /** Those that take part, as {@code entries} say. */
+  /** The founders and the registered nodes, without the removed ones. */
   static SortedSet<NodeId> members(
       SortedSet<NodeId> founders, SortedMap<NodeId, ClusterEntry> entries) {
     SortedSet<NodeId> members = new TreeSet<>(founders);
     entries.forEach(
         (id, entry) -> {
-          if (entry.phase() == ClusterEntry.Phase.REMOVED) {
+          if (entry.phase() == Phase.REMOVED) {
             members.remove(id);
           } else {
             members.add(id);
@@ -129,14 +136,12 @@ final class Steward implements AutoCloseable {
         TimeUnit.MILLISECONDS.sleep(PERIOD_MILLIS);
         followRegistry();
         enterSelf();
-        for (RaftNode<?, ?, ?> group : groups) {
-          alignGroup(group);
-        }
         placeKeys();
+        alignGroups();
       } catch (InterruptedException e) {
         return;
       } catch (ExecutionException | TimeoutException | RuntimeException e) {
-        // No quorum just now, or another was faster: the next round looks again.
+        // No quorum, a dead member or a concurrent change: the next round retries.
         log.debug("membership change failed, will retry node={}", self, e);
       }
     }
@@ -161,18 +166,18 @@ final class Steward implements AutoCloseable {
   private void joinFurther() throws InterruptedException, ExecutionException, TimeoutException {
     Optional<ClusterEntry> own =
         Optional.ofNullable(await(registry.entries(Read.LOCAL)).get(self))
-            .filter(entry -> entry.phase() != ClusterEntry.Phase.REMOVED);
+            .filter(entry -> entry.phase() != Phase.REMOVED);
     if (!entered && own.isPresent()) {
-      // It has been in before, perhaps at another address.
+      // This node has registered before, perhaps with another address.
       entered = true;
     } else if (!entered) {
       entered = joining.orElseThrow().enter(self, listen);
-    } else if (own.isPresent() && own.get().phase() == ClusterEntry.Phase.LEARNER && hasLogs()) {
-      await(registry.advance(self, ClusterEntry.Phase.LEARNER, ClusterEntry.Phase.MEMBER));
+    } else if (own.isPresent() && own.get().phase() == Phase.LEARNER && hasLogs()) {
+      await(registry.advance(self, Phase.LEARNER, Phase.MEMBER));
     }
   }
 
-  /** A linearizable read on this node is answered once all that was committed is here. */
+  /** A linearizable read completes only when this node has all committed entries. */
   private boolean hasLogs() throws InterruptedException, ExecutionException, TimeoutException {
     for (RaftNode<?, ?, ?> group : groups) {
       if (!group.status().configuration().learners().contains(self)) {
@@ -183,29 +188,28 @@ final class Steward implements AutoCloseable {
     return true;
   }
 
-  private void alignGroup(RaftNode<?, ?, ?> group)
-      throws InterruptedException, ExecutionException, TimeoutException {
-    RaftStatus status = group.status();
-    Configuration now = status.configuration();
-    if (status.role() != Role.LEADER || now.isJoint()) {
-      return;
-    }
-    SortedMap<NodeId, ClusterEntry> entries = await(registry.entries(Read.LINEARIZABLE));
-    for (NodeId id : entries.keySet()) {
-      ClusterEntry.Phase phase = entries.get(id).phase();
-      if (phase == ClusterEntry.Phase.REMOVED && now.members().contains(id)) {
-        await(group.remove(id));
-        return;
-      }
-      if (phase != ClusterEntry.Phase.REMOVED && !now.members().contains(id)) {
-        await(group.addLearner(id));
-        return;
-      }
-      if (phase == ClusterEntry.Phase.MEMBER && now.learners().contains(id)) {
-        await(group.addVoter(id));
-        return;
+  /** Changes the groups that this node leads. A dead member does not block the other changes. */
+  private void alignGroups() throws InterruptedException, ExecutionException, TimeoutException {
+    List<CompletableFuture<Void>> changes = new ArrayList<>();
+    for (RaftNode<?, ?, ?> group : groups) {
+      if (group.status().role() == Role.LEADER) {
+        await(registry.entries(Read.LINEARIZABLE))
+            .forEach((id, entry) -> changes.add(align(group, id, entry.phase())));
       }
     }
+    await(CompletableFuture.allOf(changes.toArray(CompletableFuture<?>[]::new)));
+  }
+
+  private static CompletableFuture<Void> align(RaftNode<?, ?, ?> group, NodeId id, Phase phase) {
+    Configuration now = group.status().configuration();
+    boolean listed = now.members().contains(id);
+    if (phase == Phase.REMOVED) {
+      return listed ? group.removeMember(id, PATIENCE) : DONE;
+    }
+    if (phase == Phase.MEMBER) {
+      return now.votes(id) ? DONE : group.addMember(id, PATIENCE);
+    }
+    return listed ? DONE : group.addLearner(id);
   }
 
   private void placeKeys() throws InterruptedException, ExecutionException, TimeoutException {
@@ -229,17 +233,17 @@ final class Steward implements AutoCloseable {
     SortedMap<NodeId, ClusterEntry> entries = await(registry.entries(Read.LINEARIZABLE));
     for (NodeId id : entries.keySet()) {
       boolean placed = state.nodes().contains(id);
-      ClusterEntry.Phase phase = entries.get(id).phase();
-      if (phase == ClusterEntry.Phase.MEMBER && !placed) {
+      Phase phase = entries.get(id).phase();
+      if (phase == Phase.MEMBER && !placed) {
         move(quorum, state, PlacementChange.add(id));
         return;
       }
-      if (phase == ClusterEntry.Phase.LEAVING && placed) {
+      if (phase == Phase.LEAVING && placed) {
         move(quorum, state, PlacementChange.remove(id));
         return;
       }
-      if (phase == ClusterEntry.Phase.LEAVING) {
-        await(registry.advance(id, ClusterEntry.Phase.LEAVING, ClusterEntry.Phase.REMOVED));
+      if (phase == Phase.LEAVING) {
+        await(registry.advance(id, Phase.LEAVING, Phase.REMOVED));
         return;
       }
     }
@@ -274,7 +278,7 @@ final class Steward implements AutoCloseable {
     boolean placed = placement.map(state -> state.nodes().contains(self)).orElse(false);
     if (!entries.containsKey(self)) {
       world.progress(entered ? "registered, waiting for the logs" : "registering");
-    } else if (entries.get(self).phase() == ClusterEntry.Phase.REMOVED) {
+    } else if (entries.get(self).phase() == Phase.REMOVED) {
       world.progress("removed");
     } else if (!votes) {
       world.progress("learner, catching up");

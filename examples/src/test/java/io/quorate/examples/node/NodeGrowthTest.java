@@ -6,6 +6,7 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import java.io.IOException;
 import java.net.http.HttpResponse;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -113,6 +114,26 @@ class NodeGrowthTest {
     assertThat(cluster.send(1, "DELETE", "/cluster/n9", "").statusCode()).isEqualTo(404);
     assertThat(cluster.send(1, "PUT", "/cluster/n9", "nonsense").statusCode()).isEqualTo(400);
     assertThat(cluster.send(1, "POST", "/cluster", "").statusCode()).isEqualTo(405);
+  }
+
+  @Test
+  void a_member_that_stays_dead_after_a_recovery_does_not_keep_another_from_returning()
+      throws Exception {
+    cluster = new NodeCluster(directory, 3);
+    cluster.startAll();
+    awaitThat(() -> phase(1, "n2").equals("member") && phase(1, "n3").equals("member"));
+    cluster.kill(2);
+    cluster.kill(3);
+    cluster.awaitStatus(1, "PUT", "/recovery/members", "n1", 204);
+    cluster.awaitStatus(1, "PUT", "/strong/greeting", "hello", 204);
+
+    Files.move(cluster.data(3), directory.resolve("lost"));
+    cluster.join(3, 1);
+
+    awaitThat(() -> voters(1).equals("{\"cluster\":[\"n1\",\"n3\"],\"strong\":[\"n1\",\"n3\"]}"));
+    cluster.awaitReady(3);
+    assertThat(cluster.awaitStatus(3, "GET", "/strong/greeting", "", 200).body())
+        .isEqualTo("hello");
   }
 
   private JsonObject overview(int node) throws Exception {
