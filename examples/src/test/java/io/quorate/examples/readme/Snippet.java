@@ -43,6 +43,10 @@ final class Snippet {
                   ".training"),
           "examples", List.of());
 
+  /** The guide combines modules, so its snippets may use these packages too. */
+  private static final List<String> GUIDE =
+      List.of("consensus.coordination", "consensus.raft", "consensus.store", "replication.quorum");
+
   private final Block block;
   private final Matcher mark;
 
@@ -106,6 +110,9 @@ final class Snippet {
       if (exists(module, "io.quorate." + module + name)) {
         source.append("import io.quorate.").append(module).append(name).append(".*;\n");
       }
+    }
+    if (module.equals("examples")) {
+      GUIDE.forEach(name -> source.append("import io.quorate.").append(name).append(".*;\n"));
     }
     source.append("import static org.assertj.core.api.Assertions.*;\n");
   }
