@@ -1,5 +1,5 @@
 /**
- * The same partition of the network against every kind of store: which side answers what while it
- * lasts, and what all nodes answer after it.
+ * Applies the same network partition to every kind of store, and shows the answers of both sides
+ * during the partition and after it.
  */
 package io.quorate.examples.partition;

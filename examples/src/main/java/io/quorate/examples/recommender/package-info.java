@@ -1,5 +1,5 @@
 /**
- * Recommendations from three regions, by what visitors of the same pages visited too. Each answer
- * says where it comes from and how old it is: a cache, the model, an old answer, or what is popular.
+ * Item-based recommendations in three regions. Each answer states its age and its source: the
+ * cache, the model, a stale answer, or the most popular items.
  */
 package io.quorate.examples.recommender;

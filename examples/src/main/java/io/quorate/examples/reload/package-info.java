@@ -1,5 +1,5 @@
 /**
- * Replicas learn of new models through a message bus whose notices are lost, doubled and overtake
- * each other, beside replicas that do what textbooks say.
+ * Announces new models through a message bus that loses, duplicates and reorders messages, and
+ * compares versioned replicas with naive ones.
  */
 package io.quorate.examples.reload;

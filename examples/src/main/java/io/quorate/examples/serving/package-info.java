@@ -1,7 +1,6 @@
 /**
- * Serving a model from replicas: batches, bounded queues, reloads under load, a canary, and what
- * happens to callers when a replica dies or when there are too many of them. {@link
- * io.quorate.examples.serving.ModelReplica} is one replica, {@link
- * io.quorate.examples.serving.Predictor} what callers use.
+ * Serves a model from replicas, with batches, bounded queues, reloads under load, a canary, crashes
+ * and overload. {@link io.quorate.examples.serving.ModelReplica} is one replica, and {@link
+ * io.quorate.examples.serving.Predictor} is the client.
  */
 package io.quorate.examples.serving;

@@ -1,5 +1,5 @@
 /**
- * A task that the examples can learn from a file: which label does a row of numbers have? Rows come
- * from CSV in the form of UCI's letter-recognition: a header, then the label and the numbers.
+ * A classification task read from a CSV file, such as UCI's letter-recognition: a header, then a
+ * label and features in each row.
  */
 package io.quorate.examples.tabular;
