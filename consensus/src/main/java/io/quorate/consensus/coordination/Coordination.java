@@ -4,6 +4,7 @@ import io.quorate.consensus.election.DistributedLock;
 import io.quorate.consensus.election.LeaderElection;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.replica.Handover;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.SharedCounter;
 import io.quorate.consensus.store.SharedSemaphore;
@@ -12,13 +13,16 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
+import io.quorate.core.callback.Waits;
 import io.quorate.core.codec.Codec;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.LocalTime;
 import java.time.ZoneId;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -57,6 +61,9 @@ public final class Coordination implements AutoCloseable {
           return size() > MAX_COUNTERS;
         }
       };
+
+  /** The limits that may still be open. Guarded by itself. */
+  private final List<SharedLimit> limits = new ArrayList<>();
 
   private final NodeList nodes;
 
@@ -160,7 +167,12 @@ public final class Coordination implements AutoCloseable {
    */
   public SharedLimit limit(String name, long permits, Duration period) {
     String prefix = "limit/" + Text.requireName("limit", name) + "/";
-    return SharedLimit.open(view(prefix, Codec.STRING, Codec.LONG), permits, period);
+    SharedLimit limit = SharedLimit.open(view(prefix, Codec.STRING, Codec.LONG), permits, period);
+    synchronized (limits) {
+      limits.removeIf(SharedLimit::isClosed);
+      limits.add(limit);
+    }
+    return limit;
   }
 
   /**
@@ -168,8 +180,8 @@ public final class Coordination implements AutoCloseable {
    *
    * <p>If a run was missed because no process was up, it happens once, as soon as a process is up.
    * A new job first runs at its next time, and so does a job whose {@code time} has changed. If a
-   * process dies during the run, another one repeats it. A run that throws has ended, and is
-   * logged.
+   * process dies during the run, or is cut off from the others for ten seconds, another one repeats
+   * it. A run that throws has ended, and is logged.
    *
    * <p>If a change to daylight saving time skips {@code time}, the run is later by the skipped
    * period; if the time occurs twice, the first one counts.
@@ -183,7 +195,7 @@ public final class Coordination implements AutoCloseable {
     String lock = "lock/daily/" + Text.requireName("job", name);
     return new DailyJob(
             view("daily/", Codec.STRING, Codec.STRING),
-            () -> owners.keepIfAbsent(lock, owner, LOCK_TTL, Duration.ZERO),
+            patience -> owners.keepIfAbsent(lock, owner, LOCK_TTL, patience),
             name,
             Objects.requireNonNull(time, "time"),
             Objects.requireNonNull(zone, "zone"),
@@ -205,11 +217,23 @@ public final class Coordination implements AutoCloseable {
     return all.node();
   }
 
-  /** Closes this node's part, and releases its locks and elections. */
+  /** Closes this node's part, and releases its locks, elections and unused permits. */
   @Override
   public void close() {
     nodes.close();
-    all.close();
+    CompletableFuture<Void> returned;
+    synchronized (limits) {
+      limits.removeIf(SharedLimit::isClosed);
+      returned =
+          CompletableFuture.allOf(
+              limits.stream().map(SharedLimit::end).toArray(CompletableFuture<?>[]::new));
+    }
+    Handover.await(all.environment(), returned);
+    if (Waits.areAllowed(all.environment())) {
+      all.close();
+    } else {
+      returned.thenRun(all::close);
+    }
   }
 
   private <K, V> ConsistentStore<K, V> view(String prefix, Codec<K> keys, Codec<V> values) {

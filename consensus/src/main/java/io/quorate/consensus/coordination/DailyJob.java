@@ -8,6 +8,7 @@ import io.quorate.consensus.store.Versioned;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.Failures;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalDate;
@@ -19,7 +20,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -35,10 +36,15 @@ final class DailyJob implements Registration {
 
   private static final Duration RETRY = Duration.ofSeconds(5);
 
+  /** The time that a running job waits in line for the lock that it has lost. */
+  private static final Duration RETAKE = Duration.ofMinutes(1);
+
+  private static final Duration RETAKE_PAUSE = Duration.ofMillis(100);
+
   private final Environment environment;
   private final EventLoop loop;
   private final ConsistentStore<String, String> ended;
-  private final Supplier<CompletableFuture<Optional<Kept>>> lock;
+  private final Function<Duration, CompletableFuture<Optional<Kept>>> lock;
   private final String name;
   private final LocalTime time;
   private final ZoneId zone;
@@ -50,11 +56,17 @@ final class DailyJob implements Registration {
   /** The last day and time before this process joined; initially null. */
   private LocalDateTime joined;
 
+  /** The lock while the job runs on this process; otherwise null. */
+  private Kept running;
+
+  /** True if the last attempt to reach the group failed, so that this is logged once. */
+  private boolean failing;
+
   private boolean closed;
 
   DailyJob(
       ConsistentStore<String, String> ended,
-      Supplier<CompletableFuture<Optional<Kept>>> lock,
+      Function<Duration, CompletableFuture<Optional<Kept>>> lock,
       String name,
       LocalTime time,
       ZoneId zone,
@@ -121,9 +133,10 @@ final class DailyJob implements Registration {
   }
 
   /**
-   * Returns whether the run of {@code due} is incomplete. A much later completed run comes from a
-   * wrong clock. If the last run was less than a day before {@code due}, the time of the job has
-   * changed: then the run was not missed, unless it became due while this process was up.
+   * Returns whether the run of {@code due} is incomplete. If the last run was less than a day
+   * before {@code due}, the time of the job has changed. If it was much later, either its clock or
+   * that of this process is wrong. In both cases the run was not missed, unless it became due while
+   * this process was up.
    */
   private boolean needsRun(Optional<Versioned<String>> last, LocalDateTime due) {
     if (last.isEmpty()) {
@@ -131,10 +144,14 @@ final class DailyJob implements Registration {
     }
     LocalDateTime done = LocalDateTime.parse(last.get().value());
     boolean missed = !done.plusDays(1).isAfter(due);
-    return missed || done.isBefore(due) && due.isAfter(joined) || done.isAfter(due.plusDays(2));
+    boolean isNext = settled != null && due.isAfter(settled) && !due.isAfter(settled.plusDays(1));
+    return missed
+        || done.isBefore(due) && due.isAfter(joined)
+        || done.isAfter(due.plusDays(2)) && isNext;
   }
 
   private void settle(Optional<Versioned<String>> last, LocalDateTime due) {
+    failing = false;
     if (last.isPresent()) {
       settled = due;
       look();
@@ -147,7 +164,7 @@ final class DailyJob implements Registration {
   }
 
   private void take(LocalDateTime due) {
-    lock.get()
+    lock.apply(Duration.ZERO)
         .whenComplete(
             (held, error) ->
                 onLoop(
@@ -181,8 +198,8 @@ final class DailyJob implements Registration {
 
   private void run(LocalDateTime due, Kept held) {
     DailyRun run = new DailyRun(dueOn(due.toLocalDate()), held.fencingToken());
-    // The job may still run when the node closes: another process must wait before it repeats it.
-    Handover.leaveAtClose(held);
+    failing = false;
+    hold(held);
     log.info("daily job started job={} due={}", name, run.due());
     environment
         .blockingExecutor("daily-" + name)
@@ -194,12 +211,44 @@ final class DailyJob implements Registration {
                 // The job has failed: the next run is tomorrow's.
                 log.error("daily job failed job={} due={}", name, run.due(), e);
               }
-              onLoop(() -> end(due, held));
+              onLoop(() -> end(due));
             });
   }
 
+  /** Keeps {@code held} until the run has ended. */
+  private void hold(Kept held) {
+    running = held;
+    // The job may still run when the node closes: another process must wait before it repeats it.
+    Handover.leaveAtClose(held);
+    held.lost().whenComplete((lost, error) -> onLoop(() -> retake(held)));
+  }
+
+  /**
+   * Takes the lock again, so that no other process repeats the run after an outage of the group.
+   */
+  private void retake(Kept lost) {
+    if (running != lost) {
+      return;
+    }
+    lock.apply(RETAKE)
+        .whenComplete(
+            (held, error) ->
+                onLoop(
+                    () -> {
+                      if (error != null || held.isEmpty()) {
+                        if (error == null || !Ends.isFinal(error)) {
+                          later(RETAKE_PAUSE, () -> retake(lost));
+                        }
+                      } else if (running == lost) {
+                        hold(held.get());
+                      } else {
+                        held.get().close();
+                      }
+                    }));
+  }
+
   /** Records the end of the run, and keeps the lock until all processes can know. */
-  private void end(LocalDateTime due, Kept held) {
+  private void end(LocalDateTime due) {
     settled = due;
     ended
         .put(name, due.toString())
@@ -208,9 +257,10 @@ final class DailyJob implements Registration {
                 onLoop(
                     () -> {
                       if (error != null && !Ends.isFinal(error)) {
-                        later(RETRY, () -> end(due, held));
+                        later(RETRY, () -> end(due));
                       } else {
-                        held.close();
+                        running.close();
+                        running = null;
                         next(error);
                       }
                     }));
@@ -226,7 +276,13 @@ final class DailyJob implements Registration {
 
   private void failed(Throwable error) {
     if (!Ends.isFinal(error)) {
-      log.debug("daily job rescheduled job={}", name, error);
+      if (!failing) {
+        log.warn(
+            "daily job waits until the group answers job={} reason={}",
+            name,
+            Failures.cause(error).getMessage());
+      }
+      failing = true;
       lookIn(RETRY);
     }
   }

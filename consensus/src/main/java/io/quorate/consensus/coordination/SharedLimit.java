@@ -3,6 +3,7 @@ package io.quorate.consensus.coordination;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.Ends;
 import io.quorate.consensus.replica.Handover;
+import io.quorate.consensus.replica.Spans;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.StoreWatch;
@@ -104,7 +105,7 @@ public final class SharedLimit implements Registration {
   private volatile long awaited;
 
   private volatile boolean closed;
-  private Registration environmentEnd;
+  private volatile Registration environmentEnd = () -> {};
 
   // This field and the following ones are owned by the loop.
 
@@ -169,7 +170,8 @@ public final class SharedLimit implements Registration {
     this.pauseNanos =
         Math.max(MIN_PAUSE_NANOS, Math.min(MAX_PAUSE_NANOS, periodNanos / ATTEMPTS_PER_PERIOD));
     this.spentTtl = spared(periodNanos);
-    long random = environment.random("limit").nextLong();
+    // A simulation repeats the number for a limit that is opened again.
+    long random = environment.random("limit").nextLong() + nowNanos();
     this.process = environment.self() + "-" + Long.toHexString(random) + "-";
     this.untilNanos = nowNanos();
     this.provenNanos =
@@ -242,7 +244,7 @@ public final class SharedLimit implements Registration {
       throw new IllegalArgumentException("patience must not be negative, was " + patience);
     }
     Reply<Boolean> granted = new Reply<>(environment);
-    long patienceNanos = Math.min(patience.toMillis(), MAX_PERIOD.toMillis()) * 1_000_000;
+    long patienceNanos = Spans.countable(patience).toNanos();
     demand.asked(permits);
     onLoop(
         () -> {
@@ -263,10 +265,10 @@ public final class SharedLimit implements Registration {
   /** Uses {@code permits} permits if {@code kept} more remain. */
   private boolean take(long permits, long kept) {
     long before = left.get();
-    while (before - kept >= permits) {
+    while (before - kept >= permits && !closed) {
       if (left.compareAndSet(before, before - permits)) {
         // Reads the clock last: the thread may have been suspended in between.
-        return !closed && nowNanos() - untilNanos < 0;
+        return nowNanos() - untilNanos < 0;
       }
       before = left.get();
     }
@@ -532,12 +534,16 @@ public final class SharedLimit implements Registration {
   /** Returns the unused permits, and refuses waiting callers. */
   @Override
   public void close() {
-    environmentEnd.close();
     end();
   }
 
-  /** Completes when the unused permits have been returned. */
-  private CompletableFuture<Void> end() {
+  boolean isClosed() {
+    return closed;
+  }
+
+  /** Closes this limit; completes when the unused permits have been returned. */
+  CompletableFuture<Void> end() {
+    environmentEnd.close();
     CompletableFuture<Void> ended = new CompletableFuture<>();
     onLoop(
         () -> {

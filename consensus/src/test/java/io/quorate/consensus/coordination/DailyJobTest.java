@@ -229,4 +229,36 @@ class DailyJobTest {
 
     assertThat(runs).contains("2026-12-21T03:00");
   }
+
+  @Test
+  void a_process_that_starts_with_a_clock_far_behind_runs_nothing() {
+    startAt("2026-12-20T12:00");
+    SimNode<Coordination> node = nodes.get(0);
+
+    node.crash();
+    node.clock().jumpWall(Duration.ofDays(-3_000));
+    node.restart();
+    simulation.run(Duration.ofMinutes(1));
+    pass("2026-12-20T12:10");
+
+    assertThat(runs).isEmpty();
+  }
+
+  @Test
+  void a_long_run_is_not_repeated_after_an_outage_of_the_group() {
+    job =
+        run -> {
+          runs.add("begun");
+          simulation.takeTime(Duration.ofMinutes(2));
+        };
+    startAt("2026-12-21T02:59:10");
+    assertThat(runs).hasSize(1);
+
+    IDS.forEach(simulation.network()::isolate);
+    simulation.run(Duration.ofSeconds(20));
+    simulation.network().heal();
+    simulation.run(Duration.ofMinutes(3));
+
+    assertThat(runs).hasSize(1);
+  }
 }

@@ -9,6 +9,7 @@ import io.quorate.core.sim.NetworkOptions;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -335,5 +336,19 @@ class SharedLimitTest {
       SharedLimit other = nodes.get(1).service().limit("calls-" + micros, 100, hour);
       assertThat(simulation.await(other.acquire(100, SECOND), hour)).isTrue();
     }
+  }
+
+  @Test
+  void unused_permits_return_when_coordination_is_closed_and_its_process_goes_on() {
+    Duration hour = Duration.ofHours(1);
+    SharedLimit closed = nodes.get(3).service().limit("calls", 100, hour);
+    assertThat(simulation.await(closed.acquire(1, ChronoUnit.FOREVER.getDuration()), hour))
+        .isTrue();
+    simulation.run(SECOND);
+
+    nodes.get(3).service().close();
+
+    SharedLimit other = nodes.get(0).service().limit("calls", 100, hour);
+    assertThat(simulation.await(other.acquire(99, Duration.ofSeconds(3)), hour)).isTrue();
   }
 }
