@@ -160,7 +160,8 @@ final class StoreSeat implements Seat {
 
   @Override
   public synchronized Optional<NodeId> leader() {
-    return token().isPresent() ? Optional.of(self) : leader;
+    // A process that is cut off sees no deletion of its own value.
+    return token().isPresent() ? Optional.of(self) : leader.filter(other -> !other.equals(self));
   }
 
   @Override

@@ -150,4 +150,17 @@ class LeaderElectionTest {
         LeaderElection.join(raft, "election", IDS),
         ConsistentStore.open(raft, "store", IDS, Codec.STRING, Codec.STRING));
   }
+
+  @Test
+  void a_process_that_is_cut_off_no_longer_names_itself_as_the_leader() {
+    SimNode<Service> node = nodes.get(0);
+    LeaderElection election = LeaderElection.among(node.service().store(), "indexer", TTL);
+    simulation.runUntil(election::isLeader, LIMIT);
+    simulation.run(TTL);
+
+    simulation.network().isolate(node.id());
+    simulation.runUntil(() -> !election.isLeader(), LIMIT);
+
+    assertThat(election.leader()).isEmpty();
+  }
 }
