@@ -1,5 +1,6 @@
 package io.quorate.consensus.topic;
 
+import io.quorate.core.Clock;
 import io.quorate.core.pubsub.BrokerCommand;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -7,8 +8,9 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Supplies the wall time to a group with delayed messages. Log time stands still without a leader,
- * so each new leader logs the wall time, and repeats this every five minutes. The time is the
- * median of the members' clocks: with three members, one wrong clock has no effect.
+ * so each new leader logs the wall time, and repeats this every five minutes and whenever its own
+ * clock is set. The time is the median of the members' clocks: with three members, one wrong clock
+ * has no effect.
  *
  * <p>Owned by one loop.
  */
@@ -16,10 +18,19 @@ final class GroupClock {
   private static final long INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(5);
   private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+  /** A smaller change of the wall clock is left to the next regular entry. */
+  private static final long STEP_MILLIS = 100;
+
+  /** The other members' clocks are often set a little later. */
+  private static final long AFTER_STEP_NANOS = TimeUnit.SECONDS.toNanos(5);
+
   private final RaftBroker broker;
   private final Releases releases;
   private long toldTerm = -1;
-  private long tellAgainNanos;
+  private volatile long tellAgainNanos;
+
+  /** The difference between the wall clock and the monotonic clock at the last entry. */
+  private long toldOffsetMillis;
 
   GroupClock(RaftBroker broker, Releases releases) {
     this.broker = broker;
@@ -27,12 +38,16 @@ final class GroupClock {
   }
 
   /** Records that this node leads in {@code term}. */
-  void leads(long term, long nowNanos) {
-    if (term == toldTerm && nowNanos - tellAgainNanos < 0) {
+  void leads(long term, Clock clock) {
+    long nowNanos = clock.monotonicNanos();
+    long offsetMillis = clock.wallMillis() - TimeUnit.NANOSECONDS.toMillis(nowNanos);
+    boolean stepped = term == toldTerm && Math.abs(offsetMillis - toldOffsetMillis) > STEP_MILLIS;
+    if (term == toldTerm && !stepped && nowNanos - tellAgainNanos < 0) {
       return;
     }
     toldTerm = term;
-    tellAgainNanos = nowNanos + INTERVAL_NANOS;
+    toldOffsetMillis = offsetMillis;
+    tellAgainNanos = nowNanos + (stepped ? AFTER_STEP_NANOS : INTERVAL_NANOS);
     tell()
         .whenComplete(
             (told, failure) -> {

@@ -72,7 +72,7 @@ final class Leavetaking {
               if (failure == null) {
                 farewell.commands().forEach(this::submit);
                 if (hasMessagesForLater) {
-                  broker.clock().leads(status.term(), environment.clock().monotonicNanos());
+                  broker.clock().leads(status.term(), environment.clock());
                 }
               }
               lookLater();

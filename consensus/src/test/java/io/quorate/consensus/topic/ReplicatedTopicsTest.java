@@ -12,6 +12,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerHost;
 import io.quorate.core.pubsub.BusOptions;
+import io.quorate.core.pubsub.Delivery;
 import io.quorate.core.pubsub.Inbox;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
@@ -424,5 +425,23 @@ class ReplicatedTopicsTest {
     simulation.runUntil(() -> !stuck.gaps.isEmpty(), LIMIT);
     assertThat(stuck.gaps.get(0).fromSequence()).isEqualTo(4);
     assertThat(stuck.gaps.get(0).toSequence()).isEqualTo(1_900);
+  }
+
+  @Test
+  void a_message_for_later_follows_the_clocks_when_they_are_set() {
+    start(RaftOptions.defaults());
+    await(topics(0).create("t", TopicOptions.of(TopicKind.DURABLE)));
+    List<Delivery> received = new ArrayList<>();
+    await(topics(1).subscribe("t", SubscribeOptions.group("g"), received::add));
+    Instant soon = Instant.ofEpochMilli(nodes.get(0).clock().wallMillis()).plusSeconds(20);
+    await(topics(0).publish("t", Message.of("later").withDeliverAt(soon)));
+    simulation.run(Duration.ofSeconds(2));
+
+    nodes.forEach(node -> node.clock().jumpWall(Duration.ofMinutes(-10)));
+    simulation.run(Duration.ofSeconds(30));
+    assertThat(received).isEmpty();
+
+    nodes.forEach(node -> node.clock().jumpWall(Duration.ofMinutes(10)));
+    simulation.runUntil(() -> !received.isEmpty(), Duration.ofSeconds(1));
   }
 }
