@@ -3,7 +3,9 @@ package io.quorate.consensus.topic;
 import io.quorate.consensus.raft.RaftClient;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.Aside;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.Outcome;
@@ -27,12 +29,16 @@ final class GuestBroker implements Broker {
   /** A member that takes four times as long to answer is avoided for a while. */
   private static final Duration ELECTION_TIMEOUT = Duration.ofMillis(150);
 
+  private static final long SIZES_NANOS = 500_000_000;
+
+  private final EventLoop loop;
   private final RaftClient<TopicCommand, TopicResult> group;
   private final Outbound outbound;
   private final RemoteBroker members;
   private final FittingCredits credits;
 
   GuestBroker(Environment environment, String name, Collection<NodeId> members) {
+    this.loop = environment.eventLoop("topics");
     this.group =
         RaftClient.open(
             environment,
@@ -73,14 +79,24 @@ final class GuestBroker implements Broker {
       return members.submit(command);
     }
     if (command instanceof BrokerCommand.Subscribe wish && wish.credits() > 1) {
-      return topics(wish.pattern())
-          .thenCompose(
-              found -> outbound.submit(credits.fit(wish, FittingCredits.meanBytes(found))));
+      return meanBytes(wish.pattern())
+          .thenCompose(bytes -> outbound.submit(credits.fit(wish, bytes)));
     }
     return command instanceof BrokerCommand.Create create
         ? outbound.requireRoom(
             this, create.topic(), create.options(), () -> outbound.submit(command))
         : outbound.submit(command);
+  }
+
+  /** The mean size of the messages; 0 if the member does not answer at once. */
+  private CompletableFuture<Long> meanBytes(TopicPattern pattern) {
+    CompletableFuture<Long> bytes = new CompletableFuture<>();
+    topics(pattern)
+        .whenComplete(
+            (found, failure) ->
+                bytes.complete(failure == null ? FittingCredits.meanBytes(found) : 0));
+    Aside.after(loop, SIZES_NANOS, () -> bytes.complete(0L));
+    return bytes;
   }
 
   @Override

@@ -152,7 +152,9 @@ final class Outbound {
       String name,
       TopicsOptions options,
       Log log) {
-    long once = environment.random("topics/" + name).nextLong();
+    // A simulation repeats the number for topics that are opened again.
+    long once =
+        environment.random("topics/" + name).nextLong() + environment.clock().monotonicNanos();
     return new Outbound(
         String.format(Locale.ROOT, "s%016x", once),
         environment.eventLoop("topics"),
@@ -331,6 +333,10 @@ final class Outbound {
     } else {
       OperationException failure = failure(result, error);
       batch.content.forEach(pending -> release(pending).completeExceptionally(failure));
+      if (failure instanceof RefusedException refused) {
+        // Another attempt would end long after the callers' time.
+        underWay.removeIf(later -> later.waiting && refuseLate(later, refused));
+      }
     }
     drain();
   }
@@ -413,14 +419,18 @@ final class Outbound {
       return false;
     }
     long now = clock.monotonicNanos();
+    return batch.content.stream().anyMatch(pending -> pending.lastNanos - now > 0)
+        && !refuseLate(batch, refused);
+  }
+
+  /** Refuses the commands of {@code batch} whose time is up; returns whether none is left. */
+  private boolean refuseLate(Batch batch, RefusedException refused) {
+    long now = clock.monotonicNanos();
     List<Pending> late =
         batch.content.stream().filter(pending -> pending.lastNanos - now <= 0).toList();
-    if (late.size() == batch.content.size()) {
-      return false;
-    }
     batch.content.removeAll(late);
     late.forEach(pending -> release(pending).completeExceptionally(refused));
-    return true;
+    return batch.content.isEmpty();
   }
 
   private static OperationException failure(TopicResult result, Throwable error) {

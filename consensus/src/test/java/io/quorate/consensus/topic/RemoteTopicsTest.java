@@ -211,4 +211,43 @@ class RemoteTopicsTest {
 
     assertThat(held).hasSizeBetween(1, 4);
   }
+
+  @Test
+  void a_client_subscribes_while_its_member_is_suspended() {
+    MessageBus bus = start();
+    await(bus.create("t", TopicOptions.of(TopicKind.DURABLE)));
+
+    for (SimNode<ReplicatedTopics> member : nodes) {
+      member.pause(Duration.ofSeconds(10));
+      await(bus.subscribe("t", SubscribeOptions.group("g"), delivery -> {}));
+      simulation.run(Duration.ofSeconds(12));
+    }
+  }
+
+  @Test
+  void a_client_that_is_opened_again_loses_no_message() {
+    await(start().create("t", TopicOptions.of(TopicKind.DEDUP)));
+    Environment process = simulation.environment(NodeId.of("other"));
+
+    for (int i = 0; i < 2; i++) {
+      try (MessageBus bus = ReplicatedTopics.remote(process, "orders", ids)) {
+        publish(bus, i, i + 1);
+      }
+      simulation.run(Duration.ofSeconds(2));
+    }
+
+    assertThat(await(nodes.get(0).service().topics("t")).get(0).partitions())
+        .anyMatch(partition -> partition.messages() == 2);
+  }
+
+  @Test
+  void a_message_for_an_unknown_group_is_refused_within_the_time_of_the_bus() {
+    start();
+    MessageBus bus = ReplicatedTopics.remote(simulation.environment(NodeId.of("x")), "odrers", ids);
+
+    CompletableFuture<Receipt> receipt = bus.publish("t", Message.of("a"));
+    simulation.run(Duration.ofSeconds(11));
+
+    assertThat(receipt).isCompletedExceptionally();
+  }
 }

@@ -35,6 +35,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
@@ -80,14 +81,21 @@ public final class BrokerBus implements MessageBus {
   private long lastWordsNanos = LAST_WORDS_NANOS;
   private volatile boolean closed;
 
+  /** The number of buses that an environment has had. */
+  private static final class Opened {
+    final AtomicLong count = new AtomicLong();
+  }
+
   public BrokerBus(Environment environment, Broker broker, BusOptions options) {
     this.environment = environment;
     this.loop = environment.eventLoop("bus-" + options.name());
     this.broker = broker;
     this.options = options;
     RandomGenerator random = environment.random("bus-" + options.name());
+    // A simulation repeats the numbers for a bus that is opened again.
+    long opened = environment.shared(Opened.class, Opened::new).count.getAndIncrement();
     Supplier<String> names =
-        () -> options.name() + "-" + String.format(Locale.ROOT, "%016x", random.nextLong());
+        () -> String.format(Locale.ROOT, "%s-%016x", options.name(), random.nextLong() + opened);
     Admission memory = new Admission(environment, "messages to be published", true);
     this.publisher = new Publisher(this, loop, options, names.get(), memory);
     this.meters = new BusMeters(environment, options.name(), publisher::pending);
@@ -401,12 +409,15 @@ public final class BrokerBus implements MessageBus {
     Reply<Subscription> future = newReply();
     onLoop(
         () ->
-            session.whenOpen(
-                () ->
-                    subscriptions.add(
-                        session.name(), nextNumber++, topics, wish, subscriber, future),
+            inSession(
+                name -> subscriptions.add(name, nextNumber++, topics, wish, subscriber, future),
                 failure -> future.settle(null, failure)));
     return future;
+  }
+
+  /** On the loop: passes the name of the session to {@code task} once a session is open. */
+  void inSession(Consumer<String> task, Consumer<Throwable> otherwise) {
+    session.whenOpen(() -> task.accept(session.name()), otherwise::accept);
   }
 
   /** Any thread. Waits for the subscriber to finish its deliveries, up to the given time. */

@@ -38,6 +38,9 @@ final class Subscriptions {
   /** The subscriptions by number; also read by other threads. */
   private final SortedMap<Long, BusSubscription> all = new ConcurrentSkipListMap<>();
 
+  /** The numbers of new subscriptions that the broker has not confirmed yet. */
+  private final SortedSet<Long> beginning = new TreeSet<>();
+
   /** The thread number of each subscription; numbers of ended ones are reused. */
   private final SortedMap<Long, Integer> threads = new TreeMap<>();
 
@@ -91,15 +94,39 @@ final class Subscriptions {
       return;
     }
     all.put(number, made);
+    beginning.add(number);
+    begin(made, session, true, future);
+  }
+
+  /**
+   * Submits a new subscription.
+   *
+   * @param mayRepeat whether to try the next session if this one ends first
+   */
+  private void begin(
+      BusSubscription made, String session, boolean mayRepeat, Reply<Subscription> future) {
+    long number = made.number;
     bus.submit(made.moveTo(session, true))
         .whenComplete(
             (outcomes, failure) -> {
+              if (failure == null) {
+                bus.notice(session, outcomes);
+              }
               if (!has(made)) {
+                beginning.remove(number);
                 future.settle(null, new RefusedException("bus was closed"));
               } else if (failure == null
                   && outcomes.get(0) instanceof Outcome.Subscribed subscribed) {
+                beginning.remove(number);
                 made.begin(subscribed.places());
                 future.settle(made, null);
+                if (!bus.isSession(session)) {
+                  bus.inSession(next -> move(made, next), problem -> {});
+                }
+              } else if (mayRepeat && !bus.isSession(session)) {
+                bus.inSession(
+                    next -> begin(made, next, false, future),
+                    problem -> refused(made, session, outcomes, problem, future));
               } else {
                 refused(made, session, outcomes, failure, future);
               }
@@ -113,11 +140,11 @@ final class Subscriptions {
       Throwable failure,
       Reply<Subscription> future) {
     all.remove(made.number);
+    beginning.remove(made.number);
     made.end("could not subscribe");
     if (failure == null) {
       Refusal refusal = ((Outcome.Refused) outcomes.get(0)).refusal();
       future.settle(null, refusal.toException());
-      bus.notice(session, outcomes);
     } else {
       // If the subscription exists despite the failure, it must not take messages from its group.
       bus.settler().unsubscribe(session, made.number, null);
@@ -170,12 +197,14 @@ final class Subscriptions {
 
   /** Continues all subscriptions in the session called {@code name}. */
   void moveTo(String name) {
-    for (BusSubscription each : List.copyOf(all.values())) {
-      if (departures.isLeaving(each)) {
-        departures.leave(each);
-      } else {
-        submitAgain(each, each.moveTo(name, false));
-      }
+    List.copyOf(all.values()).forEach(each -> move(each, name));
+  }
+
+  private void move(BusSubscription each, String session) {
+    if (departures.isLeaving(each)) {
+      departures.leave(each);
+    } else if (has(each) && !beginning.contains(each.number) && !each.session().equals(session)) {
+      submitAgain(each, each.moveTo(session, false));
     }
   }
 
