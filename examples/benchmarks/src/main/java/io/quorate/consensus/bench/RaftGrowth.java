@@ -47,7 +47,7 @@ public final class RaftGrowth {
     for (int members : new int[] {1, 3, 5, 7}) {
       run.print("members", members, run.measure(members, 1, USUAL_KEYS, USUAL_BYTES));
     }
-    for (int groups : new int[] {1, 10, 100}) {
+    for (int groups : new int[] {1, 10, 100, 1_000}) {
       run.print("groups", groups, run.measure(3, groups, USUAL_KEYS, USUAL_BYTES));
     }
     Disk.delete(run.directory);

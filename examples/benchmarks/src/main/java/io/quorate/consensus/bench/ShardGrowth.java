@@ -14,19 +14,23 @@ import io.quorate.core.sim.SimulationOptions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.LongSummaryStatistics;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
 /**
- * Counts the messages for a put, and the shards that each node leads, as the cluster of a {@link
- * ShardedStore} grows. On virtual time, so the results do not depend on the machine.
+ * Counts the messages and log bytes for a put, and the shards that each node leads, as the cluster
+ * of a {@link ShardedStore} grows. On virtual time, so the results do not depend on the machine.
  */
 public final class ShardGrowth {
   private static final Duration LIMIT = Duration.ofMinutes(5);
   private static final int PUTS_PER_NODE = 150;
   private static final long STEP_MILLIS = 20;
+
+  /** The time for all puts and the wait after them. */
+  private static final long SECONDS = PUTS_PER_NODE * STEP_MILLIS / 1_000 + 1;
 
   private final List<NodeId> ids;
   private final Simulation simulation =
@@ -47,8 +51,9 @@ public final class ShardGrowth {
    */
   public static void main(String[] args) {
     System.out.println(
-        "| nodes | shards | led by a node | after a restart of all | messages a put |");
-    System.out.println("| --- | --- | --- | --- | --- |");
+        "| nodes | shards | led by a node | after a restart of all | messages for a put"
+            + " | log bytes for a put | idle messages a second to a node |");
+    System.out.println("| --- | --- | --- | --- | --- | --- | --- |");
     for (String size : args) {
       new ShardGrowth(Integer.parseInt(size)).measure();
     }
@@ -69,20 +74,48 @@ public final class ShardGrowth {
     simulation.await(nodes.get(0).service().form(ids, options, LIMIT), LIMIT);
     simulation.run(Duration.ofMinutes(1));
     String led = led();
-    double perPut = messagesPerPut();
+    long idle = idleMessages();
+    long bytesBefore = logBytes();
+    double perPut = (double) (messagesOfPuts() - idle) / puts();
+    long bytesPerPut = (logBytes() - bytesBefore) / puts();
     nodes.forEach(SimNode::stop);
     nodes.forEach(SimNode::restart);
     simulation.run(Duration.ofMinutes(1));
     System.out.printf(
-        "| %d | %d | %s | %s | %.1f |%n", ids.size(), options.shards(), led, led(), perPut);
+        Locale.ROOT,
+        "| %d | %,d | %s | %s | %.1f | %d | %,d |%n",
+        ids.size(),
+        options.shards(),
+        led,
+        led(),
+        perPut,
+        bytesPerPut,
+        idle / SECONDS / ids.size());
     simulation.close();
   }
 
-  /** Puts from all nodes, 50 a second each; without the messages of the idle cluster. */
-  private double messagesPerPut() {
+  private int puts() {
+    return PUTS_PER_NODE * ids.size();
+  }
+
+  private long logBytes() {
+    return nodes.stream()
+        .flatMap(node -> ((MetricsRegistry) node.environment().metrics()).readings().stream())
+        .filter(MetricsRegistry.Count.class::isInstance)
+        .map(MetricsRegistry.Count.class::cast)
+        .filter(count -> count.name().equals("wal_written_bytes"))
+        .mapToLong(MetricsRegistry.Count::value)
+        .sum();
+  }
+
+  private long idleMessages() {
     messages = 0;
-    simulation.run(Duration.ofSeconds(4));
-    long idle = messages;
+    simulation.run(Duration.ofSeconds(SECONDS));
+    return messages;
+  }
+
+  /** Puts from all nodes, 50 a second each, and waits for a second. */
+  private long messagesOfPuts() {
     messages = 0;
     Random random = new Random(1);
     List<CompletableFuture<Long>> puts = new ArrayList<>();
@@ -92,7 +125,7 @@ public final class ShardGrowth {
     }
     simulation.run(Duration.ofSeconds(1));
     puts.forEach(CompletableFuture::join);
-    return (double) (messages - idle) / puts.size();
+    return messages;
   }
 
   /** The smallest and the largest number of shards that a node leads. */
