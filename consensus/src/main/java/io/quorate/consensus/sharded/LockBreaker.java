@@ -8,6 +8,8 @@ import io.quorate.consensus.store.Transaction;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.core.EventLoop;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -44,40 +46,49 @@ final class LockBreaker {
   }
 
   /**
-   * Removes {@code lock} if its transaction has ended, and makes the write first if it was
-   * committed.
+   * Removes locks if their transaction has ended, and makes the writes first if it was committed.
    *
+   * @param version the version of all {@code locks}, which one command has taken
    * @return false if the transaction may still commit
    */
-  CompletableFuture<Boolean> settle(int shard, byte[] key, Versioned<byte[]> lock) {
-    ShardLock content = ShardLock.CODEC.decode(lock.value());
+  private CompletableFuture<Boolean> settle(
+      int shard, long version, SortedMap<byte[], ShardLock> locks) {
+    ShardLock first = locks.get(locks.firstKey());
+    SortedMap<byte[], Optional<Write>> keys = new TreeMap<>(Transactions.ORDER);
+    locks.forEach((key, lock) -> keys.put(key, lock.write()));
     return stores
-        .apply(content.home())
-        .get(StoredKey.transaction(content.transaction()))
+        .apply(first.home())
+        .get(StoredKey.transaction(first.transaction()))
         .thenCompose(
             found ->
                 found.isEmpty()
                     ? CompletableFuture.completedFuture(false)
                     : end(
                             shard,
-                            lock.version(),
-                            one(key, content.write()),
+                            version,
+                            keys,
                             Verdict.CODEC.decode(found.get().value()).committed())
                         .thenApply(done -> true));
   }
 
+  private CompletableFuture<Boolean> settle(int shard, byte[] key, Versioned<byte[]> lock) {
+    return settle(shard, lock.version(), one(key, ShardLock.CODEC.decode(lock.value())));
+  }
+
   /**
-   * Returns whether the transaction of {@code lock} had not ended when the lock was read. If it has
-   * ended since, its lock on {@code key} is gone afterwards.
+   * Returns whether the transaction of {@code locks} had not ended when they were read. If it has
+   * ended since, these locks are gone afterwards.
+   *
+   * @param version the version of all {@code locks}, which one command has taken
    */
-  CompletableFuture<Boolean> wasOpen(int shard, byte[] key, Versioned<byte[]> lock) {
-    return settle(shard, key, lock)
+  CompletableFuture<Boolean> wasOpen(int shard, long version, SortedMap<byte[], ShardLock> locks) {
+    return settle(shard, version, locks)
         .thenCompose(
             ended ->
                 ended
                     ? CompletableFuture.completedFuture(false)
                     // A verdict is forgotten only after all locks are gone.
-                    : isLocked(shard, key, lock.version()));
+                    : isLocked(shard, locks.firstKey(), version));
   }
 
   /** Returns whether {@code key} still has the lock with this {@code version}. */
@@ -85,7 +96,7 @@ final class LockBreaker {
     return lock(shard, key).thenApply(now -> now.isPresent() && now.get().version() == version);
   }
 
-  static <T> SortedMap<byte[], T> one(byte[] key, T value) {
+  private static <T> SortedMap<byte[], T> one(byte[] key, T value) {
     SortedMap<byte[], T> one = new TreeMap<>(Transactions.ORDER);
     one.put(key, value);
     return one;
@@ -177,17 +188,13 @@ final class LockBreaker {
         .commit()
         .thenCompose(
             outcome -> {
-              CompletableFuture<Void> all = CompletableFuture.completedFuture(null);
+              List<CompletableFuture<Void>> all = new ArrayList<>();
               if (!outcome.held() && keys.size() > 1) {
                 // Another node has ended some of these locks.
-                for (var each : keys.entrySet()) {
-                  all =
-                      all.thenCompose(
-                          done ->
-                              end(shard, version, one(each.getKey(), each.getValue()), committed));
-                }
+                keys.forEach(
+                    (key, write) -> all.add(end(shard, version, one(key, write), committed)));
               }
-              return all;
+              return CompletableFuture.allOf(all.toArray(CompletableFuture[]::new));
             });
   }
 

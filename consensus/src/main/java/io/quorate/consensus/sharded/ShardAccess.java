@@ -8,6 +8,8 @@ import io.quorate.consensus.store.Versioned;
 import io.quorate.core.RefusedException;
 import java.util.List;
 import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
 
@@ -90,15 +92,19 @@ final class ShardAccess {
 
   /** Returns whether no transaction with a lock in {@code page} had ended at that moment. */
   private CompletableFuture<Boolean> areOpen(int shard, Scan<byte[], byte[]> page) {
-    CompletableFuture<Boolean> all = CompletableFuture.completedFuture(true);
+    SortedMap<Long, SortedMap<byte[], ShardLock>> byVersion = new TreeMap<>();
     for (Scan.Item<byte[], byte[]> item : page.items()) {
       if (StoredKey.isLock(item.key())) {
-        byte[] key = StoredKey.key(item.key());
-        Versioned<byte[]> lock = new Versioned<>(item.value(), item.version());
-        all =
-            all.thenCompose(
-                before -> locks.wasOpen(shard, key, lock).thenApply(open -> before && open));
+        byVersion
+            .computeIfAbsent(item.version(), version -> new TreeMap<>(Transactions.ORDER))
+            .put(StoredKey.key(item.key()), ShardLock.CODEC.decode(item.value()));
       }
+    }
+    CompletableFuture<Boolean> all = CompletableFuture.completedFuture(true);
+    for (var taken : byVersion.entrySet()) {
+      all =
+          all.thenCombine(
+              locks.wasOpen(shard, taken.getKey(), taken.getValue()), Boolean::logicalAnd);
     }
     return all;
   }

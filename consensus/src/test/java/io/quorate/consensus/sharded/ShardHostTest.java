@@ -3,15 +3,19 @@ package io.quorate.consensus.sharded;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.consensus.store.StoreEvent;
+import io.quorate.consensus.store.WatchOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.sim.SimNetwork;
 import io.quorate.core.sim.SimNode;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 /** Tests the moves of shards while nodes are absent or fail. */

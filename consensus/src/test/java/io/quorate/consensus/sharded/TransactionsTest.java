@@ -14,6 +14,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimNetwork;
 import io.quorate.core.sim.SimNode;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -314,6 +315,40 @@ class TransactionsTest {
         .hasCauseInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("split the transaction");
     assertThat(cluster.await(cluster.store(1).forEach(item -> {}))).isZero();
+  }
+
+  @Test
+  void a_scan_passes_the_many_locks_of_a_dead_caller_at_once() {
+    SimNetwork network = cluster.simulation.network();
+    network.options(network.options().withLatency(Duration.ofMillis(1), Duration.ZERO));
+    for (int i = 0; i < 6; i++) {
+      SimNode<ShardedStore<String, Long>> client = cluster.client("client-" + i);
+      List<String> groups = List.of("ada/" + i, "bob/" + i);
+      groups.forEach(group -> cluster.await(client.service().delete(group)));
+      client
+          .service()
+          .transact(
+              tx -> {
+                for (int key = 0; key < 200; key++) {
+                  tx.put(groups.get(key % 2) + "-" + key, 1L);
+                }
+                return CompletableFuture.completedFuture(true);
+              });
+      cluster.simulation.run(Duration.ofMillis(1 + 2 * i));
+      client.crash();
+      cluster.simulation.run(Duration.ofSeconds(1));
+      long before = now();
+
+      int ada = size(groups.get(0));
+      int bob = size(groups.get(1));
+
+      assertThat(ada).isIn(0, 100).isEqualTo(bob);
+      assertThat(now() - before).isLessThan(200);
+    }
+  }
+
+  private int size(String prefix) {
+    return cluster.await(cluster.store(0).scan(prefix, 1_000, Read.LINEARIZABLE)).items().size();
   }
 
   @Test
