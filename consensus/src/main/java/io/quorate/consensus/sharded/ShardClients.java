@@ -1,9 +1,6 @@
 package io.quorate.consensus.sharded;
 
 import io.quorate.consensus.store.ConsistentStore;
-import io.quorate.consensus.store.StoreEvent;
-import io.quorate.consensus.store.StoreWatch;
-import io.quorate.consensus.store.WatchOptions;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
@@ -11,14 +8,12 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Consumer;
 
 /**
  * The access of this node to the shards that it uses. An open client asks for the members of its
@@ -44,7 +39,7 @@ final class ShardClients {
   private static final class Client {
     final List<NodeId> first;
     final ConsistentStore<byte[], byte[]> store;
-    final Set<StoreWatch> watches = new HashSet<>();
+    int pins;
 
     /** True if the client was used since the last search for unused ones. */
     boolean used;
@@ -97,37 +92,44 @@ final class ShardClients {
     return client;
   }
 
-  /** Watches a shard; its client stays open until the watch is closed. */
-  StoreWatch watch(
-      ShardLayout layout,
-      int shard,
-      WatchOptions<byte[]> options,
-      Consumer<StoreEvent<byte[], byte[]>> listener) {
-    Client client = client(layout, shard);
-    StoreWatch watch = client.store.watch(options, listener);
-    synchronized (this) {
-      client.watches.add(watch);
-    }
-    return new StoreWatch() {
-      @Override
-      public CompletableFuture<Long> begun() {
-        return watch.begun();
-      }
+  /** Returns the client of a shard, which stays open until the result is closed. */
+  synchronized Pin pin(ShardLayout layout, int shard) {
+    return new Pin(client(layout, shard));
+  }
 
-      @Override
-      public void close() {
-        watch.close();
-        synchronized (ShardClients.this) {
-          client.watches.remove(watch);
-        }
+  /** Keeps a client open. Close it once. */
+  final class Pin {
+    private final Client client;
+
+    private Pin(Client client) {
+      this.client = client;
+      client.pins++;
+    }
+
+    ConsistentStore<byte[], byte[]> store() {
+      return client.store;
+    }
+
+    /** Returns whether the client was opened with most of {@code owners}. */
+    boolean knowsMost(List<NodeId> owners) {
+      return client.knowsMost(owners);
+    }
+
+    void close() {
+      synchronized (ShardClients.this) {
+        client.pins--;
       }
-    };
+    }
+  }
+
+  synchronized boolean isClosed() {
+    return closed;
   }
 
   private void closeUnused() {
     List<Client> unused;
     synchronized (this) {
-      unused = open.stream().filter(client -> !client.used && client.watches.isEmpty()).toList();
+      unused = open.stream().filter(client -> !client.used && client.pins == 0).toList();
       unused.forEach(open::remove);
       current.values().retainAll(open);
       open.forEach(client -> client.used = false);

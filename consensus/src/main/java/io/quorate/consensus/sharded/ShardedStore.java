@@ -308,7 +308,8 @@ public final class ShardedStore<K, V> implements AutoCloseable {
     List<StoreWatch> all = new ArrayList<>();
     for (int shard = 0; shard < now.shards(); shard++) {
       if (!oneShard || shard == now.shardOf(key.get())) {
-        all.add(clients.watch(now, shard, stored, watches::accept));
+        ShardWatch.Shard watched = new ShardWatch.Shard(shard, this::now, clients, loop);
+        all.add(new ShardWatch(watched, stored, watches::accept).begin());
       }
     }
     return all;

@@ -183,6 +183,28 @@ class ShardHostTest {
   }
 
   @Test
+  void a_watch_continues_after_all_members_that_it_knew_are_switched_off() {
+    try (ShardCluster cluster = new ShardCluster(3, 5)) {
+      form(cluster, 3, 4, options(2, 1));
+      ShardedStore<String, Long> store = cluster.store(0);
+      LongStream.range(0, 10).forEach(i -> cluster.await(store.put("key-" + i, -1L)));
+      List<StoreEvent<String, Long>> events = new ArrayList<>();
+      cluster.await(store.watch(WatchOptions.all(), events::add).begun());
+      cluster.await(store.put("key-0", 0L));
+
+      cluster.await(store.addMember(cluster.ids.get(4), LIMIT));
+      cluster.await(store.removeMember(cluster.ids.get(3), LIMIT));
+      cluster.nodes.get(3).crash();
+      LongStream.range(1, 10).forEach(i -> cluster.await(store.put("key-" + i, i)));
+      cluster.simulation.run(Duration.ofSeconds(20));
+
+      assertThat(events)
+          .extracting(event -> ((StoreEvent.Put<String, Long>) event).value())
+          .containsExactlyInAnyOrderElementsOf(LongStream.range(0, 10).boxed().toList());
+    }
+  }
+
+  @Test
   void several_nodes_add_themselves_at_the_same_time() {
     try (ShardCluster cluster = new ShardCluster(4, 6).form(3, options(4, 3))) {
       List<CompletableFuture<Void>> added =

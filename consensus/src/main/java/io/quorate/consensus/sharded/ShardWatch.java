@@ -1,0 +1,179 @@
+package io.quorate.consensus.sharded;
+
+import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.store.StoreEvent;
+import io.quorate.consensus.store.StoreWatch;
+import io.quorate.consensus.store.WatchOptions;
+import io.quorate.core.EventLoop;
+import io.quorate.core.NodeId;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/**
+ * A watch of one shard. A client learns new members from old ones, so it loses its shard if these
+ * are switched off soon after a move. The watch then continues with a new client. Thread-safe.
+ */
+final class ShardWatch implements StoreWatch {
+  private static final long CHECK_NANOS = 10_000_000_000L;
+
+  private final Shard shard;
+  private final WatchOptions<byte[]> options;
+  private final Consumer<StoreEvent<byte[], byte[]>> listener;
+  private final CompletableFuture<Long> begun = new CompletableFuture<>();
+
+  /** Held during a call of the listener, so that events of two clients keep their order. */
+  private final Object turn = new Object();
+
+  private Source source;
+  private boolean closed;
+
+  /** All changes before this index have been reported; 0 until the watch has begun. */
+  private long index;
+
+  /** The number of reported changes with {@link #index}; a transaction has several. */
+  private int reported;
+
+  /** The shard that is watched, wherever {@code layout} has it. */
+  record Shard(int number, Supplier<ShardLayout> layout, ShardClients clients, EventLoop loop) {}
+
+  /** The watch of one client. */
+  private final class Source {
+    final ShardClients.Pin pin = shard.clients.pin(shard.layout.get(), shard.number);
+    StoreWatch watch;
+
+    /** The changes at {@link #index} that this source will repeat. */
+    int repeated = reported;
+
+    void close() {
+      watch.close();
+      pin.close();
+    }
+  }
+
+  ShardWatch(
+      Shard shard, WatchOptions<byte[]> options, Consumer<StoreEvent<byte[], byte[]>> listener) {
+    this.shard = shard;
+    this.options = options;
+    this.listener = listener;
+  }
+
+  synchronized ShardWatch begin() {
+    open();
+    shard.loop.schedule(CHECK_NANOS, this::check);
+    return this;
+  }
+
+  private void open() {
+    Source next = new Source();
+    source = next;
+    WatchOptions<byte[]> rest =
+        index == 0
+            ? options
+            : new WatchOptions<>(
+                options.key(), options.prefix(), OptionalLong.of(index), options.logId());
+    next.watch = next.pin.store().watch(rest, event -> accept(next, event));
+    next.watch.begun().whenComplete((first, failure) -> begun(next, first, failure));
+  }
+
+  private void begun(Source from, Long first, Throwable failure) {
+    synchronized (this) {
+      if (from != source) {
+        return;
+      }
+      if (failure == null && index == 0) {
+        index = first;
+      }
+    }
+    if (failure == null) {
+      begun.complete(first);
+    } else {
+      begun.completeExceptionally(failure);
+    }
+  }
+
+  private void accept(Source from, StoreEvent<byte[], byte[]> event) {
+    synchronized (turn) {
+      if (isNew(from, event)) {
+        listener.accept(event);
+      }
+    }
+  }
+
+  private synchronized boolean isNew(Source from, StoreEvent<byte[], byte[]> event) {
+    if (from != source) {
+      return false;
+    }
+    boolean isGap = event instanceof StoreEvent.Gap;
+    if (isGap || indexOf(event) != index) {
+      index = indexOf(event);
+      reported = 0;
+      from.repeated = 0;
+    }
+    if (from.repeated > 0) {
+      from.repeated--;
+      return false;
+    }
+    reported += isGap ? 0 : 1;
+    return true;
+  }
+
+  private static long indexOf(StoreEvent<byte[], byte[]> event) {
+    if (event instanceof StoreEvent.Put<byte[], byte[]> put) {
+      return put.version();
+    } else if (event instanceof StoreEvent.Deleted<byte[], byte[]> deleted) {
+      return deleted.version();
+    } else if (event instanceof StoreEvent.Gap<byte[], byte[]> gap) {
+      return gap.resumeIndex();
+    }
+    throw new AssertionError("unhandled event " + event);
+  }
+
+  /** Tests the client if the shard has moved since it was opened. */
+  private synchronized void check() {
+    if (closed || shard.clients.isClosed()) {
+      return;
+    }
+    shard.loop.schedule(CHECK_NANOS, this::check);
+    List<NodeId> owners = shard.layout.get().owners(shard.number);
+    Source tested = source;
+    if (!tested.pin.knowsMost(owners)) {
+      tested
+          .pin
+          .store()
+          .get(StoredKey.transactions(), Read.LOCAL)
+          .exceptionally(
+              failure -> {
+                replace(tested);
+                return null;
+              });
+    }
+  }
+
+  private synchronized void replace(Source lost) {
+    if (!closed && lost == source) {
+      open();
+      lost.close();
+    }
+  }
+
+  @Override
+  public CompletableFuture<Long> begun() {
+    return begun;
+  }
+
+  @Override
+  public void close() {
+    Source last;
+    synchronized (this) {
+      if (closed) {
+        return;
+      }
+      closed = true;
+      last = source;
+    }
+    last.close();
+  }
+}
