@@ -123,7 +123,7 @@ final class AgreedLayout implements Registration {
         .thenCompose(
             written -> {
               if (!written) {
-                throw new RefusedException("store " + name + " was formed before");
+                throw formedBefore();
               }
               return until(
                   patience,
@@ -133,6 +133,26 @@ final class AgreedLayout implements Registration {
                               ? ""
                               : "a shard has no leader; have all nodes opened the store?"));
             });
+  }
+
+  /** Fails with the reason why a store with data must not be formed. */
+  CompletableFuture<Void> refuseToForm() {
+    return agreed
+        .read()
+        .thenAccept(
+            present -> {
+              throw present.isPresent()
+                  ? formedBefore()
+                  : new RefusedException(
+                      "store "
+                          + name
+                          + " has shards on this node, but its layout is lost: restore the item"
+                          + " from a backup, or delete the shards on all nodes");
+            });
+  }
+
+  private RefusedException formedBefore() {
+    return new RefusedException("store " + name + " was formed before");
   }
 
   /** Records that all shards have had a leader. */

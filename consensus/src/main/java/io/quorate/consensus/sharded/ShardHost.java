@@ -21,6 +21,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -126,6 +127,12 @@ final class ShardHost {
 
   static String group(String name, int shard) {
     return name + "." + shard;
+  }
+
+  /** Returns whether this node has data of any shard. */
+  CompletableFuture<Boolean> hasData() {
+    Pattern groups = Pattern.compile(Pattern.quote(name) + "\\.[0-9]+");
+    return raft.stored().thenApply(stored -> stored.stream().anyMatch(groups.asMatchPredicate()));
   }
 
   /** Follows {@code next} from now on. */

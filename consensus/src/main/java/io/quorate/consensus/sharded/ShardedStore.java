@@ -153,9 +153,14 @@ public final class ShardedStore<K, V> implements AutoCloseable {
    */
   public CompletableFuture<Void> form(
       Collection<NodeId> nodes, ShardOptions options, Duration patience) {
+    ShardLayout first = ShardLayout.of(nodes, options);
+    Spans.requirePositive("patience", patience);
     return Reply.of(
         environment,
-        layout.form(ShardLayout.of(nodes, options), Spans.requirePositive("patience", patience)));
+        host.map(ShardHost::hasData)
+            .orElse(CompletableFuture.completedFuture(false))
+            .thenCompose(
+                hasData -> hasData ? layout.refuseToForm() : layout.form(first, patience)));
   }
 
   /**

@@ -205,6 +205,22 @@ class ShardHostTest {
   }
 
   @Test
+  void a_store_whose_layout_is_lost_is_not_formed_again_over_its_data() {
+    try (ShardCluster cluster = new ShardCluster(3, 4)) {
+      form(cluster, 3, 4, options(2, 1));
+      cluster.nodes.forEach(SimNode::crash);
+      cluster.nodes.subList(0, 3).forEach(SimNode::wipe);
+      cluster.nodes.forEach(SimNode::restart);
+
+      CompletableFuture<Void> formed =
+          cluster.store(3).form(cluster.ids.subList(3, 4), options(4, 1), LIMIT);
+
+      assertThatThrownBy(() -> cluster.await(formed))
+          .hasMessageContaining("has shards on this node, but its layout is lost");
+    }
+  }
+
+  @Test
   void several_nodes_add_themselves_at_the_same_time() {
     try (ShardCluster cluster = new ShardCluster(4, 6).form(3, options(4, 3))) {
       List<CompletableFuture<Void>> added =
