@@ -29,6 +29,7 @@ class ValueStoreTest {
     ValueStore<Key, String> store = ValueStore.bounded(1);
     Key used = new Key();
     store.put(used, new Entry<>("old", 0));
+    store.get(used); // moves it to the lasting queue
     store.get(used);
     used.whenCompared = store::clear;
 
