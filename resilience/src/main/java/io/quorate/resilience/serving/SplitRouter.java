@@ -232,11 +232,12 @@ public final class SplitRouter {
     CompletableFuture<R> attempt = begin(current.main(), call);
     attempt.whenComplete(
         (value, failure) -> {
-          // A main version that was refused or had no time left does not excuse the trial.
+          // A main version that had no time left does not excuse the trial.
           boolean failedToo =
               failure != null
                   && !answer.isDone()
-                  && !(ModelServer.unwrapped(failure) instanceof RejectedException);
+                  && !(ModelServer.unwrapped(failure)
+                      instanceof RejectedException.DeadlineExceeded);
           boolean hasOtherCalls = current.percentOf(current.main()) > 0;
           if (!hasOtherCalls) {
             judge(current, current.main(), failure != null);

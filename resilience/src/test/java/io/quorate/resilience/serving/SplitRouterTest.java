@@ -390,4 +390,17 @@ class SplitRouterTest {
 
     assertThat(copies).hasValue(100);
   }
+
+  @Test
+  void a_user_whom_a_limit_refuses_for_both_versions_does_not_roll_a_version_back() {
+    SplitRouter router = router(Split.all("v7").with("v8", 10));
+    String user = userOfTrial(router);
+    for (int i = 0; i < 1_000; i++) {
+      router.call(
+          user, version -> CompletableFuture.failedFuture(RejectedException.limitExceeded(user)));
+      router.call("user-" + i, CompletableFuture::completedFuture);
+    }
+
+    assertThat(proposed).isEmpty();
+  }
 }
