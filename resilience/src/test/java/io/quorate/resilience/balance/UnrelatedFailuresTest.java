@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.resilience.CircuitBreaker;
 import io.quorate.resilience.Guard;
+import io.quorate.resilience.Picker;
 import java.io.IOException;
 import java.net.SocketException;
 import java.util.ArrayList;
@@ -135,8 +136,11 @@ class UnrelatedFailuresTest {
     assertThat(failuresWhileDown(balancer, "r1", 60)).as("of 600 calls").isLessThan(15);
   }
 
-  /** Sends ten calls a second without retries, and returns how many of them fail. */
-  private int failuresWhileDown(LoadBalancer<String> balancer, String down, int seconds) {
+  /**
+   * Sends ten calls a second without retries, and returns how many fail at replicas whose names
+   * begin with {@code down}.
+   */
+  private int failuresWhileDown(Picker<String> balancer, String down, int seconds) {
     Guard guard = Guard.named("service").time(time, time).seed(1).build();
     int failed = 0;
     for (int i = 0; i < 10 * seconds; i++) {
@@ -145,11 +149,29 @@ class UnrelatedFailuresTest {
           guard.callAsync(
               balancer,
               (replica, attempt) ->
-                  replica.equals(down)
+                  replica.startsWith(down)
                       ? CompletableFuture.failedFuture(new SocketException("refused"))
                       : CompletableFuture.completedFuture("answer"));
       failed += answer.isCompletedExceptionally() ? 1 : 0;
     }
     return failed;
+  }
+
+  @Test
+  void a_replica_is_not_ejected_in_favour_of_one_that_has_not_answered_yet() {
+    LoadBalancer<String> balancer = replicas("r", 2);
+    failuresWhileDown(balancer, "r0", 120);
+    Guard guard = Guard.named("service").time(time, time).seed(1).build();
+
+    for (int i = 0; i < 300; i++) {
+      time.runFor(10 * MILLI);
+      guard.callAsync(
+          balancer,
+          (replica, attempt) ->
+              replica.equals("r0")
+                  ? new CompletableFuture<String>()
+                  : CompletableFuture.failedFuture(new SocketException("reset")));
+      assertThat(balancer.state("r1").orElseThrow()).isNotEqualTo(LoadBalancer.State.EJECTED);
+    }
   }
 }
