@@ -32,6 +32,9 @@ final class Region<T> {
   long nearerSinceNanos;
   boolean nearer;
 
+  /** True if the region was left again during or soon after its return. */
+  private boolean isHeldAgain;
+
   private long heldUntilNanos;
   private long holdNanos;
   private long sinceNanos;
@@ -70,11 +73,17 @@ final class Region<T> {
     long longest = options.longestHold().toNanos();
     boolean again = holdNanos > 0 && (phase != Phase.UP || nowNanos - sinceNanos < longest);
     holdNanos = again ? Math.min(2 * holdNanos, longest) : options.hold().toNanos();
+    isHeldAgain = again;
     heldUntilNanos = nowNanos + holdNanos;
     phase = Phase.HELD;
     timesLeft++;
     sinceNanos = nowNanos;
     outcomes.clear();
+  }
+
+  /** Returns whether all recent calls have failed, and the outage has outlasted a first hold. */
+  boolean staysDown() {
+    return isHeldAgain && outcomes.isDown();
   }
 
   /** Moves on with time; true if the phase has changed. */

@@ -1,5 +1,6 @@
 package io.quorate.resilience.balance;
 
+import java.util.Arrays;
 import java.util.List;
 
 /**
@@ -9,6 +10,9 @@ import java.util.List;
  * @param bounds cumulative shares
  */
 record RegionPlan(int[] regions, double[] bounds) {
+  /** The weight of a region that stays down, if no region is in service. */
+  private static final double TRIAL_WEIGHT = 0.01;
+
   /**
    * Each region takes as many of the remaining calls as it has capacity for. The nearest returning
    * region also takes the calls for which the regions in full service have no capacity.
@@ -32,8 +36,8 @@ record RegionPlan(int[] regions, double[] bounds) {
     }
     double carried = 1 - rest;
     if (carried <= 0) {
-      shares[leastBad(order, options)] = 1;
-      carried = 1;
+      shares = lastResort(order, options);
+      carried = Arrays.stream(shares).sum();
     }
     double[] bounds = new double[shares.length];
     double sum = 0;
@@ -53,16 +57,27 @@ record RegionPlan(int[] regions, double[] bounds) {
     return at == 0 ? bounds[0] : bounds[at] - bounds[at - 1];
   }
 
-  /** The nearest region with enough capacity; if all lack capacity, the one with the most. */
-  private static <T> int leastBad(List<Region<T>> order, RegionRouter.Options options) {
+  /**
+   * Weights for the time in which no region is in service. The nearest region that has enough
+   * capacity and answers takes the calls; nearer ones that are down get a few, so that a recovery
+   * is noticed. If all lack capacity, the one with the most takes the calls.
+   */
+  private static <T> double[] lastResort(List<Region<T>> order, RegionRouter.Options options) {
+    double[] weights = new double[order.size()];
     int best = 0;
     for (int i = 0; i < order.size(); i++) {
       double availability = order.get(i).balancer.availability();
       if (availability >= options.minAvailability()) {
-        return i;
+        weights[i] = order.get(i).staysDown() ? TRIAL_WEIGHT : 1;
+        if (weights[i] == 1) {
+          return weights;
+        }
       }
       best = availability > order.get(best).balancer.availability() ? i : best;
     }
-    return best;
+    if (weights[best] == 0) {
+      weights[best] = 1;
+    }
+    return weights;
   }
 }

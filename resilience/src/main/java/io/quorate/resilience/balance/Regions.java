@@ -83,7 +83,10 @@ final class Regions<T> {
       return;
     }
     int failures = region.outcomes.record(outcome == Outcome.SUCCESS);
-    region.learn(failures);
+    if (region.phase != Region.Phase.HELD) {
+      // The failures of an outage say nothing about the usual share of invalid requests.
+      region.learn(failures);
+    }
     if (outcome == Outcome.FAILURE && (failures >= limit(region) || region.outcomes.isDown())) {
       leave(region);
     }

@@ -158,6 +158,25 @@ class UnrelatedFailuresTest {
   }
 
   @Test
+  void after_an_outage_of_all_regions_calls_go_to_the_one_that_has_recovered() {
+    RegionRouter<String> router =
+        RegionRouter.<String>builder()
+            .region("near", replicas("near", 3))
+            .region("far", replicas("far", 3))
+            .clock(time)
+            .executor(Runnable::run)
+            .seed(1)
+            .build();
+    router.observe("near", MILLI);
+    router.observe("far", 80 * MILLI);
+
+    failuresWhileDown(router, "", 180);
+    failuresWhileDown(router, "near", 10);
+
+    assertThat(failuresWhileDown(router, "near", 60)).as("of 600 calls").isLessThan(30);
+  }
+
+  @Test
   void a_replica_is_not_ejected_in_favour_of_one_that_has_not_answered_yet() {
     LoadBalancer<String> balancer = replicas("r", 2);
     failuresWhileDown(balancer, "r0", 120);
