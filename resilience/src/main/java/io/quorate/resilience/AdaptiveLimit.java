@@ -77,12 +77,6 @@ public final class AdaptiveLimit implements Limiter, Measured {
    */
   public record Stats(int limit, int inUse, long baselineNanos) {}
 
-  /**
-   * The longest that a failure counts as, in tolerated latencies. The permit of lost work returns
-   * after a minute; such a latency would dominate the variance, and so stop all decisions, for long.
-   */
-  private static final int LONGEST_FAILURE = 100;
-
   private final String name;
   private final Options options;
   private final long windowNanos;
@@ -174,14 +168,12 @@ public final class AdaptiveLimit implements Limiter, Measured {
     }
   }
 
-  private void gather(long tookTicks, boolean failed) {
-    long ticks = tookTicks;
+  private void gather(long ticks, boolean failed) {
     if (failed) {
       if (ticks <= toleratedTicks) {
         return;
       }
       slowFailures.incrementAndGet();
-      ticks = (long) Math.min(ticks, LONGEST_FAILURE * toleratedTicks);
     }
     latencyTicks.addAndGet(ticks);
     squaredTicks.add((double) ticks * ticks);

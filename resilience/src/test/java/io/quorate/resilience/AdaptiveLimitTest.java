@@ -117,20 +117,6 @@ class AdaptiveLimitTest {
     assertThat(server.limit.stats().limit()).isGreaterThan(20);
   }
 
-  @Test
-  void it_recovers_soon_after_the_permits_of_lost_calls_have_returned() {
-    Server server = new Server(AdaptiveLimit.of("l", OPTIONS, 0), 10_000, 10 * MILLI);
-    long lost = server.limit.tryAcquire(0);
-    server.offer(10 * MILLI, 60 * SECOND);
-    server.limit.release(lost, Outcome.FAILURE, server.nowNanos);
-
-    server.offer(MILLI / 5, 3 * SECOND);
-    server.refused = 0;
-    server.offer(MILLI / 5, SECOND);
-
-    assertThat(server.refused).isZero();
-  }
-
   /** One answer in {@code every} takes {@code slowMillis}, the others 10 ms. */
   private static LongSupplier mixed(int every, long slowMillis) {
     SplittableRandom random = new SplittableRandom(1);
