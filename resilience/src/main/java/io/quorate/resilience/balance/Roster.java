@@ -434,11 +434,7 @@ final class Roster<T> {
     if (member.removed || member.ejected) {
       return;
     }
-    // Members on probation keep their places: they are no replacement until they have answered.
-    long ejected =
-        members.values().stream()
-            .filter(m -> m.ejected || m.onProbation && !member.onProbation)
-            .count();
+    long ejected = members.values().stream().filter(m -> m.ejected).count();
     if (ejected + 1 > ejection.maxEjectedShare() * members.size()) {
       return;
     }

@@ -177,20 +177,16 @@ class UnrelatedFailuresTest {
   }
 
   @Test
-  void a_replica_is_not_ejected_in_favour_of_one_that_has_not_answered_yet() {
-    LoadBalancer<String> balancer = replicas("r", 2);
-    failuresWhileDown(balancer, "r0", 120);
-    Guard guard = Guard.named("service").time(time, time).seed(1).build();
+  void an_unhealthy_replica_does_not_keep_a_failing_one_from_being_ejected() {
+    LoadBalancer<String> balancer =
+        LoadBalancer.<String>builder()
+            .policy(Policy.roundRobin())
+            .time(time, time)
+            .seed(1)
+            .build(List.of(Replica.of("r0"), Replica.of("r1"), Replica.of("r2")));
+    failuresWhileDown(balancer, "r0", 600);
+    balancer.setHealthy("r0", false);
 
-    for (int i = 0; i < 300; i++) {
-      time.runFor(10 * MILLI);
-      guard.callAsync(
-          balancer,
-          (replica, attempt) ->
-              replica.equals("r0")
-                  ? new CompletableFuture<String>()
-                  : CompletableFuture.failedFuture(new SocketException("reset")));
-      assertThat(balancer.state("r1").orElseThrow()).isNotEqualTo(LoadBalancer.State.EJECTED);
-    }
+    assertThat(failuresWhileDown(balancer, "r1", 60)).as("of 600 calls").isLessThan(30);
   }
 }
