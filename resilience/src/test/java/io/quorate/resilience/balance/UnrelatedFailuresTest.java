@@ -177,7 +177,7 @@ class UnrelatedFailuresTest {
   }
 
   @Test
-  void an_unhealthy_replica_does_not_keep_a_failing_one_from_being_ejected() {
+  void a_drained_replica_does_not_keep_a_failing_one_from_being_ejected() {
     LoadBalancer<String> balancer =
         LoadBalancer.<String>builder()
             .policy(Policy.roundRobin())
@@ -185,7 +185,7 @@ class UnrelatedFailuresTest {
             .seed(1)
             .build(List.of(Replica.of("r0"), Replica.of("r1"), Replica.of("r2")));
     failuresWhileDown(balancer, "r0", 600);
-    balancer.setHealthy("r0", false);
+    balancer.drain("r0");
 
     assertThat(failuresWhileDown(balancer, "r1", 60)).as("of 600 calls").isLessThan(30);
   }
