@@ -4,6 +4,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import java.nio.charset.StandardCharsets;
@@ -200,7 +201,8 @@ final class SimEndpoint implements Endpoint {
           loop.fire(() -> answer.complete(payload));
         }
         case REFUSED -> {
-          RefusedException refused = new RefusedException(text(frame));
+          String reason = new String(frame.payload(), StandardCharsets.UTF_8);
+          RefusedException refused = NoServiceException.decode(to + ": ", reason);
           loop.fire(() -> answer.completeExceptionally(refused));
         }
         default -> {

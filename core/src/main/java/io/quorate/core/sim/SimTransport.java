@@ -3,6 +3,7 @@ package io.quorate.core.sim;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
+import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
@@ -282,7 +283,7 @@ final class SimTransport implements Transport {
     side.connection().serving.put(frame.id(), request);
     SimEndpoint endpoint = endpoints.get(frame.service());
     if (endpoint == null) {
-      request.refuse("no service " + frame.service());
+      request.refuse(NoServiceException.reason(frame.service()));
     } else {
       endpoint.onRequest(request);
     }

@@ -2,6 +2,7 @@ package io.quorate.core.transport;
 
 import io.netty.channel.ChannelHandlerContext;
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.NoServiceException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.concurrent.RejectedExecutionException;
@@ -197,7 +198,7 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
     lastRequestId = id;
     ServiceEndpoint endpoint = endpoint(frame.service());
     if (endpoint == null) {
-      answer(id, Frame.REFUSAL, "no service " + service(frame.service()).name + " here");
+      answer(id, Frame.REFUSAL, NoServiceException.reason(service(frame.service()).name) + " here");
       return;
     }
     if (frame.remainingNanos() < 0) {

@@ -2,6 +2,7 @@ package io.quorate.core.transport;
 
 import io.quorate.core.EventLoop.Timer;
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.NoServiceException;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.RejectedExecutionException;
@@ -131,7 +132,7 @@ final class InMemoryLink {
     if (endpoint == null) {
       release(bytes);
       inFlight.decrementAndGet();
-      request.refuse("no service " + request.endpoint.service() + " on " + target());
+      request.refuse(NoServiceException.reason(request.endpoint.service()) + " on " + target());
       return;
     }
     long id = nextId.getAndIncrement();

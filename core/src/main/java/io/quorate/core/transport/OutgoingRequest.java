@@ -3,8 +3,8 @@ package io.quorate.core.transport;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
-import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Aside;
+import io.quorate.core.callback.NoServiceException;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -64,7 +64,7 @@ final class OutgoingRequest extends CompletableFuture<byte[]> {
 
   /** Fails it on its endpoint's loop: it has had no effect. */
   void refuse(String reason) {
-    failWith(new RefusedException(reason));
+    failWith(NoServiceException.decode("", reason));
   }
 
   /** Fails it on its endpoint's loop: nobody knows its effect. */

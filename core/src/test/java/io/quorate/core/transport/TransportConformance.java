@@ -9,6 +9,7 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.NoServiceException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -180,7 +181,9 @@ public abstract class TransportConformance {
         pair.envA.transport().open("lonely", pair.envA.eventLoop("lonely"), Handler.NONE);
 
     lonely.send(B, bytes("x"));
-    assertRefused(lonely.request(B, bytes("x"), LONG), "lonely");
+    CompletableFuture<byte[]> answer = lonely.request(B, bytes("x"), LONG);
+    assertRefused(answer, "lonely");
+    assertThatThrownBy(answer::join).hasCauseInstanceOf(NoServiceException.class);
 
     assertThat(pair.atB.messages()).isEmpty();
   }

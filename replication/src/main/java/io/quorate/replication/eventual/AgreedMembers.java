@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
@@ -50,12 +51,6 @@ final class AgreedMembers implements Handler, AutoCloseable {
   private static final int DELETIONS = 1;
   private static final Duration ANSWER_TIMEOUT = Duration.ofSeconds(2);
   private static final long ROUND_NANOS = 5_000_000_000L;
-
-  /**
-   * The refusal of nodes without this service: the store is not open there, or comes from release
-   * 0.1.
-   */
-  private static final String UNKNOWN_SERVICE = "no service";
 
   private final EventLoop loop;
   private final NodeId self;
@@ -187,8 +182,8 @@ final class AgreedMembers implements Handler, AutoCloseable {
                       throw new RefusedException(
                           "node "
                               + peer
-                              + " has not opened this store; or it runs release 0.1, and every node"
-                              + " needs its own call of changeMembers");
+                              + " has not opened this store, or runs release 0.1: in that case,"
+                              + " call changeMembers on every node");
                     }
                     return null;
                   },
@@ -256,10 +251,9 @@ final class AgreedMembers implements Handler, AutoCloseable {
     return null;
   }
 
+  /** Returns whether the peer has not opened the store, or runs release 0.1. */
   private static boolean isUnknownService(Throwable failure) {
-    Throwable cause = Failures.cause(failure);
-    return cause instanceof RefusedException
-        && String.valueOf(cause.getMessage()).contains(UNKNOWN_SERVICE);
+    return Failures.cause(failure) instanceof NoServiceException;
   }
 
   private void take(Listing its) {

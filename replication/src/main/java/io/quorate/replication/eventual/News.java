@@ -61,7 +61,7 @@ final class News implements Handler, AutoCloseable {
     this.leftOut = leftOut;
     environment
         .metrics()
-        .describe("eventual_staleness_millis", "Age of other members' writes as they arrive here.");
+        .describe("eventual_staleness_millis", "Age of other members' writes when they arrive.");
     this.staleness = environment.metrics().histogram("eventual_staleness_millis", name.labels());
     this.endpoint = name.open(environment.transport(), kind, loop, this);
   }

@@ -3,8 +3,12 @@ package io.quorate.replication.eventual;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.transport.Handler;
+import io.quorate.core.transport.Request;
 import io.quorate.replication.Tag;
 import io.quorate.replication.crdt.GCounter;
 import java.time.Duration;
@@ -150,6 +154,33 @@ class EventualMembersTest {
       assertThat(cluster.await(cluster.store(0).staleness()).boundNanos())
           .containsOnlyKeys(cluster.ids.get(2), cluster.ids.get(3));
       assertThat(cluster.await(cluster.store(1).staleness()).boundNanos()).isEmpty();
+    }
+  }
+
+  @Test
+  void a_new_member_without_the_store_is_refused_and_other_refusals_are_not_taken_for_that() {
+    try (var cluster = cluster(28)) {
+      NodeId bare = NodeId.of("bare");
+      NodeId busy = NodeId.of("busy");
+      Handler refusing =
+          new Handler() {
+            @Override
+            public void onRequest(Request request) {
+              request.refuse("overloaded, no service for a moment");
+            }
+          };
+      cluster.simulation.node(bare, Environment::transport);
+      cluster.simulation.node(
+          busy, node -> node.transport().open("eventual-members", node.eventLoop("x"), refusing));
+      var store = cluster.store(0);
+      NodeId self = cluster.ids.get(0);
+      cluster.simulation.run(Duration.ofSeconds(1));
+
+      assertThatThrownBy(() -> cluster.await(store.changeMembersEverywhere(List.of(self, bare))))
+          .hasCauseInstanceOf(RefusedException.class)
+          .hasMessageContaining("node bare has not opened this store");
+      cluster.await(store.changeMembersEverywhere(List.of(self, busy)));
+      assertThat(cluster.await(store.staleness()).boundNanos()).containsOnlyKeys(busy);
     }
   }
 
