@@ -1,7 +1,5 @@
 package io.quorate.consensus.raft;
 
-import io.quorate.consensus.raft.core.CoreOptions;
-import io.quorate.consensus.raft.node.Client;
 import io.quorate.consensus.replica.Spans;
 import java.time.Duration;
 import java.util.Objects;

@@ -3,7 +3,6 @@ package io.quorate.replication.parameters.core;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
-import io.quorate.replication.parameters.rows.Contribution;
 import java.util.function.Consumer;
 
 /**
@@ -27,7 +26,7 @@ public sealed interface Question {
   /**
    * The gradients of one shard for some slots, including empty ones.
    *
-   * @param slots the count, then each slot's number as a varint and its {@link Contribution}; the
+   * @param slots the count, then each slot's number as a varint and its {@code Contribution}; the
    *     contributions refer to the array of the whole message
    */
   record Add(long term, long epoch, long step, int shard, double weight, ByteReader slots)
