@@ -43,7 +43,7 @@ public final class Raft implements AutoCloseable {
   }
 
   /**
-   * Opens the node's log; returns at once. Groups may be started before {@link #opened}. A node has
+   * Opens the node's log; returns at once. Groups may be started before {@link #ready}. A node has
    * one log: who opens it again gets the same object, which one {@link #close} ends for all. It ends
    * with its environment at the latest.
    *
@@ -57,8 +57,18 @@ public final class Raft implements AutoCloseable {
    * Completes when the log is open; fails with {@link StorageException} if it is another node's,
    * damaged and not to be {@linkplain RaftOptions#repair repaired}, of a newer format, or in use.
    */
-  public CompletableFuture<Void> opened() {
+  public CompletableFuture<Void> ready() {
     return host.opened();
+  }
+
+  /**
+   * The former name of {@link #ready}.
+   *
+   * @deprecated use {@link #ready}
+   */
+  @Deprecated
+  public CompletableFuture<Void> opened() {
+    return ready();
   }
 
   /**

@@ -10,4 +10,9 @@ public interface StoreWatch extends Registration {
    * moment if the watcher starts with the present, and until the store has a leader.
    */
   CompletableFuture<Long> begun();
+
+  /** Completes when no later write can be missed; as {@link #begun}, without the index. */
+  default CompletableFuture<Void> ready() {
+    return begun().thenApply(index -> null);
+  }
 }

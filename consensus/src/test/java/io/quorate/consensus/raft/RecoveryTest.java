@@ -191,11 +191,11 @@ class RecoveryTest {
       throws Exception {
     try (Environment first = environment("a", directory);
         Raft raft = Raft.open(first, OPTIONS)) {
-      raft.opened().get(LIMIT.toSeconds(), TimeUnit.SECONDS);
+      raft.ready().get(LIMIT.toSeconds(), TimeUnit.SECONDS);
     }
     try (Environment second = environment("b", directory);
         Raft raft = Raft.open(second, OPTIONS)) {
-      assertThatThrownBy(() -> raft.opened().get(LIMIT.toSeconds(), TimeUnit.SECONDS))
+      assertThatThrownBy(() -> raft.ready().get(LIMIT.toSeconds(), TimeUnit.SECONDS))
           .hasCauseInstanceOf(StorageException.class)
           .hasMessageContaining("raft of node a");
     }

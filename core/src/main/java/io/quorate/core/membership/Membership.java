@@ -1,6 +1,7 @@
 package io.quorate.core.membership;
 
 import io.quorate.core.Environment;
+import io.quorate.core.Registration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -16,7 +17,7 @@ import java.util.concurrent.Executor;
  * io.quorate.core.transport.Transport} finds each of them, also when it comes back elsewhere.
  */
 public interface Membership extends AutoCloseable {
-  /** Starts to take part. Returns at once; see {@link #joined}. */
+  /** Starts to take part. Returns at once; see {@link #ready}. */
   static Membership join(Environment environment, MembershipOptions options) {
     return SwimMembership.start(environment, options, Lifeguard.ON);
   }
@@ -26,17 +27,32 @@ public interface Membership extends AutoCloseable {
    * seeds lead to nobody but itself. Seeds are asked again and again until then. Fails with {@link
    * io.quorate.core.RefusedException} if a live node elsewhere has this node's id.
    */
-  CompletableFuture<Void> joined();
-
-  /** As {@link #joined}: by this name every component tells when it serves. */
   default CompletableFuture<Void> ready() {
     return joined();
   }
 
   /**
+   * The former name of {@link #ready}.
+   *
+   * @deprecated use {@link #ready}
+   */
+  @Deprecated
+  CompletableFuture<Void> joined();
+
+  /**
    * Completes when this node no longer takes part: normally after {@link #leave} or {@link #close};
    * with {@link io.quorate.core.RefusedException} if it gave way to another live node of its id.
    */
+  default CompletableFuture<Void> ended() {
+    return stopped();
+  }
+
+  /**
+   * The former name of {@link #ended}.
+   *
+   * @deprecated use {@link #ended}
+   */
+  @Deprecated
   CompletableFuture<Void> stopped();
 
   /** The current view of this node; costs nothing. */
@@ -63,9 +79,19 @@ public interface Membership extends AutoCloseable {
    *     Environment#blockingExecutor blocking executor}, so that it delays nobody but itself
    * @return ends the subscription when closed
    */
+  default Registration listen(Executor executor, MembershipListener listener) {
+    return subscribe(executor, listener)::close;
+  }
+
+  /**
+   * The former name of {@link #listen}.
+   *
+   * @deprecated use {@link #listen}
+   */
+  @Deprecated
   Subscription subscribe(Executor executor, MembershipListener listener);
 
-  /** Says good-bye, then stops; completes like {@link #stopped}, within two seconds or so. */
+  /** Says good-bye, then stops; completes like {@link #ended}, within two seconds or so. */
   CompletableFuture<Void> leave();
 
   /** Stops at once without a word, as a crash would. May be called twice. */

@@ -113,7 +113,7 @@ final class SwimMembership implements Membership {
     return membership;
   }
 
-  /** Names the seeds while none of them answers: {@link #joined} does not end by itself. */
+  /** Names the seeds while none of them answers: {@link #ready} does not end by itself. */
   private void remindLater(long nanos, List<Address> seeds) {
     try {
       loop.schedule(
@@ -133,11 +133,13 @@ final class SwimMembership implements Membership {
     }
   }
 
+  @Deprecated
   @Override
   public CompletableFuture<Void> joined() {
     return Reply.of(environment, joined.copy());
   }
 
+  @Deprecated
   @Override
   public CompletableFuture<Void> stopped() {
     return Reply.of(environment, stopped.copy());
@@ -155,6 +157,7 @@ final class SwimMembership implements Membership {
     loop.execute(() -> step(new SwimCore.SetMetadata(noted)));
   }
 
+  @Deprecated
   @Override
   public Subscription subscribe(Executor executor, MembershipListener listener) {
     Listening listening = new Listening(executor, listener, failedListeners);
@@ -172,7 +175,7 @@ final class SwimMembership implements Membership {
   @Override
   public CompletableFuture<Void> leave() {
     executeOrEnd(() -> step(new SwimCore.Leave(nowNanos())));
-    return stopped();
+    return ended();
   }
 
   @Override

@@ -31,7 +31,7 @@ final class MemberProcess {
         Membership membership = SwimMembership.start(environment, options, lifeguard)) {
       Member self = membership.view().member(environment.self()).orElseThrow();
       out.println("ready " + self.address().port());
-      membership.subscribe(
+      membership.listen(
           environment.blockingExecutor("events"),
           event ->
               out.println(event.kind() + " " + event.member().id() + " " + System.nanoTime()));

@@ -33,7 +33,7 @@ class MembershipSimulationTest {
     startNodes(5);
 
     for (SimNode<Membership> node : nodes) {
-      assertThat(node.service().joined()).isCompleted();
+      assertThat(node.service().ready()).isCompleted();
       assertThat(node.service().view().present()).hasSize(5);
     }
   }
@@ -56,7 +56,7 @@ class MembershipSimulationTest {
                           .withSeeds(seeds))));
       // The first is alone for a while, and not in doubt about it.
       sim.run(Duration.ofSeconds(3));
-      assertThat(nodes.get(0).service().joined()).isCompleted();
+      assertThat(nodes.get(0).service().ready()).isCompleted();
     }
 
     for (SimNode<Membership> node : nodes) {
@@ -131,7 +131,7 @@ class MembershipSimulationTest {
     Environment environment = nodes.get(0).environment();
     Membership membership = nodes.get(0).service();
 
-    membership.subscribe(
+    membership.listen(
         environment.eventLoop("listener"),
         event -> heard.add(event.kind() + " " + event.member().id()));
     sim.run(Duration.ofMillis(100));
@@ -155,12 +155,12 @@ class MembershipSimulationTest {
     startNodes(3);
     Environment environment = nodes.get(0).environment();
 
-    nodes.get(0).service().subscribe(
+    nodes.get(0).service().listen(
         environment.eventLoop("bad"),
         event -> {
           throw new IllegalStateException("a bad listener");
         });
-    nodes.get(0).service().subscribe(
+    nodes.get(0).service().listen(
         environment.eventLoop("good"),
         event -> heard.add(event.kind() + " " + event.member().id()));
     sim.run(Duration.ofMillis(100));
@@ -175,7 +175,7 @@ class MembershipSimulationTest {
   void p24_a_slow_listener_hears_everything_in_order_and_delays_nobody() {
     startNodes(4);
     List<Runnable> later = new ArrayList<>();
-    nodes.get(0).service().subscribe(
+    nodes.get(0).service().listen(
         later::add,
         event -> heard.add(event.kind() + " " + event.member().id() + " "
             + event.member().metadata().getOrDefault("v", "")));
@@ -260,11 +260,11 @@ class MembershipSimulationTest {
 
     sim.run(Duration.ofSeconds(5));
 
-    assertThat(second.joined()).isCompletedExceptionally();
-    assertThatThrownBy(() -> second.stopped().join())
+    assertThat(second.ready()).isCompletedExceptionally();
+    assertThatThrownBy(() -> second.ended().join())
         .hasMessageContaining("node id n2 is taken by a live node");
     assertThat(nodes.get(0).service().view().present()).hasSize(3);
-    assertThat(nodes.get(2).service().stopped()).isNotDone();
+    assertThat(nodes.get(2).service().ended()).isNotDone();
   }
 
   @Test
@@ -290,7 +290,7 @@ class MembershipSimulationTest {
     leaver.close();
     leaver.close();
 
-    assertThat(leaver.stopped()).isCompleted();
+    assertThat(leaver.ended()).isCompleted();
   }
 
   @Test

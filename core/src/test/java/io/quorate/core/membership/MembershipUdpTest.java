@@ -32,7 +32,7 @@ class MembershipUdpTest {
     start(port);
     CompletableFuture<Void> allIn = new CompletableFuture<>();
     CompletableFuture<NodeId> died = new CompletableFuture<>();
-    members.get(0).subscribe(
+    members.get(0).listen(
         environments.get(0).blockingExecutor("listener"),
         event -> {
           if (event.view().present().size() == 3) {
@@ -65,7 +65,7 @@ class MembershipUdpTest {
     lost.close();
 
     assertThat(left.get(60, TimeUnit.SECONDS)).isNull();
-    assertThatThrownBy(() -> lost.joined().get(60, TimeUnit.SECONDS))
+    assertThatThrownBy(() -> lost.ready().get(60, TimeUnit.SECONDS))
         .hasMessageContaining("membership was closed");
   }
 
@@ -82,7 +82,7 @@ class MembershipUdpTest {
                 ? options
                 : options.withSeeds(List.of(new Address("127.0.0.1", seedPort))));
     members.add(membership);
-    membership.joined().get(60, TimeUnit.SECONDS);
+    membership.ready().get(60, TimeUnit.SECONDS);
     return membership.view().member(environment.self()).orElseThrow().address().port();
   }
 }

@@ -102,7 +102,7 @@ final class Node implements AutoCloseable {
       Collection<NodeId> voters = options.joins() ? List.of() : founders;
       Raft raft =
           opened(Raft.open(environment, RaftOptions.defaults().withOperationTimeout(options.timeout())));
-      raft.opened().join();
+      raft.ready().join();
       this.strong =
           opened(
               ConsistentStore.open(raft, "strong", voters, Codec.STRING, Codec.BYTES));

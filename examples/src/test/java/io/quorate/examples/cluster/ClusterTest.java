@@ -213,9 +213,9 @@ class ClusterTest {
             .seed(1)
             .build(List.of());
     FollowingPartitioner ring = new FollowingPartitioner("storage", RingOptions.defaults());
-    membership.subscribe(
+    membership.listen(
         environment.eventLoop("followers"), new FollowingBalancer(balancer, "serving"));
-    membership.subscribe(environment.eventLoop("followers"), ring);
+    membership.listen(environment.eventLoop("followers"), ring);
     PlacementRegister register = register(environment);
     return new Node(
         membership, balancer, ring, register, new PlacementProposer(register, "storage"));

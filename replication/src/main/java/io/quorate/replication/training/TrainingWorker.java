@@ -89,12 +89,22 @@ public final class TrainingWorker implements AutoCloseable {
   }
 
   /**
-   * Completes when the master says that the job is over, well or badly, or after {@link #close},
-   * also that of the environment. What hangs on it may block. Fails with {@link TrainingException}
-   * if the master refuses this worker. To cancel the future changes nothing.
+   * Completes when the master says that the job is over, even if it failed, or after {@link
+   * #close}, also that of the environment. Dependent actions may block. Fails with {@link
+   * TrainingException} if the master refuses this worker. To cancel the future changes nothing.
    */
-  public CompletableFuture<Void> finished() {
+  public CompletableFuture<Void> ended() {
     return driver.finished();
+  }
+
+  /**
+   * The former name of {@link #ended}.
+   *
+   * @deprecated use {@link #ended}
+   */
+  @Deprecated
+  public CompletableFuture<Void> finished() {
+    return ended();
   }
 
   /**

@@ -122,7 +122,7 @@ class EarlyEndTest {
       assertThat(saved.orElseThrow().name()).isEqualTo("line-1");
       master.close();
       cluster.sim.run(Duration.ofSeconds(1));
-      cluster.workers.forEach(worker -> assertThat(worker.service().finished()).isCompleted());
+      cluster.workers.forEach(worker -> assertThat(worker.service().ended()).isCompleted());
     }
   }
 

@@ -79,12 +79,12 @@ class FullDiskTest {
     assertThat(report.steps()).isEqualTo(20);
     assertThat(report.saveFailure().orElseThrow()).contains("space");
     assertThat(events).startsWith("saved 10", "failed 20", "failed 20").doesNotContain("saved 20");
-    assertThat(worker.service().finished()).isNotDone();
+    assertThat(worker.service().ended()).isNotDone();
 
     node.disk().restoreCapacity();
     sim.runUntil(() -> events.contains("saved 20"), Duration.ofSeconds(20));
     sim.run(Duration.ofSeconds(1));
-    assertThat(worker.service().finished()).isCompleted();
+    assertThat(worker.service().ended()).isCompleted();
     TrainingModel saved =
         sim.await(TrainingModel.newest(node.service()), Duration.ofSeconds(5)).orElseThrow();
     assertThat(saved.parameters()).isEqualTo(report.parameters());

@@ -88,7 +88,7 @@ class OtherDataTest {
     String difference =
         "worker w2 has other data than worker w1, which joined before: files=9 at w2, files=10 at"
             + " w1";
-    assertThat(other.service().finished())
+    assertThat(other.service().ended())
         .failsWithin(Duration.ZERO)
         .withThrowableThat()
         .withCauseInstanceOf(TrainingException.class)
@@ -102,8 +102,8 @@ class OtherDataTest {
     master();
     worker("w1", "files=10");
 
-    assertThat(worker("w2", "").service().finished()).isNotDone();
-    assertThat(worker("w3", "files=10 hash=77").service().finished()).isNotDone();
+    assertThat(worker("w2", "").service().ended()).isNotDone();
+    assertThat(worker("w3", "files=10 hash=77").service().ended()).isNotDone();
     assertThat(refused).isEmpty();
   }
 
@@ -113,7 +113,7 @@ class OtherDataTest {
     worker("w1", "files=9").stop();
     sim.run(Duration.ofSeconds(1));
 
-    assertThat(worker("w2", "files=10").service().finished()).isNotDone();
+    assertThat(worker("w2", "files=10").service().ended()).isNotDone();
     assertThat(refused).isEmpty();
   }
 
@@ -148,7 +148,7 @@ class OtherDataTest {
           return endpoint[0];
         });
 
-    assertThat(worker("w1", "files=10").service().finished()).isNotDone();
+    assertThat(worker("w1", "files=10").service().ended()).isNotDone();
 
     assertThat(joins)
         .containsExactly(

@@ -90,7 +90,7 @@ class StartAgainTest {
     TrainingMaster master = master(a);
     TrainingWorker first = worker(b, a);
     await(master.report());
-    await(first.finished());
+    await(first.ended());
 
     TrainingWorker second = worker(b, a);
 

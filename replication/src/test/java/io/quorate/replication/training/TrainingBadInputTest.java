@@ -139,7 +139,7 @@ class TrainingBadInputTest {
                     () -> Optional.of(SimulatedJob.MASTER),
                     1);
               });
-      CompletableFuture<Void> finished = other.service().finished();
+      CompletableFuture<Void> finished = other.service().ended();
 
       assertThat(job.finish().steps()).isEqualTo(SimulatedJob.STEPS);
       job.sim.runUntil(finished::isDone, Duration.ofSeconds(5));

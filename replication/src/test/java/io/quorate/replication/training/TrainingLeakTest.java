@@ -134,7 +134,7 @@ class TrainingLeakTest {
     TrainingMaster master = master(node, number, 3, new CompletableFuture<>());
     TrainingWorker worker = worker(other, node, number);
     master.report().get(60, TimeUnit.SECONDS);
-    worker.finished().get(60, TimeUnit.SECONDS);
+    worker.ended().get(60, TimeUnit.SECONDS);
     worker.close();
     master.close();
   }

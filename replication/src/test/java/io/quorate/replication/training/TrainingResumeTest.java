@@ -199,7 +199,7 @@ class TrainingResumeTest {
       assertThatThrownBy(report::join)
           .hasRootCauseInstanceOf(TrainingException.class)
           .hasStackTraceContaining("step 0: java.lang.AssertionError: out of ideas");
-      assertThat(worker.service().finished()).isNotCompletedExceptionally();
+      assertThat(worker.service().ended()).isNotCompletedExceptionally();
     }
   }
 }

@@ -194,7 +194,7 @@ class TrainingSimulationTest {
                     () -> Optional.of(SimulatedJob.MASTER),
                     1);
               });
-      CompletableFuture<Void> finished = other.service().finished();
+      CompletableFuture<Void> finished = other.service().ended();
       job.finish();
       job.sim.runUntil(finished::isDone, Duration.ofSeconds(5));
 
@@ -226,7 +226,7 @@ class TrainingSimulationTest {
       job.finish();
       job.sim.run(Duration.ofSeconds(2));
 
-      job.workers.forEach(worker -> assertThat(worker.service().finished()).isCompleted());
+      job.workers.forEach(worker -> assertThat(worker.service().ended()).isCompleted());
     }
   }
 }

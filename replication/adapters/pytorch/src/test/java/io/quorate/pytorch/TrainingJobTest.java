@@ -110,8 +110,8 @@ class TrainingJobTest {
         SimNode<TrainingWorker> other =
             job.addWorker(SimulatedTraining.options(elsewhere), Quadrants.batches());
         job.run(Duration.ofSeconds(1));
-        assertThat(other.service().finished()).isCompletedExceptionally();
-        assertThatThrownBy(() -> other.service().finished().join())
+        assertThat(other.service().ended()).isCompletedExceptionally();
+        assertThatThrownBy(() -> other.service().ended().join())
             .hasCauseInstanceOf(TrainingException.class)
             .hasMessageContaining(elsewhere);
       }

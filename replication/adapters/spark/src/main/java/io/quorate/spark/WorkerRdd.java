@@ -110,9 +110,9 @@ final class WorkerRdd<E> extends RDD<Integer> {
               .start()) {
         partitions.serve(
             index -> read(index == own.index() ? own.data() : description(index), context),
-            () -> worker.finished().isDone() || context.isInterrupted());
+            () -> worker.ended().isDone() || context.isInterrupted());
         context.killTaskIfInterrupted();
-        worker.finished().get();
+        worker.ended().get();
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

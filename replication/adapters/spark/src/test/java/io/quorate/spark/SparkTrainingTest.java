@@ -147,7 +147,7 @@ class SparkTrainingTest {
               .parameters(3)
               .master(master)
               .start();
-      batches.serve(partitions::get, worker.finished()::isDone);
+      batches.serve(partitions::get, worker.ended()::isDone);
       return running.report().get(1, TimeUnit.MINUTES).parameters();
     }
   }
