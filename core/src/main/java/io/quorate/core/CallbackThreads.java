@@ -38,8 +38,8 @@ final class CallbackThreads implements Executor {
 
   /** {@code timers} schedules the checks for blocked callbacks. */
   CallbackThreads(String threadPrefix, EventLoop timers, Metrics metrics) {
-    metrics.describe("callback_failures_total", "Callbacks of users that threw.");
-    metrics.describe("callbacks_blocked", "Callbacks of users that have blocked for 10 s.");
+    metrics.describe("callback_failures_total", "Application callbacks that threw an exception.");
+    metrics.describe("callbacks_blocked", "Application callbacks that have blocked for 10 s.");
     this.failures = metrics.counter("callback_failures_total");
     this.ordinary = new ElasticThreads(threadPrefix, 1, MAX_THREADS, timers, this::failed);
     this.urgent =

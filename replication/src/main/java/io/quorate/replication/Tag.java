@@ -50,7 +50,7 @@ public record Tag(long time, NodeId writer, long epoch) implements Comparable<Ta
           try {
             return new Tag(time, writer(in.array(), at, length), epoch);
           } catch (IllegalArgumentException e) {
-            throw in.malformed("a tag that cannot be: " + e.getMessage());
+            throw in.malformed("invalid tag: " + e.getMessage());
           }
         }
       };

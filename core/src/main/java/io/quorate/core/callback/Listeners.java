@@ -47,10 +47,13 @@ public final class Listeners<E> {
     this.name = name;
     this.executor = executor;
     this.summary = summary;
-    environment.metrics().describe("listener_failures_total", "Events at which a listener threw.");
     environment
         .metrics()
-        .describe("listener_events_skipped_total", "Events that slow listeners were not told.");
+        .describe("listener_failures_total", "Events for which a listener threw an exception.");
+    environment
+        .metrics()
+        .describe(
+            "listener_events_skipped_total", "Events skipped because a listener was too slow.");
     this.failures = environment.metrics().counter("listener_failures_total", "kind", name);
     this.skipped = environment.metrics().counter("listener_events_skipped_total", "kind", name);
   }

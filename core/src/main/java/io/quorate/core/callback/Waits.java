@@ -26,7 +26,7 @@ public final class Waits {
                     environment.inEventLoop()
                         ? "an event loop of node "
                             + environment.self()
-                            + " must not wait for a future: hang what follows on it instead"
+                            + " must not wait for a future: use thenApply or thenCompose instead"
                         : ""));
   }
 

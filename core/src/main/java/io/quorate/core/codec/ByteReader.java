@@ -126,7 +126,7 @@ public final class ByteReader {
       value |= (next & 0x7fL) << (7 * i);
       if (next >= 0) {
         if (next == 0 && i > 0) {
-          throw malformed("a varint longer than it need be");
+          throw malformed("a varint that is longer than necessary");
         }
         return value;
       }

@@ -64,7 +64,7 @@ final class Listening implements Membership.Subscription {
     try {
       executor.execute(this::tellSome);
     } catch (RejectedExecutionException e) {
-      giveUp("its executor takes nothing any more", e);
+      giveUp("its executor rejects tasks", e);
     }
   }
 

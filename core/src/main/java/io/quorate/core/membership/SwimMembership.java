@@ -90,9 +90,12 @@ final class SwimMembership implements Membership {
   }
 
   private static void describe(Metrics metrics) {
-    metrics.describe("membership_dropped_datagrams", "Gossip that was damaged or not for us.");
-    metrics.describe("membership_failed_listeners", "Events at which a listener threw.");
-    metrics.describe("membership_present", "Members that are alive or merely suspected.");
+    metrics.describe(
+        "membership_dropped_datagrams",
+        "Gossip messages that were damaged or meant for another cluster or node.");
+    metrics.describe(
+        "membership_failed_listeners", "Events for which a listener threw an exception.");
+    metrics.describe("membership_present", "Members that are alive or suspected.");
   }
 
   static SwimMembership start(

@@ -209,7 +209,7 @@ public final class PeerFinder {
             told.complete(null);
           });
     } catch (RejectedExecutionException e) {
-      log.debug("peer left without a goodbye node={}", environment.self(), e);
+      log.debug("departure not announced to peers node={}", environment.self(), e);
       told.complete(null);
     }
     return told;
@@ -293,7 +293,7 @@ public final class PeerFinder {
     } else if (directory.knows(node.id())
         && directory.unseenNanos(node.id(), now) > FORGET_NANOS
         && directory.forget(node)) {
-      log.info("peer forgotten, no contact for hours node={} peer={}", self.id(), node.id());
+      log.info("peer removed after hours without contact node={} peer={}", self.id(), node.id());
       environment.transport().forgetPeer(node.id());
     }
   }

@@ -208,7 +208,7 @@ final class SimTransport implements Transport {
       connection.congested = true;
     }
     return connection.congested
-        ? Outgoing.not("too much waits for " + to)
+        ? Outgoing.not("the send queue is full for " + to)
         : new Outgoing(connection, "");
   }
 

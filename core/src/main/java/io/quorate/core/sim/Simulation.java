@@ -536,8 +536,8 @@ public final class Simulation implements AutoCloseable {
   /** Why the calling thread must not wait for a future; empty if it may. */
   String waitProblem() {
     if (isInTask()) {
-      return "a task of a simulated node must not wait for a future: hang what follows on it"
-          + " instead";
+      return "a task of a simulated node must not wait for a future: use thenApply or thenCompose"
+                 + " instead";
     }
     return thread.isOwner()
         ? "virtual time stands still while this thread waits for a future: use Simulation.await"

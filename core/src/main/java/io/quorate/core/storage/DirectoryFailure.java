@@ -46,7 +46,7 @@ final class DirectoryFailure {
                 : cause instanceof ClosedChannelException
                     ? "it is closed"
                     : cause instanceof AccessDeniedException
-                        ? "this process has no right to"
+                        ? "this process has no permission to"
                         : String.valueOf(cause.getMessage());
   }
 

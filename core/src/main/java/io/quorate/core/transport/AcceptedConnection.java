@@ -98,9 +98,9 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
           + hello.minVersion()
           + " to "
           + hello.maxVersion()
-          + " are not spoken here, version "
+          + " are not supported; this node uses version "
           + shared.version()
-          + " is";
+          + "";
     }
     if (!hello.cluster().equals(shared.cluster())) {
       return "another cluster";

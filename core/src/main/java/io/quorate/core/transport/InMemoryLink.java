@@ -99,7 +99,7 @@ final class InMemoryLink {
       request.refuse("too many requests in flight to " + target());
     } else if (!budget.reserve(bytes)) {
       inFlight.decrementAndGet();
-      request.refuse("too much is waiting to be sent to " + target());
+      request.refuse("the send queue is full for " + target());
     } else {
       start(request, bytes);
     }

@@ -194,7 +194,7 @@ final class Link {
       request.refuse("too many requests in flight to " + peer);
     } else if (!budget.reserve(request.payload.length + OVERHEAD_BYTES)) {
       inFlight.decrementAndGet();
-      request.refuse("too much is waiting to be sent to " + peer);
+      request.refuse("the send queue is full for " + peer);
     } else {
       request.carriedBy = this;
       if (canWriteNow()) {

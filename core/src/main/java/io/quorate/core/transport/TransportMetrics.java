@@ -47,16 +47,17 @@ final class TransportMetrics {
 
   private static void describe(Metrics metrics) {
     metrics.describe(
-        "transport_frames_received_total", "Frames that arrived whole, with the right checksum.");
+        "transport_frames_received_total", "Frames received with a valid checksum.");
     metrics.describe(
         "transport_stray_answers_total", "Answers to requests that had ended or were never made.");
     metrics.describe(
-        "transport_duplicate_requests_total", "Requests that had arrived before on a connection.");
-    metrics.describe("transport_unknown_frames_total", "Frames of a kind that is not known here.");
-    metrics.describe("transport_dropped_messages_total", "One-way messages that were lost here.");
+        "transport_duplicate_requests_total", "Duplicate requests on a connection.");
+    metrics.describe("transport_unknown_frames_total", "Frames of an unknown kind.");
+    metrics.describe("transport_dropped_messages_total", "One-way messages dropped by this node.");
     metrics.describe("transport_floods_total", "Times a peer sent too many small frames.");
     metrics.describe(
-        "transport_connections_refused_total", "Connections closed since there were too many.");
+        "transport_connections_refused_total",
+        "Connections refused because of the connection limit.");
     metrics.describe("transport_connections_closed_total", "Connections that ended, by reason.");
   }
 

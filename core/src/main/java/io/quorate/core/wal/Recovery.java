@@ -242,7 +242,7 @@ final class Recovery {
         !proof,
         path(segment),
         scan.end() - segment.base,
-        "no valid record, yet what follows proves that there was one");
+        "a record is invalid, but later data shows that it was written completely");
   }
 
   private boolean isInUse(Found next, boolean isBlank, Segment segment, SegmentScan scan) {

@@ -33,7 +33,7 @@ final class SegmentWriter implements Runnable {
     this.spare = spare.orElse(null);
     String directory = log.world.directory();
     log.world.metrics().describe("wal_written_bytes", "Bytes written to the write-ahead log.");
-    log.world.metrics().describe("wal_sync_nanos", "How long each fsync of the log took.");
+    log.world.metrics().describe("wal_sync_nanos", "Duration of each fsync of the log.");
     this.writtenBytes = log.world.metrics().counter("wal_written_bytes", "log", directory);
     this.syncNanos = log.world.metrics().histogram("wal_sync_nanos", "log", directory);
   }

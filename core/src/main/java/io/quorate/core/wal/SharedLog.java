@@ -103,8 +103,8 @@ final class SharedLog implements WriteAheadLog {
       throw new IllegalArgumentException(
           "segmentBytes of " + segmentBytes + " is too small for the existing logs");
     }
-    world.metrics().describe("wal_durable_position", "All before this position is on the disk.");
-    world.metrics().describe("wal_size_bytes", "What the files of the write-ahead log take.");
+    world.metrics().describe("wal_durable_position", "Position up to which the log is durable.");
+    world.metrics().describe("wal_size_bytes", "Size of the files of the write-ahead log.");
     world.metrics().gauge("wal_durable_position", () -> durable, "log", world.directory());
     world.metrics().gauge("wal_size_bytes", this::sizeBytes, "log", world.directory());
   }

@@ -173,6 +173,6 @@ public final class Admission {
 
   /** The reason why {@link #enter} returned false. */
   public String refusal() {
-    return most + " operations are in flight, the most there may be";
+    return most + " operations are in flight, the maximum";
   }
 }

@@ -119,7 +119,7 @@ public final class Calls {
       result.completeExceptionally(new RefusedException(store + " is closed"));
       return;
     }
-    track(result, timeoutNanos, "no answer within the time given");
+    track(result, timeoutNanos, "no answer within the time-out");
     try {
       work.begin(result);
     } catch (Throwable e) {

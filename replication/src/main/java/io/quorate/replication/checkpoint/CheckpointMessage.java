@@ -96,7 +96,7 @@ sealed interface CheckpointMessage {
     try {
       return new CheckpointId(sequence, NodeId.of(origin));
     } catch (IllegalArgumentException e) {
-      throw in.malformed("an id that cannot be: " + e.getMessage());
+      throw in.malformed("invalid id: " + e.getMessage());
     }
   }
 

@@ -123,7 +123,7 @@ final class ManifestCodec implements Codec<CheckpointInfo> {
       verify(in, start);
       return new CheckpointInfo(id, step, savedAtMillis, metadata, shards);
     } catch (IllegalArgumentException e) {
-      throw in.malformed("a manifest that cannot be: " + e.getMessage());
+      throw in.malformed("invalid manifest: " + e.getMessage());
     }
   }
 

@@ -38,7 +38,7 @@ public record Actor(NodeId node, long epoch) implements Comparable<Actor> {
     try {
       return new Actor(NodeId.of(node), epoch);
     } catch (IllegalArgumentException e) {
-      throw in.malformed("an actor that cannot be: " + e.getMessage());
+      throw in.malformed("invalid actor: " + e.getMessage());
     }
   }
 }

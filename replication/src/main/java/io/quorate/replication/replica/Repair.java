@@ -150,10 +150,10 @@ public final class Repair implements AutoCloseable {
       tellOfOldCopy();
     }
     Metrics metrics = environment.metrics();
-    metrics.describe("repair_exchanges_total", "Times this node has compared itself with a peer.");
-    metrics.describe("repair_failures_total", "Comparisons that a peer did not see through.");
-    metrics.describe("repair_cells_total", "Values that comparing has given or brought.");
-    metrics.describe("repair_bytes_total", "Bytes that comparing has sent and received.");
+    metrics.describe("repair_exchanges_total", "Anti-entropy comparisons with a peer.");
+    metrics.describe("repair_failures_total", "Anti-entropy comparisons that failed.");
+    metrics.describe("repair_cells_total", "Values sent or received by anti-entropy.");
+    metrics.describe("repair_bytes_total", "Bytes sent and received by anti-entropy.");
     this.exchanges = metrics.counter("repair_exchanges_total", "service", options.service());
     this.failures = metrics.counter("repair_failures_total", "service", options.service());
     this.repaired = metrics.counter("repair_cells_total", "service", options.service());
@@ -606,7 +606,7 @@ public final class Repair implements AutoCloseable {
         .whenComplete(
             (looked, failure) -> {
               if (failure != null) {
-                log.debug("deleted keys not forgotten yet service={}", options.service(), failure);
+                log.debug("tombstones not purged yet service={}", options.service(), failure);
               } else if (looked > 0) {
                 loop.execute(() -> forgetDead(left - looked));
               }

@@ -74,7 +74,7 @@ public final class Restore {
                             : new IndeterminateException(
                                 "restored "
                                     + count
-                                    + " keys or some more, then: "
+                                    + " or more keys before this failure: "
                                     + cause.getMessage(),
                                 cause));
                   } else if (batch.isLast) {

@@ -11,7 +11,8 @@ import io.quorate.core.NodeId;
 public record Member(NodeId id, long birth) {
   public Member {
     if (birth < 1) {
-      throw new IllegalArgumentException("birth of " + id + " must be at least 1, was " + birth);
+      throw new IllegalArgumentException(
+          "first term of " + id + " must be at least 1, was " + birth);
     }
   }
 

@@ -60,7 +60,8 @@ public final class Commands<C, R> {
     this.results = group.results();
     this.own = group.isOwn();
     this.sessions = new Sessions<>(sessionTimeoutMillis);
-    metrics.describe("raft_failed_commands", "Commands that the state machine threw at.");
+    metrics.describe(
+        "raft_failed_commands", "Commands for which the state machine threw an exception.");
     this.failures = metrics.counter("raft_failed_commands", "group", group.name());
   }
 

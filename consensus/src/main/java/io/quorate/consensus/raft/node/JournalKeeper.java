@@ -17,7 +17,7 @@ import java.util.concurrent.CompletableFuture;
  */
 public final class JournalKeeper {
   static final String FULL = "the disk is full";
-  static final String BEHIND = "the disk is behind with what is to be written";
+  static final String BEHIND = "the disk cannot keep up with the writes";
 
   /** A unit and the highest index it still contributes to the log. */
   private static final class Unit {

@@ -106,7 +106,7 @@ public final class LogOpening {
       premises.note(nonce, birth);
     } catch (RuntimeException e) {
       log.warn(
-          "raft would not notice an old copy of this directory, noted at the next start node={}",
+          "raft cannot detect an old copy of this directory until the next start node={}",
           environment.self(),
           e);
     }
@@ -118,8 +118,8 @@ public final class LogOpening {
 
   private CompletableFuture<Opened> openAnew(CorruptionException damage) {
     log.error(
-        "raft data is damaged and set aside, all of it is fetched from the other nodes, until then"
-            + " this one has no vote node={} damage={}",
+        "raft data is damaged and was set aside; this node does not vote until it has fetched all"
+            + " data from the other nodes node={} damage={}",
         environment.self(),
         damage.getMessage());
     repairs.increment();

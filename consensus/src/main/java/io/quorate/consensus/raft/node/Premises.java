@@ -67,7 +67,7 @@ public final class Premises {
     }
     log.warn(
         "raft's directory is a copy, perhaps an old one: this node has no vote until it has caught"
-            + " up with the others, or all voters are there and none knows more");
+            + " up with the others, or all voters are reachable and none has a newer log");
     long copy = Electorate.birthOfCopy(known.birth, random.getAsInt());
     note(nonce, copy);
     return OptionalLong.of(copy);

@@ -66,7 +66,7 @@ public final class Pulse {
     this.life = host.environment().random("raft-pulse").nextLong() >>> 1 | 1;
     host.environment()
         .metrics()
-        .describe("raft_resting_groups", "Groups without work, which send no signs of life.");
+        .describe("raft_resting_groups", "Idle groups, which send no heartbeats.");
     host.environment().metrics().gauge("raft_resting_groups", () -> restingGroups);
   }
 

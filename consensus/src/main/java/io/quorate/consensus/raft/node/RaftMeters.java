@@ -28,22 +28,22 @@ public final class RaftMeters {
     this.group = group;
     metrics.describe("raft_committed_entries", "Log entries that this node knows to be committed.");
     committed = metrics.counter("raft_committed_entries", "group", group);
-    metrics.describe("raft_elections_won", "How often this node became leader.");
+    metrics.describe("raft_elections_won", "Times this node became leader.");
     elections = metrics.counter("raft_elections_won", "group", group);
   }
 
   /** Registers the metrics, after an earlier group of the same name has ended. */
   void open() {
-    gauge("raft_leader_known", "1 while this node knows who leads.", () -> leaderKnown ? 1 : 0);
-    gauge("raft_leads", "1 while this node leads.", () -> leads ? 1 : 0);
-    gauge("raft_term", "The term that this node is in.", () -> term);
+    gauge("raft_leader_known", "1 while this node knows the leader.", () -> leaderKnown ? 1 : 0);
+    gauge("raft_leads", "1 while this node is the leader.", () -> leads ? 1 : 0);
+    gauge("raft_term", "Current term of this node.", () -> term);
+    gauge("raft_commit_index", "Commit index on this node.", () -> commitIndex);
     gauge(
-        "raft_commit_index", "Up to where the log is committed, as known here.", () -> commitIndex);
-    gauge("raft_applied_index", "Up to where the log is applied here.", () -> appliedIndex);
-    gauge("raft_last_index", "Where this node's log ends.", () -> lastIndex);
+        "raft_applied_index", "Index of the last entry applied on this node.", () -> appliedIndex);
+    gauge("raft_last_index", "Index of the last entry in this node's log.", () -> lastIndex);
     gauge(
         "raft_applier_stopped",
-        "1 if the state machine had an accident: this node applies nothing until it is restarted.",
+        "1 if the state machine has failed: this node applies nothing until it is restarted.",
         () -> applierStopped ? 1 : 0);
   }
 

@@ -206,7 +206,7 @@ final class Upkeep {
     }
     HeldDelivery delivery = renewal.delivery();
     if (delivery.effect().epoch() != message.epoch()) {
-      delivery.notRenewed("topic " + message.topic() + " was created anew");
+      delivery.notRenewed("topic " + message.topic() + " was deleted and created again");
       return false;
     }
     delivery.renewed(message, nowNanos);

@@ -119,7 +119,7 @@ public final class LocalBroker implements Broker {
     this.startOffsetMillis = wallMillis - startMillis;
     this.knowsWallTime = new AtomicBoolean(startOffsetMillis == 0);
     Metrics metrics = environment.metrics();
-    metrics.describe("broker_waiting_commands", "Commands that a broker has not begun with.");
+    metrics.describe("broker_waiting_commands", "Commands waiting for the broker.");
     metrics.gauge("broker_waiting_commands", waiting::get, "broker", name);
     this.waitingGauge = () -> metrics.remove("broker_waiting_commands", "broker", name);
     this.lags = new GroupLags(metrics, name);

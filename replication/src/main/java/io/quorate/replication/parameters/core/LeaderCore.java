@@ -353,7 +353,7 @@ public final class LeaderCore {
               + " slots are gone with "
               + dead
               + (stated.isEmpty() ? "" : " " + stated)
-              + ": go on from the newest checkpoint, with a new master";
+              + ": resume from the newest checkpoint with a new master";
       // A term that only serves lookups restores the rows of that checkpoint again.
       base = Optional.of(published);
       running = false;

@@ -126,10 +126,10 @@ final class StartCheck {
           Optional.of(
               "the rows of the newest checkpoint, "
                   + base
-                  + ", cannot be brought back: the nodes here, "
+                  + ", cannot be restored: the nodes here, "
                   + nodes
                   + ", do not have all of them; start the nodes that have them, or delete this"
-                  + " checkpoint to go on from the one before"
+                  + " checkpoint to resume from the previous one"
                   + why());
     }
   }

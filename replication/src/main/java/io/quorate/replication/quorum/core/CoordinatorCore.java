@@ -505,7 +505,7 @@ public final class CoordinatorCore {
     boolean asks = operation.phase == Operation.Phase.ASK;
     long those = asks ? operation.answered : operation.holders;
     String reason =
-        "no quorum within the time given: "
+        "no quorum within the time-out: "
             + Long.bitCount(those)
             + " of "
             + operation.plan.replicas().size()

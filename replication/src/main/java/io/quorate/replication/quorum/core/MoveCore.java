@@ -124,7 +124,7 @@ public final class MoveCore {
       if (report == null) {
         nodes.put(node, new MoveProgress.Node(false, "it does not answer", List.of()));
       } else if (report.epoch() != state.epoch()) {
-        String problem = "it goes by epoch " + report.epoch() + ", not " + state.epoch();
+        String problem = "it uses epoch " + report.epoch() + ", not " + state.epoch();
         nodes.put(node, new MoveProgress.Node(false, problem, List.of()));
       } else {
         boolean received = state.isMoving() ? report.received() : report.serving();

@@ -210,7 +210,7 @@ final class Mover implements Handler, AutoCloseable {
     switch (core.next(topology, progress, movedAway, environment.clock().monotonicNanos())) {
       case SETTLE -> settle(topology.state(), progress.waitingFor());
       case FORGET -> {
-        log.info("forgetting keys that have moved away count={}", movedAway);
+        log.info("deleting keys that have moved away count={}", movedAway);
         drop(topology, 0);
       }
       case WAIT -> {}

@@ -68,9 +68,9 @@ final class Placing implements PlacementFollower.Steps, AutoCloseable {
             options);
     this.labels = new StoreName(options.name()).labels();
     this.metrics = environment.metrics();
-    metrics.describe("quorum_placement_epoch", "Which placement this node goes by.");
+    metrics.describe("quorum_placement_epoch", "Epoch of the placement that this node uses.");
     metrics.gauge("quorum_placement_epoch", this::epoch, labels);
-    metrics.describe("quorum_keys_moved_away", "Keys held that other nodes hold now.");
+    metrics.describe("quorum_keys_moved_away", "Keys on this node that have moved to other nodes.");
     metrics.gauge("quorum_keys_moved_away", table::strayCount, labels);
     this.changes =
         new Changes(

@@ -185,7 +185,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     this.silences = new Silences(environment.clock(), pages::ping);
     this.comparison = new ClockComparison(clock, loop, this::topology, frames::request);
     Metrics metrics = environment.metrics();
-    metrics.describe("quorum_operations_in_flight", "Reads and writes that this node has begun.");
+    metrics.describe("quorum_operations_in_flight", "Reads and writes started on this node.");
     metrics.gauge("quorum_operations_in_flight", admission::count, name.labels());
     metrics.describe("quorum_hints", "Writes kept for replicas that have not answered.");
     metrics.gauge("quorum_hints", hints.log()::count, name.labels());

@@ -186,7 +186,7 @@ public final class StateShards {
         + new TreeMap<>(expected)
         + (differences.isEmpty() ? "" : "; differs in " + differences)
         + (adaptable
-            ? "; MasterBuilder.acceptOtherSettings() goes on from it all the same"
+            ? "; MasterBuilder.acceptOtherSettings() resumes from it anyway"
             : "; to begin a new job, use another directory for its checkpoints");
   }
 
