@@ -1,5 +1,5 @@
 /**
- * The file seam. {@link io.quorate.core.storage.Storage} is the door: what durable code needs of a
- * file system and no more, so that a simulated disk can lose, tear and corrupt what a real one may.
+ * File access. {@link io.quorate.core.storage.Storage} offers only the operations that durable code
+ * needs, so that a simulated disk can lose, tear and corrupt writes as a real disk may.
  */
 package io.quorate.core.storage;

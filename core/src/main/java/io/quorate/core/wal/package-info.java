@@ -1,7 +1,7 @@
 /**
- * The write-ahead log. {@link io.quorate.core.wal.WriteAheadLog} is the door: many logical logs in
- * one sequence of pre-allocated segments, made durable together with one fsync for all that waits.
- * Appending and durability are two steps, so that callers pipeline. What was acknowledged as
- * durable survives every crash; what is damaged is reported with file and offset, never skipped.
+ * The write-ahead log. A {@link io.quorate.core.wal.WriteAheadLog} stores many logical logs in one
+ * sequence of pre-allocated segments, and one fsync covers all pending writes. Appending and
+ * durability are separate steps, so callers can pipeline. Entries acknowledged as durable survive
+ * every crash. Damage is reported with file and offset, never skipped.
  */
 package io.quorate.core.wal;

@@ -1,10 +1,10 @@
 /**
- * A key-value store that asks and tells a quorum of the replicas of each key. {@link
- * io.quorate.replication.quorum.QuorumStore} is the door; {@link
- * io.quorate.replication.quorum.Consistency} says how many replicas an operation waits for, {@link
- * io.quorate.replication.quorum.Placement} which they are.
+ * A key-value store that reads from and writes to a quorum of the replicas of each key. Start with
+ * {@link io.quorate.replication.quorum.QuorumStore}. {@link
+ * io.quorate.replication.quorum.Consistency} sets the number of replicas that an operation waits
+ * for, and {@link io.quorate.replication.quorum.Placement} assigns keys to replicas.
  *
- * <p>Every node coordinates: {@code core} decides whom to ask and when enough have answered, {@code
- * node} carries the messages, and answers for the replica what its disk holds.
+ * <p>Every node can coordinate. The package {@code core} decides which replicas to ask and when
+ * enough have answered; {@code node} sends the messages and serves the local replica.
  */
 package io.quorate.replication.quorum;
