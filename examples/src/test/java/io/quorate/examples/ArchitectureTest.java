@@ -8,9 +8,11 @@ import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.domain.JavaModifier;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
+import io.quorate.core.Environment;
 import io.quorate.core.membership.MembershipEvent;
 import io.quorate.core.membership.MembershipListener;
 import java.io.File;
+import java.io.IOException;
 import java.io.InputStream;
 import java.io.ObjectInputStream;
 import java.net.Socket;
@@ -430,6 +432,56 @@ class ArchitectureTest {
     assertThat(callsOfListeners(classes(Careless.class))).hasSize(1);
   }
 
+  /** Forms that predate the conventions. Do not add to this list. */
+  private static final List<String> UNCONVENTIONAL =
+      List.of(
+          "BadResultException: extend a common exception",
+          "BrokenExampleException: extend a common exception",
+          "Broker.durable: open",
+          "Broker.inProcess: open",
+          "Broker.listen: listen",
+          "FileBatches.of: open",
+          "LeaderElection.join: open",
+          "LeaderElection.onChange: listen",
+          "LocalStore.onFailure: listen",
+          "MalformedException: extend a common exception",
+          "Membership.join: open",
+          "MessageBus.on: open",
+          "Planned: extend a common exception",
+          "PlannedError: extend a common exception",
+          "RaftNode.onChange: listen",
+          "RaftNode.started: ready",
+          "SimulationFailure: extend a common exception",
+          "SplitRouter.onWorse: listen",
+          "StoreWatch.begun: ready",
+          "TimedOutException: extend a common exception",
+          "TrainingException: extend a common exception",
+          "TrainingMaster.start: open",
+          "TrainingWorker.start: open",
+          "WriteAheadLog.listen: listen");
+
+  @Test
+  void public_types_follow_the_conventions_of_the_guide() throws IOException {
+    assertThat(Conventions.deviations(Conventions.exported(LIBRARIES)))
+        .containsExactlyInAnyOrderElementsOf(UNCONVENTIONAL);
+  }
+
+  @Test
+  void each_deviation_from_the_conventions_is_found_where_it_is_planted() {
+    assertThat(Conventions.deviations(classes(Unconventional.class)))
+        .map(line -> line.substring(line.indexOf(": ") + 2))
+        .containsExactlyInAnyOrder("open", "ready", "ended", "close", "listen", "Duration");
+  }
+
+  @Test
+  void packages_depend_on_each_other_only_if_one_implements_the_other() {
+    // Known exceptions: raft uses replica.Spans, and calls.Values uses local.Key and local.Cell.
+    assertThat(Conventions.mutualPackages(LIBRARIES))
+        .containsExactly(
+            "io.quorate.consensus.raft and io.quorate.consensus.replica",
+            "io.quorate.replication.calls and io.quorate.replication.local");
+  }
+
   @Test
   void libraries_write_the_same_text_in_every_locale() {
     assertThat(localized(LIBRARIES)).isEmpty();
@@ -550,6 +602,26 @@ class ArchitectureTest {
       listener.onEvent(event);
       return work();
     }
+  }
+
+  /** Only scanned, never run. */
+  interface Unconventional extends AutoCloseable {
+    static Unconventional create(Environment environment) {
+      throw new UnsupportedOperationException();
+    }
+
+    CompletableFuture<Void> started();
+
+    CompletableFuture<Void> finished();
+
+    void stop();
+
+    void listen(MembershipListener listener);
+
+    void send(long timeout, TimeUnit unit);
+
+    @Override
+    void close();
   }
 
   /** Only scanned, never run. */
