@@ -1,15 +1,16 @@
 package io.quorate.bucket4j;
 
-import io.github.bucket4j.distributed.ExpirationAfterWriteStrategy;
+import io.github.bucket4j.TimeoutException;
 import io.github.bucket4j.distributed.proxy.ClientSideConfig;
 import io.github.bucket4j.distributed.proxy.generic.compare_and_swap.AbstractCompareAndSwapBasedProxyManager;
 import io.github.bucket4j.distributed.proxy.generic.compare_and_swap.AsyncCompareAndSwapOperation;
 import io.github.bucket4j.distributed.proxy.generic.compare_and_swap.CompareAndSwapOperation;
+import io.github.bucket4j.distributed.remote.CommandResult;
 import io.github.bucket4j.distributed.remote.RemoteBucketState;
+import io.github.bucket4j.distributed.remote.Request;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Versioned;
-import io.quorate.core.IndeterminateException;
 import io.quorate.core.codec.Codec;
 import java.time.Duration;
 import java.util.Optional;
@@ -21,44 +22,59 @@ import java.util.concurrent.TimeUnit;
  * Stores Bucket4j's buckets in the application's own cluster, so that all nodes share one limit for
  * each key. Needs no database.
  *
- * <p>By default, a bucket is deleted some seconds after it is full again, so that keys such as user
- * names do not accumulate. Thread-safe.
+ * <p>Concurrent calls of one node for one key share a write. By default, a bucket is deleted some
+ * seconds after it is full again, so that keys such as user names do not accumulate. Thread-safe.
  */
 public final class QuorateProxyManager extends AbstractCompareAndSwapBasedProxyManager<String> {
-  private static final Duration KEPT_WHEN_FULL = Duration.ofSeconds(10);
-
   private final ConsistentStore<String, byte[]> buckets;
+  private final Batches batches;
 
   /** Keeps the buckets in the store {@code bucket4j} of {@code coordination}. */
   public QuorateProxyManager(Coordination coordination) {
     this(
         coordination,
-        ClientSideConfig.getDefault()
-            .withExpirationAfterWriteStrategy(
-                ExpirationAfterWriteStrategy.basedOnTimeForRefillingBucketUpToMax(KEPT_WHEN_FULL)));
+        ClientSideConfig.getDefault().withExpirationAfterWriteStrategy(new IdleExpiration()));
   }
 
   /** As above, with other settings; without an expiration, buckets are kept for ever. */
   public QuorateProxyManager(Coordination coordination, ClientSideConfig config) {
     super(config);
     this.buckets = coordination.store("bucket4j", Codec.STRING, Codec.BYTES);
+    this.batches = new Batches(super::executeAsync, buckets.environment());
+  }
+
+  @Override
+  public <T> CommandResult<T> execute(String key, Request<T> request) {
+    return join(executeAsync(key, request));
+  }
+
+  @Override
+  public <T> CompletableFuture<CommandResult<T>> executeAsync(String key, Request<T> request) {
+    CompletableFuture<CommandResult<T>> answer = batches.add(key, request);
+    return getClientSideConfig()
+        .getRequestTimeoutNanos()
+        .map(nanos -> within(nanos, key, answer))
+        .orElse(answer);
+  }
+
+  private <T> CompletableFuture<T> within(long nanos, String key, CompletableFuture<T> answer) {
+    return answer
+        .orTimeout(nanos, TimeUnit.NANOSECONDS)
+        .exceptionallyAsync(
+            failure -> {
+              throw failure instanceof java.util.concurrent.TimeoutException
+                  ? new TimeoutException(
+                      "bucket " + key + ": no answer within " + Duration.ofNanos(nanos),
+                      nanos,
+                      nanos)
+                  : new CompletionException(failure);
+            },
+            batches::callBack);
   }
 
   @Override
   protected CompareAndSwapOperation beginCompareAndSwapOperation(String key) {
-    Swap swap = new Swap(key);
-    return new CompareAndSwapOperation() {
-      @Override
-      public Optional<byte[]> getStateData(Optional<Long> timeoutNanos) {
-        return join(swap.getStateData(timeoutNanos));
-      }
-
-      @Override
-      public boolean compareAndSwap(
-          byte[] before, byte[] after, RemoteBucketState state, Optional<Long> timeoutNanos) {
-        return join(swap.compareAndSwap(before, after, state, timeoutNanos));
-      }
-    };
+    throw new AssertionError("all calls use the asynchronous operation");
   }
 
   private static <T> T join(CompletableFuture<T> answer) {
@@ -105,7 +121,8 @@ public final class QuorateProxyManager extends AbstractCompareAndSwapBasedProxyM
 
     @Override
     public CompletableFuture<Optional<byte[]>> getStateData(Optional<Long> timeoutNanos) {
-      return within(timeoutNanos, buckets.get(key))
+      return buckets
+          .get(key)
           .thenApply(
               found -> {
                 version = found.map(Versioned::version).orElse(0L);
@@ -128,21 +145,7 @@ public final class QuorateProxyManager extends AbstractCompareAndSwapBasedProxyM
                   .orElseGet(() -> buckets.putIfAbsent(key, after))
               : ttl.map(time -> buckets.compareAndSet(key, version, after, time))
                   .orElseGet(() -> buckets.compareAndSet(key, version, after));
-      return within(timeoutNanos, written).thenApply(Optional::isPresent);
-    }
-
-    private <T> CompletableFuture<T> within(Optional<Long> nanos, CompletableFuture<T> answer) {
-      return nanos.isEmpty()
-          ? answer
-          : answer
-              .copy()
-              .orTimeout(nanos.get(), TimeUnit.NANOSECONDS)
-              .exceptionally(
-                  failure -> {
-                    throw failure instanceof java.util.concurrent.TimeoutException
-                        ? new IndeterminateException("bucket " + key + ": no answer in time")
-                        : new CompletionException(failure);
-                  });
+      return written.thenApply(Optional::isPresent);
     }
   }
 }

@@ -5,18 +5,23 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.github.bucket4j.Bucket;
 import io.github.bucket4j.BucketConfiguration;
+import io.github.bucket4j.TimeoutException;
+import io.github.bucket4j.distributed.AsyncBucketProxy;
 import io.github.bucket4j.distributed.BucketProxy;
+import io.github.bucket4j.distributed.proxy.ClientSideConfig;
 import io.github.bucket4j.distributed.proxy.ProxyManager;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.codec.Codec;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -33,6 +38,7 @@ class QuorateProxyManagerTest {
 
   @TempDir private Path directory;
   private List<Environment> nodes;
+  private final List<Coordination> coordinations = new ArrayList<>();
   private final List<QuorateProxyManager> managers = new ArrayList<>();
 
   @BeforeEach
@@ -40,7 +46,9 @@ class QuorateProxyManagerTest {
     nodes = Environment.local(directory, "a", "b", "c");
     List<NodeId> members = nodes.stream().map(Environment::self).toList();
     for (Environment node : nodes) {
-      managers.add(new QuorateProxyManager(Coordination.open(Raft.open(node), members)));
+      Coordination coordination = Coordination.open(Raft.open(node), members);
+      coordinations.add(coordination);
+      managers.add(new QuorateProxyManager(coordination));
     }
   }
 
@@ -115,5 +123,57 @@ class QuorateProxyManagerTest {
     nodes.get(1).close();
 
     assertThatThrownBy(() -> bucket.tryConsume(1)).isInstanceOf(RefusedException.class);
+  }
+
+  @Test
+  void concurrent_calls_of_a_node_do_not_make_each_other_repeat() {
+    ClientSideConfig once = ClientSideConfig.getDefault().withMaxRetries(1);
+    AsyncBucketProxy bucket =
+        new QuorateProxyManager(coordinations.get(0), once)
+            .asAsync()
+            .builder()
+            .build("ada", () -> CompletableFuture.completedFuture(HUNDRED));
+
+    List<CompletableFuture<Boolean>> calls =
+        Stream.generate(() -> bucket.tryConsume(1)).limit(150).toList();
+
+    assertThat(calls.stream().filter(CompletableFuture::join)).hasSize(100);
+  }
+
+  @Test
+  void an_idle_bucket_is_deleted_soon_only_if_a_new_one_has_as_many_tokens() {
+    bucket(0, "usual").getAvailableTokens();
+    bucket(0, "credit").forceAddTokens(1);
+    BucketConfiguration empty =
+        BucketConfiguration.builder()
+            .addLimit(
+                limit -> limit.capacity(1).refillGreedy(1, Duration.ofSeconds(1)).initialTokens(0))
+            .build();
+    managers.get(0).builder().build("empty", () -> empty).tryConsume(1);
+
+    assertThat(timeLeft("usual")).isLessThan(Duration.ofMinutes(1));
+    assertThat(timeLeft("credit")).isGreaterThan(Duration.ofDays(29));
+    assertThat(timeLeft("empty")).isGreaterThan(Duration.ofDays(29));
+  }
+
+  private Duration timeLeft(String key) {
+    return coordinations
+        .get(0)
+        .store("bucket4j", Codec.STRING, Codec.BYTES)
+        .timeLeft(key)
+        .join()
+        .orElse(Duration.ZERO);
+  }
+
+  @Test
+  void a_request_timeout_throws_the_exception_of_bucket4j() {
+    ClientSideConfig quick =
+        ClientSideConfig.getDefault().withRequestTimeout(Duration.ofMillis(50));
+    Bucket bucket =
+        new QuorateProxyManager(coordinations.get(2), quick).builder().build("ada", () -> HUNDRED);
+    nodes.get(0).close();
+    nodes.get(1).close();
+
+    assertThatThrownBy(() -> bucket.tryConsume(1)).isInstanceOf(TimeoutException.class);
   }
 }
