@@ -10,7 +10,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import net.javacrumbs.shedlock.core.AbstractSimpleLock;
-import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
@@ -25,6 +24,8 @@ import net.javacrumbs.shedlock.support.LockException;
  * LockException} if it does not answer. Thread-safe.
  */
 public final class QuorateLockProvider implements ExtensibleLockProvider {
+  private static final Duration SHORTEST = Duration.ofMillis(1);
+
   private final ConsistentStore<String, String> locks;
   private final String owner;
 
@@ -37,8 +38,18 @@ public final class QuorateLockProvider implements ExtensibleLockProvider {
   @Override
   public Optional<SimpleLock> lock(LockConfiguration wish) {
     Objects.requireNonNull(wish, "lockConfiguration");
-    return join(wish, locks.putIfAbsent(wish.getName(), owner, wish.getLockAtMostFor()))
-        .map(version -> new Held(wish, version));
+    long askedNanos = nowNanos();
+    return join(wish, locks.putIfAbsent(wish.getName(), owner, ttl(wish)))
+        .map(version -> new Held(wish, version, askedNanos));
+  }
+
+  /** ShedLock allows zero, and the store does not. */
+  private static Duration ttl(LockConfiguration lock) {
+    return lock.getLockAtMostFor().compareTo(SHORTEST) < 0 ? SHORTEST : lock.getLockAtMostFor();
+  }
+
+  private long nowNanos() {
+    return locks.environment().clock().monotonicNanos();
   }
 
   private static <T> T join(LockConfiguration lock, CompletableFuture<T> answer) {
@@ -56,26 +67,30 @@ public final class QuorateLockProvider implements ExtensibleLockProvider {
   private final class Held extends AbstractSimpleLock {
     private final long version;
 
-    Held(LockConfiguration lock, long version) {
+    /** The start of {@code lockAtLeastFor}. The time of day may be corrected during a task. */
+    private final long askedNanos;
+
+    Held(LockConfiguration lock, long version, long askedNanos) {
       super(lock);
       this.version = version;
+      this.askedNanos = askedNanos;
     }
 
     @Override
     protected void doUnlock() {
-      Duration rest = Duration.between(ClockProvider.now(), lockConfiguration.getUnlockTime());
+      Duration rest = lockConfiguration.getLockAtLeastFor().minusNanos(nowNanos() - askedNanos);
       join(
           lockConfiguration,
-          rest.toMillis() > 0
+          rest.compareTo(SHORTEST) >= 0
               ? locks.compareAndSet(lockConfiguration.getName(), version, owner, rest)
               : locks.delete(lockConfiguration.getName(), version));
     }
 
     @Override
     protected Optional<SimpleLock> doExtend(LockConfiguration wish) {
-      return join(
-              wish, locks.compareAndSet(wish.getName(), version, owner, wish.getLockAtMostFor()))
-          .map(next -> new Held(wish, next));
+      long extendedNanos = nowNanos();
+      return join(wish, locks.compareAndSet(wish.getName(), version, owner, ttl(wish)))
+          .map(next -> new Held(wish, next, extendedNanos));
     }
   }
 }

@@ -8,6 +8,7 @@ import io.quorate.consensus.raft.Raft;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import java.nio.file.Path;
+import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -142,5 +143,33 @@ class QuorateLockProviderTest {
         lock(HOUR, Duration.ZERO));
 
     assertThat(runs).containsExactly("extended");
+  }
+
+  @Test
+  void a_clock_that_is_set_back_during_a_task_does_not_prolong_the_lock() {
+    unlockWithClockShiftedBy(Duration.ofDays(-1), provider(0).lock(lock(HOUR, Duration.ZERO)));
+
+    assertThat(provider(1).lock(lock(HOUR, Duration.ZERO))).isPresent();
+  }
+
+  @Test
+  void a_clock_that_is_set_forward_during_a_task_does_not_shorten_the_lock() {
+    unlockWithClockShiftedBy(Duration.ofDays(1), provider(0).lock(lock(HOUR, HOUR)));
+
+    assertThat(provider(1).lock(lock(HOUR, HOUR))).isEmpty();
+  }
+
+  private static void unlockWithClockShiftedBy(Duration shift, Optional<SimpleLock> held) {
+    ClockProvider.setClock(Clock.offset(Clock.systemUTC(), shift));
+    try {
+      held.orElseThrow().unlock();
+    } finally {
+      ClockProvider.setClock(Clock.systemUTC());
+    }
+  }
+
+  @Test
+  void a_task_runs_even_if_its_lock_lasts_no_time() {
+    assertThat(provider(0).lock(lock(Duration.ZERO, Duration.ZERO))).isPresent();
   }
 }
