@@ -2,10 +2,10 @@ package io.quorate.integration;
 
 import io.quorate.consensus.coordination.Coordination;
 import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.Lock;
 import org.springframework.integration.support.locks.LockRegistry;
 
@@ -19,8 +19,9 @@ import org.springframework.integration.support.locks.LockRegistry;
 public final class QuorateLockRegistry implements LockRegistry {
   private final Coordination coordination;
 
-  /** The locks that threads of this process hold, by name. */
-  private final Map<String, SharedLock> held = new ConcurrentHashMap<>();
+  /** The locks that each thread holds, by key. */
+  private final ThreadLocal<Map<String, SharedLock.Holding>> holdings =
+      ThreadLocal.withInitial(HashMap::new);
 
   /** Uses the locks of {@code coordination}, which the caller closes. */
   public QuorateLockRegistry(Coordination coordination) {
@@ -37,17 +38,6 @@ public final class QuorateLockRegistry implements LockRegistry {
     // Keys are any texts, names of locks are not.
     String text = Objects.requireNonNull(key, "lockKey").toString();
     String name = "si-" + UUID.nameUUIDFromBytes(text.getBytes(StandardCharsets.UTF_8));
-    SharedLock known = held.get(name);
-    return known != null && known.isMine()
-        ? known
-        : new SharedLock(text, coordination.lock(name), lock -> setHeld(name, lock));
-  }
-
-  private void setHeld(String name, SharedLock lock) {
-    if (lock.isMine()) {
-      held.put(name, lock);
-    } else {
-      held.remove(name, lock);
-    }
+    return new SharedLock(text, coordination.lock(name), holdings);
   }
 }

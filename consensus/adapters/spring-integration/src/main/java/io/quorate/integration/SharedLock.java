@@ -4,112 +4,119 @@ import io.quorate.consensus.election.DistributedLock;
 import io.quorate.consensus.election.DistributedLock.Held;
 import java.time.Duration;
 import java.util.ConcurrentModificationException;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
-import java.util.function.Consumer;
 
-/** A lock of the cluster as one of a thread. Thread-safe. */
+/**
+ * A lock of the cluster that belongs to a thread. Thread-safe. The state is in the registry, so all
+ * objects for one key behave as one.
+ */
 final class SharedLock implements Lock {
   /** Requests are repeated, so that one never waits for longer than the cluster allows. */
   private static final Duration TURN = Duration.ofMinutes(1);
 
-  private record Holding(Thread thread, Held held, int count) {}
+  /** A lock that a thread has acquired and not yet released. Owned by that thread. */
+  static final class Holding {
+    private final Held held;
+    private int count = 1;
+
+    /** True once an attempt to enter again has failed because the lock was lost. */
+    private boolean lossReported;
+
+    private Holding(Held held) {
+      this.held = held;
+    }
+  }
 
   private final String key;
   private final DistributedLock lock;
-  private final Consumer<SharedLock> change;
+  private final ThreadLocal<Map<String, Holding>> holdings;
 
-  /** Changed only by its thread, and by the one that acquires the lock; null if it is free here. */
-  private volatile Holding holding;
-
-  /**
-   * @param change called by the holder's thread after it has acquired or released the lock
-   */
-  SharedLock(String key, DistributedLock lock, Consumer<SharedLock> change) {
+  SharedLock(String key, DistributedLock lock, ThreadLocal<Map<String, Holding>> holdings) {
     this.key = key;
     this.lock = lock;
-    this.change = change;
-  }
-
-  /** Returns whether the calling thread holds the lock. */
-  boolean isMine() {
-    Holding now = holding;
-    return now != null && now.thread == Thread.currentThread();
+    this.holdings = holdings;
   }
 
   @Override
   public void lock() {
-    boolean interrupted = false;
-    while (true) {
-      try {
-        lockInterruptibly();
-        break;
-      } catch (InterruptedException e) {
-        interrupted = true;
-      }
-    }
-    if (interrupted) {
-      Thread.currentThread().interrupt();
+    while (!enter(TURN, CompletableFuture::join)) {
+      requireNotLost();
     }
   }
 
   @Override
   public void lockInterruptibly() throws InterruptedException {
-    if (isMine()) {
-      if (!again()) {
-        throw lost();
-      }
-      return;
+    while (!tryLock(TURN.toNanos(), TimeUnit.NANOSECONDS)) {
+      requireNotLost();
     }
-    while (!acquire(TURN)) {
-      // Others have the lock.
+  }
+
+  private void requireNotLost() {
+    if (holdings.get().containsKey(key)) {
+      throw lost();
     }
   }
 
   @Override
   public boolean tryLock() {
-    try {
-      return tryLock(0, TimeUnit.NANOSECONDS);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      return false;
-    }
+    return enter(Duration.ZERO, CompletableFuture::join);
   }
 
   /** Returns false if the calling thread had the lock and has lost it; it may then try again. */
   @Override
   public boolean tryLock(long time, TimeUnit unit) throws InterruptedException {
-    return isMine() ? again() : acquire(Duration.ofNanos(Math.max(0, unit.toNanos(time))));
-  }
-
-  private boolean again() {
-    Holding now = holding;
-    if (!now.held.isHeld()) {
-      release(now);
-      return false;
+    if (Thread.interrupted()) {
+      throw new InterruptedException();
     }
-    holding = new Holding(now.thread, now.held, now.count + 1);
-    return true;
+    return enter(Duration.ofNanos(Math.max(0, unit.toNanos(time))), SharedLock::await);
   }
 
-  private boolean acquire(Duration patience) throws InterruptedException {
-    CompletableFuture<Optional<Held>> request = lock.acquire(patience);
+  /** Waits for the answer to a request, with or without regard to interrupts. */
+  private interface Waiting<E extends Exception> {
+    Optional<Held> await(CompletableFuture<Optional<Held>> request) throws E;
+  }
+
+  private static Optional<Held> await(CompletableFuture<Optional<Held>> request)
+      throws InterruptedException {
     try {
-      Optional<Held> held = request.get();
-      if (held.isPresent()) {
-        holding = new Holding(Thread.currentThread(), held.get(), 1);
-        change.accept(this);
-      }
-      return held.isPresent();
+      return request.get();
     } catch (InterruptedException e) {
-      // If the lock comes, it is released.
       request.cancel(false);
+      // The lock may have come between the interrupt and the cancellation.
+      request.thenAccept(held -> held.ifPresent(Held::close));
       throw e;
     } catch (ExecutionException e) {
+      throw new CompletionException(e.getCause());
+    }
+  }
+
+  private <E extends Exception> boolean enter(Duration patience, Waiting<E> waiting) throws E {
+    Holding mine = holdings.get().get(key);
+    if (mine != null) {
+      if (!mine.lossReported && mine.held.isHeld()) {
+        mine.count++;
+        return true;
+      }
+      mine.held.close();
+      if (!mine.lossReported) {
+        mine.lossReported = true;
+        return false;
+      }
+      // Spring's leader election tries again without a call of unlock.
+      holdings.get().remove(key);
+    }
+    try {
+      Optional<Held> held = waiting.await(lock.acquire(patience));
+      held.ifPresent(acquired -> holdings.get().put(key, new Holding(acquired)));
+      return held.isPresent();
+    } catch (CompletionException e) {
       throw new IllegalStateException(
           "cannot acquire the lock " + key + ": " + e.getCause().getMessage(), e.getCause());
     }
@@ -117,26 +124,20 @@ final class SharedLock implements Lock {
 
   @Override
   public void unlock() {
-    Holding now = holding;
-    if (!isMine()) {
+    Holding mine = holdings.get().get(key);
+    if (mine == null) {
       throw new IllegalMonitorStateException(
           "the lock " + key + " is not held by " + Thread.currentThread());
     }
-    if (now.count > 1) {
-      holding = new Holding(now.thread, now.held, now.count - 1);
+    if (--mine.count > 0) {
       return;
     }
-    boolean kept = now.held.isHeld();
-    release(now);
+    boolean kept = !mine.lossReported && mine.held.isHeld();
+    holdings.get().remove(key);
+    mine.held.close();
     if (!kept) {
       throw lost();
     }
-  }
-
-  private void release(Holding now) {
-    holding = null;
-    change.accept(this);
-    now.held.close();
   }
 
   private ConcurrentModificationException lost() {

@@ -9,6 +9,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.ConcurrentModificationException;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -161,5 +162,38 @@ class QuorateLockRegistryTest {
     assertThatThrownBy(() -> registries.get(2).obtain(KEY).lock())
         .isInstanceOf(IllegalStateException.class)
         .hasMessageContaining("cannot acquire the lock " + KEY);
+  }
+
+  @Test
+  void all_objects_for_a_key_are_the_same_lock() {
+    Lock first = registries.get(0).obtain(KEY);
+    Lock second = registries.get(0).obtain(KEY);
+    first.lock();
+
+    assertThat(second.tryLock()).isTrue();
+    second.unlock();
+    second.unlock();
+    assertThatThrownBy(first::unlock).isInstanceOf(IllegalMonitorStateException.class);
+  }
+
+  @Test
+  void interrupts_concern_only_the_methods_that_declare_them() {
+    Lock lock = registries.get(0).obtain(KEY);
+    lock.lock();
+    Thread.currentThread().interrupt();
+
+    assertThat(registries.get(0).obtain("another").tryLock()).isTrue();
+    assertThatThrownBy(lock::lockInterruptibly).isInstanceOf(InterruptedException.class);
+    assertThat(Thread.interrupted()).isFalse();
+  }
+
+  @Test
+  void a_lost_lock_is_reported_even_by_the_unlock_after_a_nested_attempt() {
+    Lock lock = registries.get(0).obtain(KEY);
+    lock.lock();
+    nodes.get(0).close();
+
+    assertThatThrownBy(lock::lock).isInstanceOf(ConcurrentModificationException.class);
+    assertThatThrownBy(lock::unlock).isInstanceOf(ConcurrentModificationException.class);
   }
 }
