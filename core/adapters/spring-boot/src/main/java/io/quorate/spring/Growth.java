@@ -1,5 +1,7 @@
 package io.quorate.spring;
 
+import io.quorate.consensus.coordination.Coordination;
+import io.quorate.consensus.coordination.NodeList;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Role;
@@ -68,6 +70,23 @@ record Growth(NodeId self, SortedSet<NodeId> members, Collection<NodeId> initial
               ? CompletableFuture.completedFuture(null)
               : group.changeMembers(missing, List.of(), PATIENCE);
         });
+  }
+
+  /** Adds the later members to the list of nodes, which alone may change this group. */
+  void follow(Coordination coordination) {
+    NodeList list = coordination.nodes();
+    whileLeading(
+        coordination.node(),
+        "members are not added, trying again group=coordination",
+        () -> list.current().thenCompose(listed -> addMissing(list, listed)));
+  }
+
+  private CompletableFuture<Void> addMissing(NodeList list, SortedSet<NodeId> listed) {
+    return CompletableFuture.allOf(
+        members.stream()
+            .filter(member -> !listed.contains(member))
+            .map(member -> list.add(member, PATIENCE))
+            .toArray(CompletableFuture<?>[]::new));
   }
 
   /**

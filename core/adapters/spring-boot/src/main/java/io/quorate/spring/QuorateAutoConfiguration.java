@@ -1,8 +1,11 @@
 package io.quorate.spring;
 
 import io.micrometer.core.instrument.MeterRegistry;
+import io.quorate.consensus.coordination.Coordination;
+import io.quorate.consensus.coordination.NodeList;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.topic.ReplicatedTopics;
+import io.quorate.consensus.topic.TopicsOptions;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.Metrics;
@@ -27,6 +30,7 @@ import java.util.Map;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import org.springframework.beans.factory.ListableBeanFactory;
+import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -115,15 +119,43 @@ public class QuorateAutoConfiguration {
     return new QuorateStores(node, raft, growth, groups, beans);
   }
 
-  /** Topics replicated on all members. */
+  /**
+   * Topics replicated on all members, with the application's {@link TopicsOptions} if it has any.
+   */
   @Bean
   @Lazy
   @ConditionalOnMissingBean(MessageBus.class)
-  ReplicatedTopics quorateTopics(Raft raft, Growth growth, WatchedGroups groups) {
-    ReplicatedTopics topics = ReplicatedTopics.open(raft, "quorate-topics", growth.founders());
+  ReplicatedTopics quorateTopics(
+      Raft raft, Growth growth, WatchedGroups groups, ObjectProvider<TopicsOptions> options) {
+    ReplicatedTopics topics =
+        ReplicatedTopics.open(
+            raft,
+            "quorate-topics",
+            growth.founders(),
+            options.getIfAvailable(TopicsOptions::defaults),
+            ReplicatedTopics.busDefaults());
     groups.add("quorate-topics", topics.node());
     growth.follow("quorate-topics", topics.node());
     return topics;
+  }
+
+  /** Locks, semaphores, counters, limits, daily jobs and elections that all members share. */
+  @Bean
+  @Lazy
+  @ConditionalOnMissingBean
+  Coordination quorateCoordination(Raft raft, Growth growth, WatchedGroups groups) {
+    Coordination coordination = Coordination.open(raft, growth.founders());
+    groups.add("coordination", coordination.node());
+    growth.follow(coordination);
+    return coordination;
+  }
+
+  /** The list of nodes, for components of the application. It closes with its coordination. */
+  @Bean(destroyMethod = "")
+  @Lazy
+  @ConditionalOnMissingBean
+  NodeList quorateNodes(Coordination coordination) {
+    return coordination.nodes();
   }
 
   @Bean

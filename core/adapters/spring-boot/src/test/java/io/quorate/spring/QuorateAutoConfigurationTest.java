@@ -3,21 +3,35 @@ package io.quorate.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.consensus.coordination.Coordination;
+import io.quorate.consensus.coordination.NodeList;
+import io.quorate.consensus.coordination.SharedLimit;
 import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.consensus.store.SharedCounter;
+import io.quorate.consensus.topic.TopicsOptions;
 import io.quorate.core.Environment;
 import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.Registration;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
+import io.quorate.core.pubsub.TopicKind;
+import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.replication.eventual.EventualStore;
 import io.quorate.replication.quorum.QuorumStore;
 import java.io.IOException;
 import java.net.ServerSocket;
 import java.net.URI;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.LocalTime;
+import java.time.ZoneId;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -138,6 +152,94 @@ class QuorateAutoConfigurationTest {
                                   assertThat(added.get("tea").get(1, TimeUnit.MINUTES)).isPresent();
                                 });
                       });
+            });
+  }
+
+  static class Jobs {
+    @Bean
+    SharedLimit mails(Coordination shared) {
+      return shared.limit("mails", 100, Duration.ofMinutes(1));
+    }
+
+    @Bean
+    Registration invoices(Coordination shared, Runnable billing) {
+      return shared.daily(
+          "invoices", LocalTime.of(2, 30), ZoneId.of("Europe/Berlin"), run -> billing.run());
+    }
+  }
+
+  @Test
+  void coordination_is_a_bean_and_counts_for_the_health() {
+    application
+        .withBean(Runnable.class, () -> () -> {})
+        .withUserConfiguration(Jobs.class)
+        .run(
+            context -> {
+              Duration patience = Duration.ofMinutes(1);
+              Coordination shared = context.getBean(Coordination.class);
+
+              assertThat(shared.lock("stock").acquire(patience).join()).isPresent();
+              assertThat(shared.semaphore("gpus", 2).acquire(2, patience).join()).isPresent();
+              assertThat(context.getBean(SharedLimit.class).acquire(1, patience).join()).isTrue();
+              assertThat(context.getBean(NodeList.class).current().join())
+                  .containsExactly(NodeId.of("local"));
+              assertThat(context.getBean(WatchedGroups.class).byName()).containsKey("coordination");
+            });
+  }
+
+  @Test
+  void added_members_join_the_list_of_nodes_and_share_its_counters() throws Exception {
+    application.run(context -> orders(context).add(7).get(1, TimeUnit.MINUTES));
+    int[] ports = freePorts();
+
+    member("b", ports)
+        .run(
+            b -> {
+              orders(b);
+              member("c", ports)
+                  .run(
+                      c -> {
+                        SharedCounter added = orders(c);
+                        member("local", ports)
+                            .run(
+                                local -> {
+                                  awaitThreeVoters(local.getBean(Coordination.class));
+                                  c.getBean(Coordination.class).ready().get(1, TimeUnit.MINUTES);
+                                  assertThat(added.get().get(1, TimeUnit.MINUTES)).isEqualTo(7);
+                                  assertThat(c.getBean(NodeList.class).current().join()).hasSize(3);
+                                });
+                      });
+            });
+  }
+
+  private static SharedCounter orders(ApplicationContext context) {
+    return context.getBean(Coordination.class).counter("orders");
+  }
+
+  private static void awaitThreeVoters(Coordination coordination) throws Exception {
+    CompletableFuture<Void> grown = new CompletableFuture<>();
+    coordination
+        .node()
+        .onChange(
+            status -> {
+              if (status.configuration().voters().size() == 3) {
+                grown.complete(null);
+              }
+            });
+    grown.get(2, TimeUnit.MINUTES);
+  }
+
+  @Test
+  void topics_use_the_options_of_the_application() {
+    application
+        .withBean(TopicsOptions.class, () -> TopicsOptions.defaults().withMaxCommandBytes(1_024))
+        .run(
+            context -> {
+              MessageBus bus = context.getBean(MessageBus.class);
+              bus.create("mails", TopicOptions.of(TopicKind.DURABLE)).join();
+
+              assertThatThrownBy(() -> bus.publish("mails", Message.of("x".repeat(2_000))).join())
+                  .hasCauseInstanceOf(RefusedException.class);
             });
   }
 
