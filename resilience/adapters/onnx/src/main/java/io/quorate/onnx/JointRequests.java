@@ -4,6 +4,7 @@ import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 import java.lang.reflect.Array;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -16,9 +17,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Computes several requests together, provided that each gets the same answer as alone. The shapes
  * that a model declares do not show this: the first dimension of an output may be the number of
- * objects that were found in all images, and a model may compare its rows. So two different
- * requests are first computed alone and together. Until there are two, one request is computed with
- * a copy.
+ * objects that were found in all images, and a model may compare its rows or quantise them with one
+ * scale. So two different requests are first computed alone and together. Until there are two, one
+ * request is computed with a copy.
  */
 final class JointRequests {
   private static final Logger log = LoggerFactory.getLogger(JointRequests.class);
@@ -28,10 +29,13 @@ final class JointRequests {
 
   private static final double ABSOLUTE_ERROR = 0.001;
 
+  /** A factor that is not round, since quantisation may represent round multiples exactly. */
+  private static final float OUTLIER = (float) (10 * Math.PI);
+
   private final UnaryOperator<Tensors> model;
 
-  /** Null until it was tried. */
-  private volatile Boolean agree;
+  /** False until it was tried. */
+  private volatile boolean agree;
 
   /** True once this is certain: tried with different requests, or disproved. */
   private volatile boolean proven;
@@ -41,9 +45,6 @@ final class JointRequests {
   }
 
   List<Tensors> predict(List<Tensors> requests) {
-    if (requests.size() > 1 && !proven) {
-      tryTogether(requests);
-    }
     List<Tensors> answers = new ArrayList<>(requests);
     List<Integer> left = new ArrayList<>();
     for (int i = 0; i < requests.size(); i++) {
@@ -52,25 +53,38 @@ final class JointRequests {
     while (!left.isEmpty()) {
       Tensors first = requests.get(left.get(0));
       List<Integer> alike =
-          left.size() > 1 && agree
+          left.size() > 1 && consistsOfRows(first) && (agree || !proven)
               ? left.stream().filter(i -> isAlike(first, requests.get(i))).toList()
               : List.of(left.get(0));
+      if (alike.size() > 1 && !proven) {
+        tryTogether(alike.stream().map(requests::get).toList());
+        alike = agree ? alike : alike.subList(0, 1);
+      }
       left.removeAll(alike);
       compute(requests, alike, answers);
     }
     return answers;
   }
 
-  private void tryTogether(List<Tensors> requests) {
-    Tensors first = requests.get(0);
+  /** Inputs may have different numbers of rows, such as one query and many documents. */
+  private static boolean consistsOfRows(Tensors request) {
+    return request.rows() > 0 && haveRows(request, request.rows());
+  }
+
+  private void tryTogether(List<Tensors> alike) {
+    Tensors first = alike.get(0);
     Optional<Tensors> other =
-        requests.stream()
-            .filter(each -> isAlike(first, each) && !haveEqualValues(first, each))
+        alike.stream()
+            .filter(each -> !haveEqualValues(each, copies(first, 0, each.rows())))
             .findFirst();
-    if (other.isPresent() || agree == null) {
+    if (other.isPresent() || !agree) {
       setAgree(answersAgree(first, other.orElse(first)));
       proven = proven || other.isPresent();
     }
+  }
+
+  private static Tensors copies(Tensors request, int row, int count) {
+    return joined(Collections.nCopies(count, rows(request, row, 1)));
   }
 
   private static boolean haveEqualValues(Tensors a, Tensors b) {
@@ -87,7 +101,8 @@ final class JointRequests {
   }
 
   private static boolean isAlike(Tensors a, Tensors b) {
-    return a.byName().keySet().stream().allMatch(name -> a.get(name).hasRowsLike(b.get(name)));
+    return consistsOfRows(b)
+        && a.byName().keySet().stream().allMatch(name -> a.get(name).hasRowsLike(b.get(name)));
   }
 
   private void compute(List<Tensors> requests, List<Integer> indexes, List<Tensors> answers) {
@@ -129,13 +144,55 @@ final class JointRequests {
 
   /** Returns whether two requests get the same answers alone and together. */
   private boolean answersAgree(Tensors a, Tensors b) {
-    Tensors both = model.apply(joined(List.of(a, b)));
-    return haveRows(both, a.rows() + b.rows()) && agrees(a, both, 0) && agrees(b, both, a.rows());
+    // These come first, so that a bad request is not taken for a property of the model.
+    Tensors aAlone = model.apply(a);
+    Tensors bAlone = model.apply(b);
+    Tensors input = joined(List.of(a, b));
+    try {
+      Tensors both = model.apply(input);
+      return haveRows(both, input.rows())
+          && haveRows(aAlone, a.rows())
+          && haveRows(bAlone, b.rows())
+          && isLike(aAlone, rows(both, 0, a.rows()))
+          && isLike(bAlone, rows(both, a.rows(), b.rows()))
+          && ignoresOtherRows(input, both, 0)
+          && ignoresOtherRows(input, both, input.rows() - 1);
+    } catch (IllegalArgumentException e) {
+      // A traced model may declare any number of rows, and still work for one number only.
+      log.debug("requests cannot be computed together", e);
+      return false;
+    }
   }
 
-  private boolean agrees(Tensors request, Tensors together, int from) {
-    Tensors alone = model.apply(request);
-    return haveRows(alone, request.rows()) && isLike(alone, rows(together, from, request.rows()));
+  /**
+   * Returns whether a row keeps its answer if all other rows are replaced by its copies, with
+   * outliers for floats. The shapes stay the same, so no bit may change. This finds influences that
+   * are smaller than rounding errors among ordinary requests.
+   */
+  private boolean ignoresOtherRows(Tensors input, Tensors output, int row) {
+    Tensors changed = copies(input, row, input.rows());
+    Tensors answer;
+    try {
+      answer = model.apply(withOutliersBeside(row, changed));
+    } catch (IllegalArgumentException e) {
+      // The model may use a float as an index.
+      answer = model.apply(changed);
+    }
+    return haveRows(answer, input.rows())
+        && haveEqualValues(rows(output, row, 1), rows(answer, row, 1));
+  }
+
+  private static Tensors withOutliersBeside(int row, Tensors input) {
+    Tensors copy = rows(input, 0, input.rows());
+    for (Tensor tensor : copy.byName().values()) {
+      if (tensor.values() instanceof float[] values) {
+        int width = values.length / tensor.rows();
+        for (int i = 0; i < values.length; i++) {
+          values[i] = i / width == row ? values[i] : OUTLIER * (Math.abs(values[i]) + 1);
+        }
+      }
+    }
+    return copy;
   }
 
   private static boolean isLike(Tensors one, Tensors other) {

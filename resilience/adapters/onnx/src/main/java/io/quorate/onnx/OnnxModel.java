@@ -10,6 +10,8 @@ import ai.onnxruntime.TensorInfo;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
+import java.io.File;
+import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -19,10 +21,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 
 /**
- * A model in ONNX format, as frameworks export it: any number of inputs and outputs of any type,
- * with a fixed or a variable number of rows, in one file or in two.
+ * A model in ONNX format, as frameworks export it: any number of inputs and outputs of the usual
+ * types, with a fixed or a variable number of rows, in one file or in two.
  *
  * <p>A model that was exported for a fixed number of rows gets that number: missing rows are
  * padded, and more rows are computed in several steps. Requests whose rows differ in shape, such as
@@ -51,6 +54,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     this.bytes = bytes;
     this.inputs = tensors("input", session.getInputInfo().values());
     this.outputs = tensors("output", session.getOutputInfo().values());
+    inputs.forEach(OrtTensors::requireCreatable);
     long rows = rowsOf(inputs.values().iterator().next());
     boolean alike =
         rows != 0
@@ -70,12 +74,23 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     if (!Files.isReadable(path)) {
       throw new IllegalArgumentException("model " + path + " does not exist or cannot be read");
     }
+    if (path.getFileSystem() != FileSystems.getDefault()) {
+      throw new IllegalArgumentException(
+          "model "
+              + path.toUri()
+              + " must be an ordinary file; open a model in a jar by its bytes");
+    }
     return open(
         "the model " + path,
         "The file must be an ONNX model, complete, and next to its weights if these are in a second"
             + " file",
-        path.toFile().length(),
+        sizeWithWeights(path),
         options -> RUNTIME.createSession(path.toString(), options));
+  }
+
+  /** PyTorch and Optimum give the second file one of these names. */
+  private static long sizeWithWeights(Path model) {
+    return Stream.of("", ".data", "_data").mapToLong(end -> new File(model + end).length()).sum();
   }
 
   /**
@@ -167,7 +182,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     boolean fits =
         (wanted.length == 0 || shape.length == wanted.length)
             && OrtTensors.fits(tensor.values(), info.type)
-            && (!joins || tensor.rows() == rows);
+            && (fixedRows == 0 || tensor.rows() == rows);
     for (int i = joins ? 1 : 0; i < wanted.length && fits; i++) {
       fits = wanted[i] < 0 || wanted[i] == shape[i];
     }
@@ -182,7 +197,10 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     return joins ? Math.max(1, input.rows()) : 1;
   }
 
-  /** The size of the model; the runtime takes about 1.3 times that for a model opened by path. */
+  /**
+   * The size of the model, with the weights in {@code NAME.data} or {@code NAME_data}. The runtime
+   * takes about 1.3 times that for a model opened by path.
+   */
   @Override
   public long bytes() {
     return bytes;

@@ -8,6 +8,7 @@ import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -52,7 +53,25 @@ public final class OnnxReplica implements AutoCloseable {
                 + found
                 + ". Use OnnxModel instead");
       }
-      return new Rows(name, model, input, output);
+      return new Rows(name, model, input, output).tried();
+    }
+
+    /** Refuses a model that cannot answer a single row, before it replaces one that can. */
+    private Rows tried() {
+      long width = model.input(input).getShape()[1];
+      float[] ones = new float[Math.toIntExact(Math.max(1, width))];
+      Arrays.fill(ones, 1);
+      try {
+        model.check(wrapped(ones));
+        if (width > 0) {
+          predict(List.of(ones));
+        }
+        return this;
+      } catch (IllegalArgumentException e) {
+        model.close();
+        throw new IllegalArgumentException(
+            "replica " + name + " needs a model that answers a single row: " + e.getMessage(), e);
+      }
     }
 
     @Override

@@ -5,6 +5,7 @@ import ai.onnxruntime.OnnxTensor;
 import ai.onnxruntime.OrtEnvironment;
 import ai.onnxruntime.OrtException;
 import ai.onnxruntime.TensorInfo;
+import ai.onnxruntime.TensorInfo.OnnxTensorType;
 import io.quorate.resilience.serving.Tensor;
 import java.nio.Buffer;
 import java.nio.ByteBuffer;
@@ -14,10 +15,18 @@ import java.nio.IntBuffer;
 import java.nio.LongBuffer;
 import java.nio.ShortBuffer;
 import java.util.Arrays;
+import java.util.EnumSet;
 import java.util.Locale;
+import java.util.Set;
 
 /** Converts between the library's tensors and those of ONNX Runtime. */
 final class OrtTensors {
+  private static final Set<OnnxTensorType> UNSIGNED =
+      EnumSet.of(
+          OnnxTensorType.ONNX_TENSOR_ELEMENT_DATA_TYPE_UINT16,
+          OnnxTensorType.ONNX_TENSOR_ELEMENT_DATA_TYPE_UINT32,
+          OnnxTensorType.ONNX_TENSOR_ELEMENT_DATA_TYPE_UINT64);
+
   private OrtTensors() {}
 
   /** Returns whether an array has the type that a model input requires. */
@@ -33,6 +42,17 @@ final class OrtTensors {
       case STRING -> values instanceof String[];
       default -> false;
     };
+  }
+
+  /** The runtime reports these types as signed ones, and then refuses signed inputs. */
+  static void requireCreatable(String input, TensorInfo info) {
+    if (UNSIGNED.contains(info.onnxType)) {
+      throw new IllegalArgumentException(
+          "input "
+              + input
+              + " has unsigned integers of more than 8 bits, which ONNX Runtime for Java cannot"
+              + " create; export it with signed ones.");
+    }
   }
 
   static String text(TensorInfo info) {

@@ -10,12 +10,16 @@ import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.file.FileSystem;
+import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -23,6 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 class OnnxModelTest {
   private static final int FLOAT = 1;
   private static final int INT64 = 7;
+  private static final int UINT32 = 12;
   private static final int ANY = 0;
 
   @TempDir private Path directory;
@@ -200,6 +205,7 @@ class OnnxModelTest {
     try (OnnxModel model = OnnxModel.open(file);
         OnnxReplica replica = OnnxReplica.open("a", file, 8)) {
       assertThat(answer(model, row(3, 4))).containsExactly(11);
+      assertThat(model.bytes()).isEqualTo(bytes.length + 8);
       assertThat(replica.predict(new float[] {3, 4}).get(1, TimeUnit.MINUTES)).containsExactly(11);
     }
     assertThatThrownBy(() -> OnnxReplica.open("a", bytes, 8))
@@ -231,5 +237,121 @@ class OnnxModelTest {
     assertThatThrownBy(() -> OnnxReplica.open("a", model(graph), 8))
         .hasMessageContaining("takes models of rows of floats")
         .hasMessageContaining("Use OnnxModel instead");
+  }
+
+  private static Protobuf node(String operator, List<String> inputs, String... outputs) {
+    Protobuf node = new Protobuf().text(4, operator);
+    inputs.forEach(input -> node.text(1, input));
+    List.of(outputs).forEach(output -> node.text(2, output));
+    return node;
+  }
+
+  /** A graph from {@code x} to {@code y}, both of which are declared as any rows of two floats. */
+  private static Protobuf graph(Protobuf... nodes) {
+    Protobuf graph = new Protobuf().text(2, "graph");
+    List.of(nodes).forEach(node -> graph.message(1, node));
+    return graph.message(11, value("x", FLOAT, ANY, 2)).message(12, value("y", FLOAT, ANY, 2));
+  }
+
+  private static void assertAnswersAsAlone(OnnxModel model, Tensors... requests) {
+    assertThat(model.predict(List.of(requests)))
+        .extracting(answer -> answer.get("y").floats())
+        .containsExactlyElementsOf(Stream.of(requests).map(each -> answer(model, each)).toList());
+  }
+
+  @Test
+  void an_outlier_does_not_spoil_other_requests_to_a_model_with_dynamic_quantisation() {
+    byte[] quantised =
+        model(
+            graph(
+                node("DynamicQuantizeLinear", List.of("x"), "q", "scale", "zero"),
+                node("DequantizeLinear", List.of("q", "scale", "zero"), "y")));
+    Tensors noRows = Tensors.of("x", Tensor.of(new float[0], 0, 2));
+    for (Tensors early : List.of(row(1.1f, 2.1f), row(2, 1), row(1, 2), noRows)) {
+      try (OnnxModel model = OnnxModel.open(quantised)) {
+        model.predict(List.of(row(1, 2), early));
+
+        assertAnswersAsAlone(model, row(1, 2), row(9_000, 1));
+      }
+    }
+  }
+
+  /** A model that declares any number of rows, and works only for {@code rows}. */
+  private static byte[] traced(int rows) {
+    Protobuf shape =
+        new Protobuf().number(1, 2).number(2, INT64).number(7, rows).number(7, 2).text(8, "shape");
+    return model(
+        graph(node("Reshape", List.of("x", "shape"), "r"), node("Mul", List.of("r", "x"), "y"))
+            .message(5, shape));
+  }
+
+  @Test
+  void a_model_that_was_traced_for_one_row_computes_requests_alone() {
+    try (OnnxModel model = OnnxModel.open(traced(1))) {
+      assertAnswersAsAlone(model, row(1, 2), row(3, 4));
+    }
+  }
+
+  @Test
+  void a_replica_keeps_its_model_if_the_next_one_cannot_answer_a_row() throws Exception {
+    try (OnnxReplica replica = OnnxReplica.open("a", inOneFile(ANY), 8)) {
+      assertThatThrownBy(() -> replica.load(traced(32)))
+          .isInstanceOf(IllegalArgumentException.class)
+          .hasMessageContaining("answers a single row");
+
+      assertThat(replica.predict(new float[] {3, 4}).get(1, TimeUnit.MINUTES)).containsExactly(11);
+    }
+  }
+
+  @Test
+  void the_inputs_of_a_request_may_have_different_numbers_of_rows() {
+    Protobuf graph =
+        graph(node("Mul", List.of("x", "documents"), "y"))
+            .message(11, value("documents", FLOAT, ANY, 2));
+    Tensor documents = Tensor.of(new float[] {1, 1, 2, 2, 3, 3}, 3, 2);
+    try (OnnxModel model = OnnxModel.open(model(graph))) {
+      assertAnswersAsAlone(
+          model, row(1, 2).with("documents", documents), row(3, 4).with("documents", documents));
+    }
+  }
+
+  @Test
+  void a_path_in_a_jar_is_refused_with_the_remedy() throws Exception {
+    try (FileSystem jar =
+        FileSystems.newFileSystem(directory.resolve("app.jar"), Map.of("create", "true"))) {
+      Path file = Files.write(jar.getPath("model.onnx"), inOneFile(ANY));
+
+      assertThatThrownBy(() -> OnnxModel.open(file)).hasMessageContaining("by its bytes");
+    }
+  }
+
+  @Test
+  void independent_rows_are_still_computed_together() {
+    List<Integer> rows = new ArrayList<>();
+    JointRequests together =
+        new JointRequests(
+            input -> {
+              rows.add(input.rows());
+              return input;
+            });
+    together.predict(List.of(row(1, 2), row(3, 4)));
+    rows.clear();
+
+    together.predict(List.of(row(1, 2), row(3, 4), row(5), row(6, 7)));
+
+    assertThat(rows).containsExactly(3, 1);
+  }
+
+  @Test
+  void an_input_that_java_cannot_create_is_refused_when_the_model_is_opened() {
+    Protobuf graph =
+        new Protobuf()
+            .message(1, node("Identity", List.of("x"), "y"))
+            .text(2, "hashes")
+            .message(11, value("x", UINT32, ANY, 1))
+            .message(12, value("y", UINT32, ANY, 1));
+
+    assertThatThrownBy(() -> OnnxModel.open(model(graph)))
+        .hasMessageContaining("input x has unsigned");
   }
 }
