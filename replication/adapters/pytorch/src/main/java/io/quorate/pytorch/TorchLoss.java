@@ -1,6 +1,7 @@
 package io.quorate.pytorch;
 
 import ai.djl.ndarray.NDArray;
+import ai.djl.ndarray.NDArrays;
 import ai.djl.ndarray.types.DataType;
 
 /**
@@ -34,13 +35,17 @@ public record TorchLoss(NDArray sum, double weight) {
   /**
    * Cross entropy in which each label has a weight, for example 0 for padding.
    *
-   * @param weights of the same shape as {@code labels}
+   * @param weights of the same shape as {@code labels}; a label with the weight 0 may be any number
    */
   public static TorchLoss crossEntropy(NDArray scores, NDArray labels, NDArray weights) {
     requireSameShape("weights", weights, labels);
     NDArray floats = weights.toType(DataType.FLOAT32, false);
     double weight = floats.toType(DataType.FLOAT64, false).sum().getDouble();
-    return new TorchLoss(crossEntropies(scores, labels).mul(floats).sum(), weight);
+    // Padding may have a label that is no class, or a class whose loss is infinite.
+    NDArray counts = floats.neq(0);
+    NDArray losses = crossEntropies(scores, NDArrays.where(counts, labels, labels.zerosLike()));
+    return new TorchLoss(
+        NDArrays.where(counts, losses, losses.zerosLike()).mul(floats).sum(), weight);
   }
 
   private static NDArray crossEntropies(NDArray scores, NDArray labels) {
@@ -65,12 +70,10 @@ public record TorchLoss(NDArray sum, double weight) {
   public static TorchLoss binaryCrossEntropy(NDArray scores, NDArray labels) {
     requireSameShape("labels", labels, scores);
     // Equal to -y log s(x) - (1 - y) log(1 - s(x)), without overflow for large scores.
+    // The positive part is not computed by relu, whose gradient at 0 would be 0 instead of 1/2.
+    NDArray size = scores.abs();
     NDArray losses =
-        scores
-            .getNDArrayInternal()
-            .relu()
-            .sub(scores.mul(labels))
-            .add(scores.abs().neg().exp().add(1).log());
+        scores.add(size).mul(0.5f).sub(scores.mul(labels)).add(size.neg().exp().add(1).log());
     return new TorchLoss(losses.sum(), losses.size());
   }
 
