@@ -3,16 +3,21 @@ package io.quorate.pytorch;
 import ai.djl.Device;
 import ai.djl.MalformedModelException;
 import ai.djl.Model;
+import ai.djl.ndarray.NDArray;
 import ai.djl.ndarray.NDManager;
 import ai.djl.ndarray.types.DataType;
 import ai.djl.ndarray.types.Shape;
 import ai.djl.nn.Block;
-import java.io.BufferedInputStream;
+import ai.djl.nn.LambdaBlock;
+import ai.djl.nn.Parameter;
+import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Collections;
+import java.util.IdentityHashMap;
+import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.WeakHashMap;
@@ -46,21 +51,70 @@ final class BlockSource implements NetworkSource {
   @Override
   public Block create(NDManager manager) {
     Block block = create();
-    block.initialize(manager, DataType.FLOAT32, input);
+    if (!block.isInitialized()) {
+      try {
+        block.initialize(manager, DataType.FLOAT32, input);
+      } catch (IndexOutOfBoundsException e) {
+        throw new IllegalArgumentException(
+            "network does not take a single input of the shape "
+                + input
+                + "; if it has several inputs, return a block that is initialised already",
+            e);
+      }
+    }
     return block;
   }
 
   @Override
   public Block read(NDManager manager, Path file) throws IOException, MalformedModelException {
-    Block block = create();
+    // Blocks may create constants when they are initialised, and the file lacks these.
+    Block block = Randomness.seeded(0, () -> create(manager));
+    List<NDArray> initial = arraysOf(block);
+    Loading loading = new Loading(block, manager);
     try (Model model = TorchEngine.instance().newModel(NAME, manager.getDevice());
-        InputStream in = new BufferedInputStream(Files.newInputStream(file))) {
-      model.setBlock(block);
+        InputStream in = Files.newInputStream(file)) {
+      model.setBlock(loading);
       model.load(in);
-      // The arrays outlive the model that has read them.
-      block.getParameters().values().forEach(each -> each.getArray().attach(manager));
     }
+    if (!loading.done) {
+      throw new MalformedModelException("the file does not have the format of DJL");
+    }
+    Set<NDArray> loaded = Collections.newSetFromMap(new IdentityHashMap<>());
+    loaded.addAll(arraysOf(block));
+    initial.stream()
+        .filter(array -> array.getManager() == manager && !loaded.contains(array))
+        .forEach(NDArray::close);
     return block;
+  }
+
+  private static List<NDArray> arraysOf(Block block) {
+    return block.getParameters().values().stream().map(Parameter::getArray).toList();
+  }
+
+  /**
+   * Takes the place of a network while DJL reads its file. DJL ignores a file of another format,
+   * and layers beyond the last one of the network.
+   */
+  private static final class Loading extends LambdaBlock {
+    private final Block network;
+    private final NDManager owner;
+    private boolean done;
+
+    Loading(Block network, NDManager owner) {
+      super(inputs -> inputs);
+      this.network = network;
+      this.owner = owner;
+    }
+
+    @Override
+    public void loadParameters(NDManager temporary, DataInputStream in)
+        throws IOException, MalformedModelException {
+      network.loadParameters(owner, in);
+      if (in.read() >= 0) {
+        throw new MalformedModelException("the file has more layers than the network");
+      }
+      done = true;
+    }
   }
 
   @Override

@@ -36,17 +36,14 @@ final class Calibration {
    * @throws IllegalArgumentException if there are no batches, but the network has statistics
    */
   static <B> void run(Block network, List<B> batches, Consumer<B> forward) {
-    if (network instanceof SymbolBlock) {
-      // Scripts hide their statistics, so these remain moving averages.
-      batches.forEach(forward);
-      return;
-    }
     List<Calibration> all =
         network.getParameters().values().stream()
             .filter(Calibration::isStatistic)
             .map(parameter -> new Calibration(parameter.getArray()))
             .toList();
-    if (all.isEmpty()) {
+    if (all.isEmpty() || network instanceof SymbolBlock) {
+      // Scripts hide their statistics, so these remain moving averages.
+      batches.forEach(forward);
       return;
     }
     if (batches.isEmpty()) {
@@ -63,7 +60,7 @@ final class Calibration {
     all.forEach(statistic -> statistic.finish(batches.size()));
   }
 
-  private static boolean isStatistic(Parameter parameter) {
+  static boolean isStatistic(Parameter parameter) {
     return parameter.getType() == Parameter.Type.RUNNING_MEAN
         || parameter.getType() == Parameter.Type.RUNNING_VAR;
   }

@@ -1,6 +1,7 @@
 package io.quorate.pytorch;
 
 import ai.djl.Device;
+import ai.djl.MalformedModelException;
 import ai.djl.ndarray.NDArray;
 import ai.djl.ndarray.NDManager;
 import ai.djl.ndarray.types.DataType;
@@ -9,6 +10,11 @@ import ai.djl.nn.Parameter;
 import ai.djl.nn.SymbolBlock;
 import ai.djl.training.ParameterStore;
 import ai.djl.util.Pair;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
@@ -34,13 +40,18 @@ final class Lane implements AutoCloseable {
   /** Arrays that live as long as the lane, such as constants that blocks keep. */
   private final NDManager manager;
 
-  /** Owns the arrays of all parameters. Everything else in it is left over from a computation. */
+  /** Owns the arrays of the new network. Everything else in it is left over from a computation. */
   private final NDManager owner;
 
   private final Block block;
   private final ParameterStore store;
   private final List<Weight> weights = new ArrayList<>();
+  private final Set<NDArray> lasting = Collections.newSetFromMap(new IdentityHashMap<>());
   private final Set<NDArray> parameters = Collections.newSetFromMap(new IdentityHashMap<>());
+
+  /** The parameters of scripts, whose arrays cannot be replaced. */
+  private final Set<Parameter> scripted = Collections.newSetFromMap(new IdentityHashMap<>());
+
   private final boolean copies;
   private final int size;
 
@@ -57,10 +68,22 @@ final class Lane implements AutoCloseable {
       owner = manager.newSubManager();
       block = source.apply(owner);
       store = new ParameterStore(manager, false);
+      findScripts(block);
       size = adopt();
+      // Blocks may have created constants beside their parameters.
+      lasting.addAll(owner.getManagedArrays());
     } catch (RuntimeException | Error e) {
       manager.close();
       throw e;
+    }
+  }
+
+  /** A script may be the whole network, or a pretrained part of it. */
+  private void findScripts(Block part) {
+    if (part instanceof SymbolBlock) {
+      scripted.addAll(part.getParameters().values());
+    } else {
+      part.getChildren().values().forEach(this::findScripts);
     }
   }
 
@@ -72,6 +95,9 @@ final class Lane implements AutoCloseable {
       Parameter parameter = pair.getValue();
       // Blocks may share a parameter.
       if (seen.add(parameter)) {
+        if (!scripted.contains(parameter)) {
+          prepare(parameter);
+        }
         if (isTrained(parameter)) {
           Weight weight = weight(pair.getKey(), parameter, next);
           weights.add(weight);
@@ -86,8 +112,26 @@ final class Lane implements AutoCloseable {
     return (int) next;
   }
 
+  private void prepare(Parameter parameter) {
+    if (parameter.getArray().getManager() != owner) {
+      // The array is the application's, which may give it to every lane. Only load(...) replaces
+      // an array without closing it.
+      ByteArrayOutputStream copy = new ByteArrayOutputStream();
+      try {
+        parameter.save(new DataOutputStream(copy));
+        parameter.load(owner, new DataInputStream(new ByteArrayInputStream(copy.toByteArray())));
+      } catch (IOException | MalformedModelException e) {
+        throw new AssertionError("a copy in memory has failed", e);
+      }
+    }
+    if (Calibration.isStatistic(parameter)) {
+      // DJL's freezeParameters(false) makes statistics trainable too, which PyTorch refuses.
+      parameter.freeze(true);
+    }
+  }
+
   private boolean isTrained(Parameter parameter) {
-    return block instanceof SymbolBlock
+    return scripted.contains(parameter)
         ? parameter.getArray().hasGradient()
         : parameter.requiresGradient();
   }
@@ -104,7 +148,7 @@ final class Lane implements AutoCloseable {
     int length = (int) array.size();
     ByteBuffer memory = allocate(length);
     memory.asFloatBuffer().put(array.toFloatArray());
-    if (block instanceof SymbolBlock) {
+    if (scripted.contains(parameter)) {
       array.set(memory);
     } else {
       // Replaces the array, since set(...) makes PyTorch print a warning.
@@ -165,7 +209,7 @@ final class Lane implements AutoCloseable {
 
   /** Runs {@code work} with the network in training or inference mode, and closes its arrays. */
   <T> T compute(boolean training, BiFunction<Network, NDManager, T> work) {
-    if (training && block instanceof SymbolBlock) {
+    if (training && !scripted.isEmpty()) {
       Autograd.keepOrderOfOperations();
     }
     try (NDManager arrays = manager.newSubManager()) {
@@ -174,7 +218,7 @@ final class Lane implements AutoCloseable {
     } finally {
       // Operations on parameters leave their results with the owner of the parameters.
       for (NDArray array : owner.getManagedArrays()) {
-        if (!parameters.contains(array)) {
+        if (!lasting.contains(array)) {
           array.close();
         }
       }

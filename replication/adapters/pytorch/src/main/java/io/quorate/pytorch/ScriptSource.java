@@ -22,6 +22,10 @@ record ScriptSource(Path script) implements NetworkSource {
 
   @Override
   public Block create(NDManager manager) {
+    if (!Files.isReadable(script)) {
+      throw new IllegalStateException(
+          "script " + script + " is gone; it must stay until the model is closed");
+    }
     try {
       return read(manager, script);
     } catch (EngineException e) {
