@@ -2,6 +2,7 @@ package io.quorate.pytorch;
 
 import ai.djl.engine.EngineException;
 import ai.djl.ndarray.NDArray;
+import ai.djl.ndarray.NDList;
 import ai.djl.ndarray.NDManager;
 import ai.djl.ndarray.types.DataType;
 import ai.djl.ndarray.types.Shape;
@@ -60,9 +61,15 @@ final class ServedNetwork implements Model<Tensor, Tensor> {
     if (inputs.isEmpty()) {
       return List.of();
     }
+    if (!inputs.stream().allMatch(inputs.get(0)::hasRowsLike)) {
+      return inputs.stream().map(input -> predict(List.of(input)).get(0)).toList();
+    }
     Tensor all = Tensor.joined(inputs);
     Tensor output =
-        lane.compute(false, (network, arrays) -> toTensor(apply(network, toArray(arrays, all))));
+        lane.compute(
+            false,
+            (network, arrays) ->
+                toTensor(withRows(apply(network, toArray(arrays, all)), all.rows())));
     if (output.rows() != all.rows()) {
       throw new IllegalStateException(
           "the network must return a row for each of " + all.rows() + " inputs, was " + output);
@@ -79,13 +86,24 @@ final class ServedNetwork implements Model<Tensor, Tensor> {
   /** Only a trial shows whether a network reads integers as tokens or needs them as floats. */
   private static NDArray apply(Network network, NDArray input) {
     try {
-      return network.apply(input);
+      return network.apply(new NDList(input)).head();
     } catch (EngineException e) {
       if (!input.getDataType().isInteger()) {
         throw e;
       }
-      return network.apply(input.toType(DataType.FLOAT32, false));
+      try {
+        return network.apply(new NDList(input.toType(DataType.FLOAT32, false))).head();
+      } catch (EngineException withFloats) {
+        // The first failure has the reason, such as a token that is out of range.
+        e.addSuppressed(withFloats);
+        throw e;
+      }
     }
+  }
+
+  /** A network that ends with {@code squeeze()} drops the dimension of a single row. */
+  private static NDArray withRows(NDArray output, int rows) {
+    return rows == 1 && (output.isScalar() || output.size(0) != 1) ? output.expandDims(0) : output;
   }
 
   private static NDArray toArray(NDManager arrays, Tensor tensor) {

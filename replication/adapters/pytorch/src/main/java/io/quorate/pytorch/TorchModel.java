@@ -5,6 +5,7 @@ import ai.djl.MalformedModelException;
 import ai.djl.engine.Engine;
 import ai.djl.engine.EngineException;
 import ai.djl.ndarray.NDArray;
+import ai.djl.ndarray.NDList;
 import ai.djl.ndarray.NDManager;
 import ai.djl.ndarray.types.DataType;
 import ai.djl.ndarray.types.Shape;
@@ -61,12 +62,13 @@ public final class TorchModel<B> implements AutoCloseable {
    */
   public static <B> TorchModel<B> of(
       Supplier<? extends Block> network, Shape input, Objective<B> objective) {
-    return new TorchModel<>(new Lanes(new BlockSource(network, input)), input, objective);
+    return new TorchModel<>(new Lanes(new BlockSource(network, sample(input))), input, objective);
   }
 
   /**
    * Loads a network from a TorchScript file, as {@code torch.jit.script(network).save(file)} writes
-   * it. Its parameters are the initial ones.
+   * it. Its parameters are the initial ones. The file is read again for each lane, so it must stay
+   * unchanged until the model is closed.
    *
    * @param input the shape of a batch, as for {@link #of}
    * @param objective computes the loss
@@ -123,7 +125,8 @@ public final class TorchModel<B> implements AutoCloseable {
    * schedule.
    *
    * @param version the version of your program and data
-   * @throws IllegalStateException on a GPU, where gradients are not reproducible
+   * @throws IllegalStateException on a GPU, where gradients are not reproducible, or if the network
+   *     does not take a single input of the model's shape
    */
   public String exactName(String version) {
     if (lanes.device().isGpu()) {
@@ -133,26 +136,47 @@ public final class TorchModel<B> implements AutoCloseable {
               + " are not reproducible");
     }
     float[] gradient = new float[size];
+    Shape batch = sample(input);
     try (Lane lane = lanes.create(0)) {
       lane.compute(
           true,
           (network, arrays) -> {
-            NDArray values = arrays.create(pattern(input.size()), input);
-            NDArray output = Randomness.seeded(0, () -> applyToNumbers(network, values));
-            NDArray factors = arrays.create(pattern(output.size()), output.getShape());
-            lane.addGradients(output.mul(factors).sum(), gradient);
+            NDArray values = arrays.create(pattern(batch.size()), batch);
+            NDArray sum = arrays.zeros(new Shape());
+            for (NDArray output : Randomness.seeded(0, () -> applyToNumbers(network, values))) {
+              sum =
+                  sum.add(
+                      arrays.create(pattern(output.size()), output.getShape()).mul(output).sum());
+            }
+            lane.addGradients(sum, gradient);
             return gradient;
           });
     }
     return name(version) + "-" + Digests.of(gradient, Autograd.threads());
   }
 
+  /** A shape for trials. Batch normalisation needs two examples, and -1 stands for any number. */
+  private static Shape sample(Shape input) {
+    Objects.requireNonNull(input, "input");
+    return new Shape(Math.max(2, input.get(0))).addAll(input.slice(1));
+  }
+
   /** Scripts that read tokens refuse other numbers than integers. */
-  private static NDArray applyToNumbers(Network network, NDArray values) {
+  private static NDList applyToNumbers(Network network, NDArray values) {
     try {
-      return network.apply(values);
-    } catch (EngineException e) {
-      return network.apply(values.toType(DataType.INT64, false));
+      return network.apply(new NDList(values));
+    } catch (EngineException withFloats) {
+      try {
+        return network.apply(new NDList(values.toType(DataType.INT64, false)));
+      } catch (EngineException withIntegers) {
+        withFloats.addSuppressed(withIntegers);
+        throw new IllegalStateException(
+            "an exact name needs a network with a single input of the shape "
+                + values.getShape()
+                + "; use name(...) for others: "
+                + withFloats.getMessage(),
+            withFloats);
+      }
     }
   }
 
@@ -177,8 +201,12 @@ public final class TorchModel<B> implements AutoCloseable {
     return this::compute;
   }
 
+  private static boolean isEmpty(Object batch) {
+    return batch instanceof Collection<?> examples && examples.isEmpty();
+  }
+
   private Loss compute(float[] parameters, B batch, float[] sum, StepContext context) {
-    if (batch instanceof Collection<?> examples && examples.isEmpty()) {
+    if (isEmpty(batch)) {
       return Loss.NONE;
     }
     Lane lane = lanes.take();
@@ -206,7 +234,7 @@ public final class TorchModel<B> implements AutoCloseable {
 
   /**
    * Opens trained parameters for a {@code Batcher} or {@code ModelServer}. An input has the shape
-   * of a batch, with any number of rows.
+   * of a batch, with any number of rows. The answer is the first output of the network.
    *
    * @param parameters from a {@code TrainingModel} or {@code TrainingReport}
    * @param calibration fixed batches for the statistics of batch normalisation; may be empty for
@@ -267,7 +295,7 @@ public final class TorchModel<B> implements AutoCloseable {
       lane.set(parameters);
       Calibration.run(
           lane.block(),
-          calibration,
+          calibration.stream().filter(batch -> !isEmpty(batch)).toList(),
           batch ->
               lane.compute(
                   true,

@@ -86,6 +86,9 @@ class ScriptTest {
       try (Model<Tensor, Tensor> served = model.open(model.initial(0), List.of())) {
         Tensor answer = served.predict(List.of(Tensor.of(tokens[0], 1, 6))).get(0);
         assertThat(answer.floats()).containsExactly(1, 1, 1, 1);
+        Tensor unknown = Tensor.of(new long[] {1, 2, 3, 4, 5, 50}, 1, 6);
+        assertThatThrownBy(() -> served.predict(List.of(unknown)))
+            .hasMessageContaining("out of range");
       }
     }
   }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
 import ai.djl.ndarray.NDArray;
+import ai.djl.ndarray.NDList;
 import ai.djl.ndarray.types.Shape;
 import ai.djl.nn.Block;
 import ai.djl.nn.SequentialBlock;
@@ -174,6 +175,50 @@ class ServingTest {
       assertThatThrownBy(() -> model.open(directory.resolve("missing")))
           .isInstanceOf(IllegalArgumentException.class)
           .hasMessageContaining("missing");
+    }
+  }
+
+  /** Normalises, and has two outputs: one number for each row, without other dimensions of 1. */
+  private static TorchModel<List<float[]>> squeezing(Shape input) {
+    return TorchModel.of(
+        () ->
+            new SequentialBlock()
+                .add(BatchNorm.builder().build())
+                .add(Linear.builder().setUnits(1).build())
+                .add(scores -> new NDList(scores.head().squeeze(), scores.head().argMax(1))),
+        input,
+        (network, rows, arrays) -> {
+          NDArray batch = arrays.create(rows.toArray(float[][]::new));
+          return new TorchLoss(network.apply(new NDList(batch)).head().sum(), rows.size());
+        });
+  }
+
+  @Test
+  void a_request_gets_the_same_first_output_alone_and_beside_one_of_another_type() {
+    List<float[]> batch = List.of(new float[] {1, 2}, new float[] {3, 5});
+    try (TorchModel<List<float[]>> model = squeezing(new Shape(2, 2));
+        Model<Tensor, Tensor> served = model.open(model.initial(1), List.of(batch, List.of()))) {
+      Tensor floats = Tensor.row(1, 2);
+      Tensor together = served.predict(List.of(floats, floats)).get(0);
+
+      assertThat(served.predict(List.of(floats, Tensor.of(new double[] {1, 2}, 1, 2))))
+          .hasSize(2)
+          .allSatisfy(
+              alone -> {
+                assertThat(alone.shape()).containsExactly(1);
+                assertThat(alone.floats()[0])
+                    .isFinite()
+                    .isCloseTo(together.floats()[0], within(1e-5f));
+              });
+    }
+  }
+
+  @Test
+  void a_network_with_two_outputs_has_an_exact_name_whatever_the_rows_of_its_shape() {
+    for (int rows : new int[] {-1, 1}) {
+      try (TorchModel<List<float[]>> model = squeezing(new Shape(rows, 2))) {
+        assertThat(model.exactName("v1")).startsWith(model.name("v1") + "-");
+      }
     }
   }
 }
