@@ -30,8 +30,10 @@ final class BlockSource implements NetworkSource {
   private final Supplier<? extends Block> network;
   private final Shape input;
 
-  /** All blocks that are still in use, to detect one that is returned twice. */
-  private final Set<Block> created =
+  /**
+   * The parameters of all blocks that are still in use, to detect layers that lanes would share.
+   */
+  private final Set<Parameter> created =
       Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
 
   BlockSource(Supplier<? extends Block> network, Shape input) {
@@ -41,9 +43,14 @@ final class BlockSource implements NetworkSource {
 
   private Block create() {
     Block block = Objects.requireNonNull(network.get(), "network must not return null");
-    if (!created.add(block)) {
-      throw new IllegalArgumentException(
-          "network must create a new block in each call, but has returned the same one twice");
+    for (Parameter parameter : Set.copyOf(block.getParameters().values())) {
+      if (!created.add(parameter)) {
+        throw new IllegalArgumentException(
+            "network must create a new block in each call, with new layers, but has returned the"
+                + " same one twice: its parameter "
+                + parameter.getName()
+                + " is in use");
+      }
     }
     return block;
   }

@@ -20,12 +20,14 @@ final class Calibration {
   private static final float LARGE = 1 << 20;
 
   private final NDArray array;
+  private final float[] initial;
   private final double[] sum;
   private float fromZero;
   private float previous;
 
   private Calibration(NDArray array) {
     this.array = array;
+    this.initial = array.toFloatArray();
     this.sum = new double[Math.toIntExact(array.size())];
   }
 
@@ -82,7 +84,8 @@ final class Calibration {
     double keep = ((double) array.getFloat(0) - fromZero) / previous;
     float[] mean = new float[sum.length];
     for (int i = 0; i < mean.length; i++) {
-      mean[i] = (float) (sum[i] / (1 - keep) / batches);
+      // A layer that the batches have not reached keeps its statistics.
+      mean[i] = keep == 1 ? initial[i] : (float) (sum[i] / (1 - keep) / batches);
     }
     try (NDManager arrays = array.getManager().newSubManager()) {
       array.muli(0).addi(arrays.create(mean));

@@ -195,4 +195,25 @@ class PretrainedTest {
       assertThatThrownBy(() -> model.open(file)).hasMessageContaining("format of DJL");
     }
   }
+
+  @Test
+  void a_layer_that_all_lanes_would_share_is_refused() {
+    Block shared = linear();
+    try (TorchModel<float[][]> model =
+        TorchModel.of(() -> new SequentialBlock().add(shared), INPUT, SUM)) {
+      assertThatThrownBy(() -> model.initial(1)).hasMessageContaining("with new layers");
+    }
+  }
+
+  @Test
+  void a_layer_that_calibration_does_not_reach_keeps_its_statistics() {
+    try (TorchModel<float[][]> model =
+            TorchModel.of(
+                () -> BatchNorm.builder().optEpsilon(0).build(),
+                INPUT,
+                (network, rows, arrays) -> new TorchLoss(arrays.create(0f), 0));
+        Model<Tensor, Tensor> served = model.open(model.initial(1), List.<float[][]>of(ROW))) {
+      assertThat(served.predict(List.of(Tensor.row(1, 2))).get(0).floats()).containsExactly(1, 2);
+    }
+  }
 }
