@@ -5,8 +5,6 @@ import io.quorate.consensus.raft.node.MemberRequest;
 import io.quorate.consensus.raft.node.NodeHost;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.codec.ByteReader;
-import io.quorate.core.codec.ByteWriter;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -21,9 +19,6 @@ import java.util.concurrent.ConcurrentSkipListSet;
 /** Asks nodes for the members of the groups of a sharded store, as they know them. */
 final class ShardMembers {
   private static final Duration TIMEOUT = Duration.ofSeconds(2);
-
-  /** The kind of a {@link MemberRequest} in {@link ClientService}. */
-  private static final int MEMBERS = 3;
 
   private final Environment environment;
   private final String name;
@@ -54,29 +49,18 @@ final class ShardMembers {
    * voters as soon as it receives a change, which the former voters have yet to commit.
    */
   CompletableFuture<Optional<SortedSet<NodeId>>> committed(int shard, Collection<NodeId> nodes) {
-    byte[] request = header(MEMBERS, shard).bool(false).toByteArray();
+    byte[] request = MemberRequest.query(idOf(shard));
     CompletableFuture<Optional<SortedSet<NodeId>>> first =
         CompletableFuture.completedFuture(Optional.empty());
     for (NodeId node : nodes) {
       first =
           first.thenCombine(
               request(node, request)
-                  .thenApply(ShardMembers::readCommitted)
+                  .thenApply(MemberRequest::readCommitted)
                   .exceptionally(notLeader -> Optional.empty()),
               (before, answer) -> before.or(() -> answer));
     }
     return first;
-  }
-
-  /** Decodes the answer to a {@link MemberRequest} without a change. */
-  private static Optional<SortedSet<NodeId>> readCommitted(byte[] answer) {
-    ByteReader in = new ByteReader(answer);
-    in.uint8(); // The result of a change.
-    in.varint(); // The index of the configuration.
-    boolean changing = in.bool();
-    return changing
-        ? Optional.empty()
-        : Optional.of(MemberRequest.readIds(in.bytes(in.remaining())));
   }
 
   /** Those of {@code nodes} that have opened their replicas of {@code shard}. */
@@ -158,12 +142,12 @@ final class ShardMembers {
 
   /** Asks {@code node} for the voters; fails if it has not opened the shard. */
   private CompletableFuture<SortedSet<NodeId>> request(int shard, NodeId node) {
-    return request(node, header(ClientService.HOSTS, shard).toByteArray())
+    return request(node, ClientService.header(ClientService.HOSTS, idOf(shard)).toByteArray())
         .thenApply(MemberRequest::readIds);
   }
 
-  private ByteWriter header(int kind, int shard) {
-    return ClientService.header(kind, NodeHost.idOf(ShardHost.group(name, shard)));
+  private long idOf(int shard) {
+    return NodeHost.idOf(ShardHost.group(name, shard));
   }
 
   private CompletableFuture<byte[]> request(NodeId node, byte[] payload) {

@@ -102,6 +102,19 @@ public record MemberRequest(Optional<Change> change) {
     return out.toByteArray();
   }
 
+  /** Encodes a request for the present members of the group {@code groupId}. */
+  public static byte[] query(long groupId) {
+    ByteWriter out = ClientService.header(ClientService.MEMBERS, groupId);
+    new MemberRequest(Optional.empty()).write(out);
+    return out.toByteArray();
+  }
+
+  /** Decodes the answer to a {@link #query}: the voters; empty while a change is in progress. */
+  public static Optional<SortedSet<NodeId>> readCommitted(byte[] payload) {
+    MemberView view = readAnswer(payload).view();
+    return view.changing() ? Optional.empty() : Optional.of(view.members().voters());
+  }
+
   static Answer readAnswer(byte[] payload) {
     ByteReader in = new ByteReader(payload);
     int code = in.uint8();
