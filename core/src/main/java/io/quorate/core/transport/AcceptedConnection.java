@@ -99,8 +99,7 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
           + " to "
           + hello.maxVersion()
           + " are not supported; this node uses version "
-          + shared.version()
-          + "";
+          + shared.version();
     }
     if (!hello.cluster().equals(shared.cluster())) {
       return "another cluster";

@@ -3,16 +3,16 @@ package io.quorate.consensus.raft.core;
 import io.quorate.core.NodeId;
 
 /**
- * A node in one of its births: one is drawn whenever its directory is made. A node that has lost
- * its directory comes back under its id with another birth, for it has forgotten its promises.
+ * A node with one of its directories. A node that has lost its directory returns as another member,
+ * because it has lost its votes too.
  *
- * @param birth at least 1
+ * @param birth the random id of the directory; at least 1
  */
 public record Member(NodeId id, long birth) {
   public Member {
     if (birth < 1) {
       throw new IllegalArgumentException(
-          "first term of " + id + " must be at least 1, was " + birth);
+          "directory id of " + id + " must be at least 1, was " + birth);
     }
   }
 
