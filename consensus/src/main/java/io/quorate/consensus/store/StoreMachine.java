@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** The replica of a store. */
 final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
@@ -21,6 +22,9 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
 
   /** The part of the memory for data that one state on disk may use before it is written. */
   private static final int PARTS_OF_BUDGET = 16;
+
+  /** The heap that a tombstone takes besides its key. */
+  private static final int TOMBSTONE_BYTES = 32;
 
   private final RecentChanges recent;
 
@@ -31,6 +35,12 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
 
   /** Kept by the leader, and no part of the replicated state. */
   private final Lines lines = new Lines();
+
+  /**
+   * The memory that expiries have taken since the last snapshot. On disk, each leaves tombstones in
+   * the heap, although the log does not grow.
+   */
+  private final AtomicLong expiredBytes = new AtomicLong();
 
   private long index;
   private long logId;
@@ -108,7 +118,9 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
   @Override
   public long snapshotLogBytes(long configured) {
     long budget = MemoryBudget.of(replica.environment()).limitBytes();
-    return executor.isPresent() ? Math.min(configured, budget / PARTS_OF_BUDGET) : configured;
+    return executor.isPresent()
+        ? Math.max(0, Math.min(configured, budget / PARTS_OF_BUDGET) - expiredBytes.get())
+        : configured;
   }
 
   @Override
@@ -172,6 +184,7 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
         key = records.firstExpired(timeMillis)) {
       index = at.index();
       delete(at.index(), key, true);
+      expiredBytes.addAndGet(2L * (key.length + TOMBSTONE_BYTES));
     }
     settleLines();
   }
@@ -189,6 +202,7 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
 
   @Override
   public Frozen freeze() {
+    expiredBytes.set(0);
     return records.snapshot(index);
   }
 

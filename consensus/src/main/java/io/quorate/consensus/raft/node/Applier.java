@@ -200,6 +200,24 @@ public final class Applier<C, R> {
         });
   }
 
+  /** Updates {@link #stateBytes} after all work submitted before, then calls {@code then}. */
+  void measure(Runnable then) {
+    run(
+        new Work() {
+          @Override
+          public Progress run(long endNanos) {
+            stateBytes = commands.stateBytes();
+            then.run();
+            return Progress.ENDED;
+          }
+
+          @Override
+          public void refuse(RaftStoppedException why) {
+            // The state of a stopped applier does not change.
+          }
+        });
+  }
+
   /** Suspends all work until {@link #resume}, then calls {@code then}. */
   void pause(Runnable then) {
     run(

@@ -548,7 +548,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     calmUntilNanos = nowNanos() + core.calmNanos();
   }
 
-  private void countMemory() {
+  void countMemory() {
     if (!stopped) {
       memory.set(core.log().memoryBytes(), applier.stateBytes());
     }

@@ -9,6 +9,7 @@ import io.quorate.consensus.replica.OwnFrozen;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Aside;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Request;
@@ -283,6 +284,8 @@ public final class Snapshots<C, R> {
             }
           });
       journal.drop(driver.log().baseIndex());
+      // A state on disk has freed its recent changes, and no further command may follow.
+      applier.measure(() -> Aside.on(loop, driver::countMemory));
     }
     done.accept(Optional.empty());
   }
