@@ -322,6 +322,11 @@ public final class RaftClient<C, R> implements AutoCloseable {
     }
 
     @Override
+    public boolean freesMemory() {
+      return true;
+    }
+
+    @Override
     public long firstSequence() {
       return SessionNumbers.first(environment);
     }

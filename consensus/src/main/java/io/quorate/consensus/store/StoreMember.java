@@ -244,12 +244,13 @@ final class StoreMember {
         return;
       }
       RecentChanges recent = replica.recent();
-      boolean otherLog = knownLog >= 0 && replica.index() > 0 && knownLog != replica.logId();
+      // A replica without commands does not know its log, and the first index fits every log.
+      long log = replica.index() > 0 ? replica.logId() : Math.max(0, knownLog);
+      boolean otherLog = knownLog >= 0 && fromIndex > 1 && knownLog != log;
       // The caller knows no changes of the present log, so a gap is reported.
       Question.Changes changes = recent.after(otherLog ? 0 : fromIndex, filter, replica.index());
       if (last || changes.gap() > 0 || changes.more() || !changes.changes().isEmpty()) {
-        request.respond(
-            new ByteWriter().varint(replica.logId()).bytes(Question.write(changes)).toByteArray());
+        request.respond(new ByteWriter().varint(log).bytes(Question.write(changes)).toByteArray());
         onLoop(this::end);
         return;
       }

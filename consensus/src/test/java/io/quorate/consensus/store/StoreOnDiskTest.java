@@ -279,6 +279,83 @@ class StoreOnDiskTest {
   }
 
   @Test
+  void expired_keys_leave_the_heap_without_further_writes() {
+    start();
+    List<CompletableFuture<Long>> writes = new ArrayList<>();
+    for (int i = 0; i < 2_000; i++) {
+      writes.add(store(0).put(key(i) + "-".repeat(100), "v", Duration.ofMinutes(1)));
+    }
+    writes.forEach(this::await);
+    simulation.run(Duration.ofSeconds(1));
+    await(store(0).node().snapshot());
+    await(store(0).put("other", "v"));
+    simulation.run(Duration.ofSeconds(10));
+    MemoryBudget memory = MemoryBudget.of(nodes.get(0).environment());
+    long before = memory.usedBytes();
+
+    simulation.run(Duration.ofMinutes(2));
+
+    assertThat(memory.usedBytes()).isLessThan(before + 100_000);
+  }
+
+  private ConsistentStore<String, String> outside() {
+    return simulation
+        .node(
+            NodeId.of("guest"),
+            environment -> {
+              MemoryBudget.limit(environment, budget);
+              return ConsistentStore.remote(environment, "big", IDS, Codec.STRING, Codec.STRING);
+            })
+        .service();
+  }
+
+  @Test
+  void a_client_reads_from_another_member_if_the_files_of_its_own_are_damaged() {
+    start();
+    fill(0, 100);
+    simulation.run(Duration.ofSeconds(5));
+    ConsistentStore<String, String> client = outside();
+
+    // First only c is intact, then only b, whose bit is flipped back.
+    for (List<Integer> flipped : List.of(List.of(0, 1), List.of(1, 2))) {
+      for (int node : flipped) {
+        SimDisk disk = nodes.get(node).disk();
+        disk.paths().stream()
+            .filter(path -> path.contains("/run-"))
+            .forEach(path -> disk.flipBit(path, 800));
+      }
+      for (int i = 0; i < 100; i++) {
+        assertThat(await(client.get(key(i)))).isPresent();
+      }
+    }
+  }
+
+  @Test
+  void a_client_writes_while_its_own_memory_is_full() {
+    start();
+    ConsistentStore<String, String> client = outside();
+    MemoryBudget memory = MemoryBudget.of(client.environment());
+    memory.account("other data").set(memory.limitBytes());
+
+    await(client.put("key", VALUE));
+
+    assertThat(await(store(0).get("key"))).isPresent();
+  }
+
+  @Test
+  void a_watch_from_outside_reports_no_gap_before_the_first_write() {
+    start();
+    List<StoreEvent<String, String>> events = new ArrayList<>();
+    await(outside().watch(WatchOptions.all(), events::add).begun());
+    simulation.run(Duration.ofSeconds(30));
+
+    long version = await(store(0).put("key", "value"));
+    simulation.run(Duration.ofSeconds(2));
+
+    assertThat(events).containsExactly(new StoreEvent.Put<>("key", "value", version));
+  }
+
+  @Test
   void a_backup_is_that_of_a_store_in_the_heap() {
     start();
     fill(0, 1_000);

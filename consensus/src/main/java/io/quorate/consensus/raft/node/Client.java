@@ -108,10 +108,8 @@ public final class Client<C, R> {
     /** The memory for data of this process. */
     MemoryBudget budget();
 
-    /** Returns whether full memory is freed without deletions, since the state is on disk. */
-    default boolean freesMemory() {
-      return false;
-    }
+    /** Returns whether commands leave this heap again: the state is on disk or on other nodes. */
+    boolean freesMemory();
 
     /** A local problem, after a semicolon, to append to the error of a timeout; or nothing. */
     default String trouble() {

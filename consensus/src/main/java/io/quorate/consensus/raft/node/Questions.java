@@ -10,6 +10,7 @@ import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Request;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -82,7 +83,7 @@ public final class Questions {
 
   private static void respond(Request request, RaftClient.Answer answer, Throwable error) {
     Throwable cause = Failures.cause(error);
-    if (cause instanceof OperationException) {
+    if (cause instanceof OperationException || cause instanceof StorageException) {
       // Another member may be able to answer.
       request.refuse(cause.getMessage());
     } else if (cause != null) {
