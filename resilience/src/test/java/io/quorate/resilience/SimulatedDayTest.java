@@ -175,6 +175,14 @@ class SimulatedDayTest {
 
   /** Asserts that throughput has recovered 10 s after {@code nanos}, and stays so for an hour. */
   private void backAfter(String event, long nanos) {
+    backAfter(event, nanos, 0);
+  }
+
+  /** Allows {@code probesNanos} more for the first seconds: a breaker waits for its probes. */
+  private void backAfter(String event, long nanos, long probesNanos) {
+    long backNanos = nanos + 10 * SECOND + probesNanos;
+    // Counted apart, since an hour would hide a recovery that takes half a minute longer.
+    counts.add(new Count(event + ", at first", backNanos, backNanos + 10 * SECOND));
     counts.add(new Count(event, nanos + 10 * SECOND, nanos + HOUR));
   }
 
@@ -196,7 +204,7 @@ class SimulatedDayTest {
 
     at(6 * HOUR, () -> servers.forEach(server -> server.isUp = false));
     at(6 * HOUR + 2 * MINUTE, () -> servers.forEach(server -> server.isUp = true));
-    backAfter("outage", 6 * HOUR + 2 * MINUTE);
+    backAfter("outage", 6 * HOUR + 2 * MINUTE, 2 * service.medianNanos);
 
     at(9 * HOUR, () -> servers.get(0).isUp = false);
     backAfter("loss of a replica", 9 * HOUR);
@@ -229,6 +237,8 @@ class SimulatedDayTest {
                     .as("share of its time that a healthy replica was out: %s", server)
                     .isLessThan(0.01));
     assertThat(counts)
+        .filteredOn(count -> count.sent > 0)
+        .hasSizeGreaterThan(5)
         .allSatisfy(
             count ->
                 assertThat((double) count.answered / count.sent)
