@@ -203,8 +203,8 @@ final class Pipeline {
    * the service works if a repeated call succeeds. When a replica with many calls restarts, only
    * the first failures count.
    *
-   * @return the token for {@link #countFailure} if the call fails; {@link CircuitBreaker#REFUSED} if
-   *     nothing is left to count
+   * @return the token for {@link #countFailure} if the call fails; {@link CircuitBreaker#REFUSED}
+   *     if nothing is left to count
    */
   long reportFailure(long admission, Picker<?> picker, long pick, Throwable thrown) {
     if (isSuspect(picker, pick)) {
