@@ -88,7 +88,7 @@ public final class StormyGroup<S> implements AutoCloseable {
 
   /** No term has two leaders. */
   public void watchLeaders(NodeId self, RaftNode<?, ?, ?> raft) {
-    raft.onChange(
+    raft.listen(
         status -> {
           if (status.role() == Role.LEADER) {
             String other = leaders.putIfAbsent(status.term(), self.value());

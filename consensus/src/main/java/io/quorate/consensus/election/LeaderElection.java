@@ -106,7 +106,12 @@ public final class LeaderElection implements AutoCloseable {
     return seat.listen(Objects.requireNonNull(listener, "listener"));
   }
 
-  /** As {@link #listen}, for ever. */
+  /**
+   * As {@link #listen}, without a way to stop listening.
+   *
+   * @deprecated use {@link #listen}
+   */
+  @Deprecated
   public void onChange(Consumer<OptionalLong> listener) {
     listen(listener);
   }

@@ -54,9 +54,22 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
     this.machine = machine;
   }
 
-  /** Completes when this node has recovered and takes part; fails if it cannot. */
-  public CompletableFuture<Void> started() {
+  /**
+   * Completes when this node has recovered its state and takes part in the group; fails if it
+   * cannot. The group may not have a leader yet.
+   */
+  public CompletableFuture<Void> ready() {
     return Reply.of(host.environment(), driver.started.copy());
+  }
+
+  /**
+   * The former name of {@link #ready}.
+   *
+   * @deprecated use {@link #ready}
+   */
+  @Deprecated
+  public CompletableFuture<Void> started() {
+    return ready();
   }
 
   /**
@@ -112,7 +125,12 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
     return LateRegistration.on(driver.loop(), () -> driver.board().listen(listener));
   }
 
-  /** As {@link #listen}, for ever. */
+  /**
+   * As {@link #listen}, without a way to stop listening.
+   *
+   * @deprecated use {@link #listen}
+   */
+  @Deprecated
   public void onChange(Consumer<RaftStatus> listener) {
     listen(listener);
   }

@@ -202,7 +202,7 @@ public final class ReplicatedTopics extends TopicsBus {
         .whenComplete(
             (done, failure) -> {
               if (failure != null) {
-                log.info("log is not cut yet: until it is, this node cannot go back to 0.1", failure);
+                log.info("log not compacted yet, so this node cannot return to 0.1", failure);
               }
             });
   }

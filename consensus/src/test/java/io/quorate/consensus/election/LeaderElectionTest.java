@@ -99,7 +99,7 @@ class LeaderElectionTest {
     List<OptionalLong> first = new ArrayList<>();
     List<OptionalLong> late = new ArrayList<>();
     LeaderElection election = nodes.get(0).service().election();
-    election.onChange(first::add);
+    election.listen(first::add);
     simulation.run(Duration.ofMillis(1));
     SimNode<Service> leader = awaitLeader();
     while (leader != nodes.get(0)) {
@@ -107,7 +107,7 @@ class LeaderElectionTest {
       leader = awaitLeader();
     }
     simulation.run(Duration.ofSeconds(1));
-    election.onChange(late::add);
+    election.listen(late::add);
     NodeId learner = NodeId.of("learner");
     simulation.await(election.node().addLearner(learner), LIMIT);
     simulation.run(Duration.ofSeconds(1));

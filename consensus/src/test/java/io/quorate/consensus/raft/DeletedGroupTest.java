@@ -21,7 +21,7 @@ class DeletedGroupTest {
     try (CounterCluster cluster = cluster(1)) {
       cluster.add(0, 5);
       for (int i = 0; i < 3; i++) {
-        cluster.simulation.await(cluster.counter(i).started(), LIMIT);
+        cluster.simulation.await(cluster.counter(i).ready(), LIMIT);
         cluster.counter(i).close();
       }
       for (int i = 0; i < 3; i++) {

@@ -119,7 +119,7 @@ class RecoveryTest {
               .orElseThrow();
       node.disk().flipBit(snapshot, 100);
       node.restart();
-      CompletableFuture<Void> started = cluster.counter(0).started();
+      CompletableFuture<Void> started = cluster.counter(0).ready();
       cluster.simulation.runUntil(started::isDone, LIMIT);
 
       assertThat(failureOf(started))

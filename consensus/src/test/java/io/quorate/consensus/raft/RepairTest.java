@@ -54,7 +54,7 @@ class RepairTest {
       int damaged = follower(cluster);
       damageLog(cluster.nodes.get(damaged));
       cluster.nodes.get(damaged).restart();
-      CompletableFuture<Void> started = cluster.counter(damaged).started();
+      CompletableFuture<Void> started = cluster.counter(damaged).ready();
       cluster.simulation.runUntil(started::isDone, LIMIT);
 
       assertThatThrownBy(started::join)
@@ -109,7 +109,7 @@ class RepairTest {
       String snapshot = newestSnapshot(node);
       raiseVersion(node.disk(), snapshot);
       node.restart();
-      CompletableFuture<Void> started = cluster.counter(later).started();
+      CompletableFuture<Void> started = cluster.counter(later).ready();
       cluster.simulation.runUntil(started::isDone, LIMIT);
 
       assertThatThrownBy(started::join)

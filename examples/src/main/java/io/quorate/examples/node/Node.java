@@ -109,8 +109,8 @@ final class Node implements AutoCloseable {
       ConsistentStore<String, byte[]> cluster =
           opened(
               ConsistentStore.open(raft, "cluster", voters, Codec.STRING, Codec.BYTES));
-      strong.node().started().join();
-      cluster.node().started().join();
+      strong.node().ready().join();
+      cluster.node().ready().join();
       PlacementRegister register = PlacementRegister.on(cluster.item(PLACEMENT));
       this.quorum =
           opened(

@@ -60,7 +60,7 @@ final class Failover<B> implements AutoCloseable {
           CheckpointStore.open(
               environment, CheckpointOptions.in("checkpoints").withPeers(peers, 2));
       election = LeaderElection.join(raft, "master", NODES);
-      election.onChange(this::changed);
+      election.listen(this::changed);
     }
 
     private synchronized void changed(OptionalLong token) {

@@ -258,7 +258,7 @@ final class LogStructuredStore implements LocalStore {
     if (bytes > MAX_CELL_BYTES) {
       // Written it could not be read again, nor what is behind it.
       throw new RefusedException(
-          "key " + key + " and its value have " + bytes + " bytes, the most is " + MAX_CELL_BYTES);
+          "key " + key + " and its value have " + bytes + " bytes, the maximum is " + MAX_CELL_BYTES);
     }
     requireWritable(bytes);
     if (memory.isPresent() && index.get(key) == null) {

@@ -249,7 +249,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
       why +=
           "; the directory of "
               + host.environment().self()
-              + " is a copy, which has no vote until it has caught up or all voters are there";
+              + " is a copy, which has no vote until it has caught up or all voters are reachable";
     }
     return why + trouble();
   }

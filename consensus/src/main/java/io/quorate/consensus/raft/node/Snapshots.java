@@ -212,7 +212,7 @@ public final class Snapshots<C, R> {
   /** Requests a snapshot again, which is safe since nothing relies on it yet. */
   private void notStored(SnapshotId id, Throwable cause) {
     log.warn("snapshot not stored, will retry group={}", group, cause);
-    blocking("cannot remove half a snapshot", files::discardIncoming);
+    blocking("cannot remove an incomplete snapshot", files::discardIncoming);
     loop.schedule(RETRY_NANOS, () -> driver.step(new Input.ChunkStored(id, 0, driver.nowNanos())));
   }
 

@@ -96,7 +96,7 @@ record Growth(NodeId self, SortedSet<NodeId> members, Collection<NodeId> initial
    */
   void whileLeading(RaftNode<?, ?, ?> group, String failed, Supplier<CompletableFuture<?>> step) {
     if (isPlanned()) {
-      group.onChange(new Repeated(group, failed, step)::run);
+      group.listen(new Repeated(group, failed, step)::run);
     }
   }
 

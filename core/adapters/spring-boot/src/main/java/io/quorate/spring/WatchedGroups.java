@@ -11,7 +11,7 @@ final class WatchedGroups {
 
   void add(String name, RaftNode<?, ?, ?> group) {
     groups.put(name, group);
-    group.onChange(status -> listener.run());
+    group.listen(status -> listener.run());
     listener.run();
   }
 

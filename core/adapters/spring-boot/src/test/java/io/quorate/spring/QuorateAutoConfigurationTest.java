@@ -220,7 +220,7 @@ class QuorateAutoConfigurationTest {
     CompletableFuture<Void> grown = new CompletableFuture<>();
     coordination
         .node()
-        .onChange(
+        .listen(
             status -> {
               if (status.configuration().voters().size() == 3) {
                 grown.complete(null);
