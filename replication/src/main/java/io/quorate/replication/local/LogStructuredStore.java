@@ -370,8 +370,29 @@ final class LogStructuredStore implements LocalStore {
             (listed, failure) -> {
               if (failure instanceof StorageException e) {
                 indexFailed(e);
+              } else if (failure == null && lookups.isPresent()) {
+                listed.forEach(stored -> requireFile((Entry) stored));
               }
             });
+  }
+
+  /** Fails the store if a durable entry has no file, as a start with an index in memory does. */
+  private void requireFile(Entry entry) {
+    if (entry.sequence > durableSequence() || files.contains(entry.segment)) {
+      return;
+    }
+    whenFound(
+        entry.key(),
+        () -> {
+          // The segment may have been merged since the entry was listed.
+          if (!hasFailed() && !isClosing() && isAt(entry.key(), entry.segment, entry.offset)) {
+            fail(
+                new CorruptionException(
+                    files.path(entry.segment),
+                    entry.offset,
+                    "file is missing; start this node with an empty directory"));
+          }
+        });
   }
 
   @Override

@@ -82,7 +82,7 @@ final class Recovery {
       first = false;
     }
     if (index instanceof HeapIndex) {
-      // Reading all of an index on disk would take too long: a read reports the missing file.
+      // Reading all of an index on disk would take too long: listing its keys reports the file.
       index.forEach(this::requireFile);
     }
   }

@@ -169,6 +169,30 @@ class StoreOnDiskTest extends LocalStoreConformance {
   }
 
   @Test
+  void a_missing_segment_is_reported_when_the_keys_are_listed() {
+    try (Machine machine = new Machine(1)) {
+      machine.store();
+      for (int i = 0; i < 500; i++) {
+        machine.putDurably(key(i), cell(i + 1, 100));
+      }
+      machine.node.environment().storage().delete("data/segment-0000000001");
+      machine.node.kill();
+      machine.node.restart();
+      LocalStore store = machine.store();
+      List<String> failures = new ArrayList<>();
+
+      machine.onLoop(
+          () -> {
+            store.onFailure(failure -> failures.add(failure.getMessage()));
+            store.list(0, 1 << 16);
+          });
+      machine.simulation.run(SECOND);
+
+      assertThat(failures).singleElement().asString().contains("segment-0000000001", "missing");
+    }
+  }
+
+  @Test
   void keys_are_listed_by_their_hashes() {
     try (Machine machine = new Machine(2)) {
       LocalStore store = machine.store();
