@@ -34,6 +34,9 @@ record ShardLayout(
   private static final int VERSION = 1;
 
   static ShardLayout of(Collection<NodeId> nodes, ShardOptions options) {
+    if (nodes.isEmpty()) {
+      throw new IllegalArgumentException("nodes must not be empty");
+    }
     return new ShardLayout(
         1,
         true,
