@@ -9,6 +9,7 @@ import io.quorate.consensus.store.Versioned;
 import io.quorate.core.EventLoop;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -31,6 +32,9 @@ final class LockBreaker {
 
   /** An upper bound for the lengths, version and time to live of one key in a command. */
   private static final int OVERHEAD_BYTES = 48;
+
+  /** The verdicts that are read together. */
+  private static final int PAGE = 1_000;
 
   private final EventLoop loop;
   private final IntFunction<ConsistentStore<byte[], byte[]>> stores;
@@ -231,13 +235,27 @@ final class LockBreaker {
             });
   }
 
-  static boolean isCommit(Scan.Item<byte[], byte[]> verdict) {
-    return Verdict.CODEC.decode(verdict.value()).committed();
+  /** Up to a page of the commits that a replica of a shard remembers now. */
+  static CompletableFuture<List<Scan.Item<byte[], byte[]>>> commits(
+      ConsistentStore<byte[], byte[]> replica) {
+    return commits(replica, StoredKey.transactions(), new ArrayList<>());
   }
 
-  /** The verdicts that a replica of a shard has now. */
-  static CompletableFuture<Scan<byte[], byte[]>> verdicts(
-      ConsistentStore<byte[], byte[]> replica, int limit) {
-    return replica.scanPrefix(StoredKey.transactions(), limit, Read.LOCAL);
+  /** Passes over aborts, which are remembered for hours and may fill many pages. */
+  private static CompletableFuture<List<Scan.Item<byte[], byte[]>>> commits(
+      ConsistentStore<byte[], byte[]> replica, byte[] from, List<Scan.Item<byte[], byte[]>> found) {
+    return replica
+        .scan(from, StoredKey.afterTransactions(), PAGE, Read.LOCAL)
+        .thenCompose(
+            page -> {
+              page.items().stream()
+                  .filter(verdict -> Verdict.CODEC.decode(verdict.value()).committed())
+                  .forEach(found::add);
+              if (page.items().size() < PAGE || found.size() >= PAGE) {
+                return CompletableFuture.completedFuture(found);
+              }
+              byte[] last = page.items().get(PAGE - 1).key();
+              return commits(replica, Arrays.copyOf(last, last.length + 1), found);
+            });
   }
 }

@@ -51,9 +51,6 @@ final class ShardHost {
   /** The rounds between two searches for transactions without a caller. */
   private static final int VERDICT_ROUNDS = 30;
 
-  /** The transactions that are looked at together. */
-  private static final int MAX_VERDICTS = 1_000;
-
   /** The rounds without another attempt after a move or a transfer of leadership has failed. */
   private static final int PAUSE = 30;
 
@@ -303,17 +300,16 @@ final class ShardHost {
    * probably died. Reads only the local replica, so the group may rest.
    */
   private void completeOld(int shard, Replica replica) {
-    LockBreaker.verdicts(replica.store, MAX_VERDICTS)
+    LockBreaker.commits(replica.store)
         .whenCompleteAsync(
             (found, failure) -> {
               if (failure != null || closed) {
                 return;
               }
               Set<Long> before = replica.verdicts;
-              replica.verdicts =
-                  found.items().stream().map(Scan.Item::version).collect(Collectors.toSet());
-              for (Scan.Item<byte[], byte[]> verdict : found.items()) {
-                if (before.contains(verdict.version()) && LockBreaker.isCommit(verdict)) {
+              replica.verdicts = found.stream().map(Scan.Item::version).collect(Collectors.toSet());
+              for (Scan.Item<byte[], byte[]> verdict : found) {
+                if (before.contains(verdict.version())) {
                   clients
                       .complete(shard, verdict)
                       .exceptionally(

@@ -69,6 +69,11 @@ final class StoredKey {
     return transaction(new byte[0]);
   }
 
+  /** The first key after those of all transactions. */
+  static byte[] afterTransactions() {
+    return new byte[] {0, TRANSACTION + 1};
+  }
+
   private static boolean endsWith(byte[] stored, int end) {
     return stored.length >= END_BYTES
         && stored[stored.length - 2] == 0

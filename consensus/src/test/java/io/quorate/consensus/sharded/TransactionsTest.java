@@ -8,11 +8,13 @@ import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.StoreEvent;
 import io.quorate.consensus.store.StoreWatch;
+import io.quorate.consensus.store.Transaction;
 import io.quorate.consensus.store.WatchOptions;
 import io.quorate.core.Clock;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNetwork;
 import io.quorate.core.sim.SimNode;
@@ -21,6 +23,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
@@ -352,6 +355,28 @@ class TransactionsTest {
   }
 
   @Test
+  void the_commit_of_a_dead_caller_is_forgotten_behind_many_aborts() {
+    ShardLayout layout = ShardLayout.of(cluster.ids, OPTIONS);
+    ConsistentStore<byte[], byte[]> home =
+        new ShardClients(cluster.nodes.get(0).environment(), "accounts").shard(layout, 0);
+    Transaction<byte[], byte[]> verdicts = home.transaction();
+    for (int i = 0; i < 1_500; i++) {
+      verdicts.put(verdictKey(i), Verdict.CODEC.encode(Verdict.ABORTED));
+    }
+    verdicts.put(verdictKey(1_500), Verdict.CODEC.encode(new Verdict(true, new TreeMap<>())));
+    cluster.await(verdicts.commit());
+
+    cluster.simulation.run(Duration.ofSeconds(70));
+
+    assertThat(cluster.await(home.get(verdictKey(1_500)))).isEmpty();
+    assertThat(cluster.await(home.get(verdictKey(0)))).isPresent();
+  }
+
+  private static byte[] verdictKey(long number) {
+    return StoredKey.transaction(new ByteWriter().int64(0).int64(number).finish());
+  }
+
+  @Test
   void a_reader_never_misses_a_value_that_moves_between_two_keys() {
     fill(0);
     ShardLayout layout = ShardLayout.of(cluster.ids, OPTIONS);
@@ -454,14 +479,7 @@ class TransactionsTest {
     ShardClients clients = new ShardClients(cluster.nodes.get(0).environment(), "accounts");
     ShardLayout layout = ShardLayout.of(cluster.ids, OPTIONS);
     return IntStream.range(0, OPTIONS.shards())
-        .mapToLong(
-            shard ->
-                cluster
-                    .await(LockBreaker.verdicts(clients.shard(layout, shard), 100))
-                    .items()
-                    .stream()
-                    .filter(LockBreaker::isCommit)
-                    .count())
+        .mapToLong(shard -> cluster.await(LockBreaker.commits(clients.shard(layout, shard))).size())
         .sum();
   }
 
