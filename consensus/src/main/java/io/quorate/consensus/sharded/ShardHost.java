@@ -239,7 +239,12 @@ final class ShardHost {
       return;
     }
     loop.schedule(ROUND_NANOS, this::round);
-    openMissing();
+    try {
+      openMissing();
+    } catch (IllegalStateException e) {
+      // Raft may be closed before the store.
+      log.warn("shard not opened store={} reason={}", name, e.getMessage());
+    }
     rounds++;
     for (int shard : List.copyOf(replicas.keySet())) {
       Replica replica = replicas.get(shard);

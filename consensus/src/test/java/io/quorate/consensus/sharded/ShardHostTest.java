@@ -3,9 +3,11 @@ package io.quorate.consensus.sharded;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.store.StoreEvent;
 import io.quorate.consensus.store.WatchOptions;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.core.sim.SimNetwork;
 import io.quorate.core.sim.SimNode;
 import java.time.Duration;
@@ -217,6 +219,19 @@ class ShardHostTest {
 
       assertThatThrownBy(() -> cluster.await(formed))
           .hasMessageContaining("has shards on this node, but its layout is lost");
+    }
+  }
+
+  @Test
+  void raft_may_be_closed_before_the_store_while_shards_arrive() {
+    try (ShardCluster cluster = new ShardCluster(3, 4).form(3, options(8, 3))) {
+      cluster.store(0).addMember(cluster.ids.get(3), LIMIT);
+      cluster.simulation.run(Duration.ofSeconds(2));
+
+      Raft.open(cluster.nodes.get(3).environment()).close();
+      cluster.simulation.run(Duration.ofSeconds(10));
+
+      cluster.await(cluster.store(3).put("a", 1L));
     }
   }
 
