@@ -202,6 +202,15 @@ final class AgreedLayout implements Registration {
         : members.obstacle(now);
   }
 
+  /** Waits a few seconds for {@code obstacle} to be empty, or is refused with its last text. */
+  CompletableFuture<Void> await(Supplier<String> obstacle) {
+    return until(PATIENCE, () -> CompletableFuture.completedFuture(obstacle.get()))
+        .exceptionally(
+            failure -> {
+              throw new RefusedException(Failures.cause(failure).getMessage());
+            });
+  }
+
   /** Asks for an obstacle until there is none, or fails with the last one. */
   private CompletableFuture<Void> until(
       Duration patience, Supplier<CompletableFuture<String>> obstacle) {

@@ -140,11 +140,16 @@ final class ShardClients {
     unused.forEach(client -> client.store.close());
   }
 
-  /** Completes when all shards answer. */
+  /** Completes when a shard has answered a read, and fails after the time for one operation. */
+  CompletableFuture<?> ask(ShardLayout layout, int shard) {
+    return shard(layout, shard).get(StoredKey.transactions());
+  }
+
+  /** As {@link #ask}, for all shards. */
   CompletableFuture<Void> ready(ShardLayout layout) {
-    List<CompletableFuture<Void>> all = new ArrayList<>();
+    List<CompletableFuture<?>> all = new ArrayList<>();
     for (int shard = 0; shard < layout.shards(); shard++) {
-      all.add(shard(layout, shard).ready());
+      all.add(ask(layout, shard));
     }
     return CompletableFuture.allOf(all.toArray(CompletableFuture[]::new));
   }

@@ -23,6 +23,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -70,6 +71,7 @@ final class ShardHost {
   private int moves;
   private int rounds;
   private boolean closed;
+  private volatile String backlog = "the shards of this node are not open yet";
 
   /** The work that needs access to shards on other nodes. */
   interface Clients {
@@ -96,6 +98,10 @@ final class ShardHost {
     /** True until this node has the data of a shard that it receives from others. */
     boolean receiving;
 
+    /** The commit index in the last round; the largest number if this node was no voter then. */
+    long committedBefore = Long.MAX_VALUE;
+
+    boolean caughtUp;
     boolean busy;
     int pause;
 
@@ -249,6 +255,7 @@ final class ShardHost {
     for (int shard : List.copyOf(replicas.keySet())) {
       Replica replica = replicas.get(shard);
       RaftStatus status = replica.store.node().status();
+      noteProgress(replica, status);
       if (status.role() == Role.LEADER && rounds % VERDICT_ROUNDS == 0) {
         completeOld(shard, replica);
       }
@@ -261,6 +268,30 @@ final class ShardHost {
         leave(shard, replica);
       }
     }
+    long behind =
+        IntStream.range(0, layout.shards())
+            .filter(shard -> layout.owners(shard).contains(raft.self()))
+            .filter(shard -> !replicas.containsKey(shard) || !replicas.get(shard).caughtUp)
+            .count();
+    backlog = behind == 0 ? "" : behind + " shards have not caught up on this node";
+  }
+
+  /**
+   * A voter has caught up once it has applied what was committed a round ago. By then, the leader
+   * has given a member with a new disk its vote back.
+   */
+  private void noteProgress(Replica replica, RaftStatus status) {
+    boolean follows =
+        status.leader().isPresent()
+            && !status.configuration().isJoint()
+            && !isWithoutSelf(status.configuration().voters());
+    replica.caughtUp |= follows && status.appliedIndex() >= replica.committedBefore;
+    replica.committedBefore = follows ? status.commitIndex() : Long.MAX_VALUE;
+  }
+
+  /** The reason why this node does not have all its shards yet; empty if it has. Thread-safe. */
+  String backlog() {
+    return backlog;
   }
 
   private void lead(int shard, Replica replica, RaftStatus status) {
@@ -282,7 +313,8 @@ final class ShardHost {
                     loop));
       }
     } else if (shard == 0 && layout.forming()) {
-      begin(replica, clients.endForming(layout));
+      // Each attempt waits for a few seconds, so the next one needs no pause.
+      begin(replica, clients.endForming(layout).exceptionally(notYet -> null));
     } else if (!owners.get(0).equals(raft.self())) {
       begin(replica, node.transferTo(owners.get(0)));
     }

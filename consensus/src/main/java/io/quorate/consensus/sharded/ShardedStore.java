@@ -164,11 +164,17 @@ public final class ShardedStore<K, V> implements AutoCloseable {
   }
 
   /**
-   * Completes when all shards answer this node. Fails with the reason if they do not within a few
-   * seconds, for example because the store is not formed.
+   * Completes when all shards answer this node, and its own replicas have caught up. Fails with the
+   * reason if that takes more than a few seconds, for example because the store is not formed. Wait
+   * for success before you restart the next node or replace its disk.
    */
   public CompletableFuture<Void> ready() {
-    return Reply.of(environment, layout.known().thenCompose(clients::ready));
+    return Reply.of(
+        environment,
+        layout
+            .known()
+            .thenCompose(clients::ready)
+            .thenCompose(answered -> layout.await(() -> host.map(ShardHost::backlog).orElse(""))));
   }
 
   /** As {@link ConsistentStore#get(Object)}. */
@@ -411,7 +417,7 @@ public final class ShardedStore<K, V> implements AutoCloseable {
     @Override
     public void wake(int shard) {
       // A failure needs no handling: the host opens an empty replica again later.
-      CompletableFuture.completedFuture(shard).thenCompose(number -> shard(number).ready());
+      CompletableFuture.completedFuture(shard).thenCompose(number -> clients.ask(now(), number));
     }
 
     @Override

@@ -223,6 +223,40 @@ class ShardHostTest {
   }
 
   @Test
+  void all_disks_can_be_replaced_one_after_another_once_each_node_is_ready() {
+    try (ShardCluster cluster = new ShardCluster(3, 6)) {
+      form(cluster, 3, 6, options(16, 3));
+      LongStream.range(0, 40).forEach(i -> cluster.await(cluster.store(0).put("key-" + i, i)));
+
+      for (int node = 3; node < 6; node++) {
+        cluster.nodes.get(node).crash();
+        cluster.nodes.get(node).wipe();
+        cluster.nodes.get(node).restart();
+        ShardedStore<String, Long> store = cluster.store(node);
+        assertThatThrownBy(() -> cluster.await(store.ready()))
+            .hasCauseInstanceOf(RefusedException.class)
+            .hasMessageContaining("shards have not caught up on this node");
+        while (cluster.await(store.ready().handle((ready, failure) -> failure != null))) {
+          assertThat(Duration.ofNanos(cluster.simulation.nowNanos())).isLessThan(LIMIT);
+        }
+      }
+
+      assertThat(cluster.await(cluster.store(0).forEach(item -> {}))).isEqualTo(40);
+    }
+  }
+
+  @Test
+  void a_store_with_a_dead_shard_is_not_ready_and_names_it() {
+    try (ShardCluster cluster = new ShardCluster(3, 4)) {
+      form(cluster, 3, 4, options(2, 1));
+      cluster.nodes.get(3).crash();
+
+      assertThatThrownBy(() -> cluster.await(cluster.store(0).ready()))
+          .hasMessageContaining("no member of group accounts.0 among [n3]");
+    }
+  }
+
+  @Test
   void raft_may_be_closed_before_the_store_while_shards_arrive() {
     try (ShardCluster cluster = new ShardCluster(3, 4).form(3, options(8, 3))) {
       cluster.store(0).addMember(cluster.ids.get(3), LIMIT);
