@@ -154,13 +154,12 @@ public final class ShardedStore<K, V> implements AutoCloseable {
   public CompletableFuture<Void> form(
       Collection<NodeId> nodes, ShardOptions options, Duration patience) {
     ShardLayout first = ShardLayout.of(nodes, options);
-    Spans.requirePositive("patience", patience);
+    Duration limit = Spans.requirePositive("patience", patience);
     return Reply.of(
         environment,
         host.map(ShardHost::hasData)
             .orElse(CompletableFuture.completedFuture(false))
-            .thenCompose(
-                hasData -> hasData ? layout.refuseToForm() : layout.form(first, patience)));
+            .thenCompose(hasData -> hasData ? layout.refuseToForm() : layout.form(first, limit)));
   }
 
   /**

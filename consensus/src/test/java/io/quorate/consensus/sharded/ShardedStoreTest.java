@@ -18,6 +18,7 @@ import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -206,6 +207,13 @@ class ShardedStoreTest {
 
     assertThat(pages.values().stream().mapToInt(Integer::intValue).sum()).isEqualTo(100);
     assertThat(pages.values()).allMatch(items -> items <= 16);
+  }
+
+  @Test
+  void a_store_may_be_formed_with_endless_patience() {
+    await(store(0).form(ids.subList(0, 1), OPTIONS, ChronoUnit.FOREVER.getDuration()));
+
+    assertThat(store(0).members()).hasSize(1);
   }
 
   @Test
