@@ -29,6 +29,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A strongly consistent map whose size and speed grow with the number of nodes. Its keys are spread
@@ -41,6 +43,8 @@ import java.util.function.UnaryOperator;
  * <p>Thread-safe. Futures complete and fail as those of {@link ConsistentStore} do.
  */
 public final class ShardedStore<K, V> implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(ShardedStore.class);
+
   static final String LOOP = "sharded-stores";
 
   /** Leaves room for the number of a shard in the name of its group. */
@@ -415,8 +419,13 @@ public final class ShardedStore<K, V> implements AutoCloseable {
   private final class Work implements ShardHost.Clients {
     @Override
     public void wake(int shard) {
-      // A failure needs no handling: the host opens an empty replica again later.
-      CompletableFuture.completedFuture(shard).thenCompose(number -> clients.ask(now(), number));
+      CompletableFuture.completedFuture(shard)
+          .thenCompose(number -> clients.ask(now(), number))
+          .exceptionally(
+              failure -> {
+                log.debug("shard not woken store={} shard={}", name, shard, failure);
+                return null;
+              });
     }
 
     @Override
