@@ -24,6 +24,11 @@ final class GroupMembers implements NodeList.Component {
     this.running = running;
   }
 
+  /** Returns whether this node's part in the group has stopped, so that it cannot change it. */
+  boolean isStopped() {
+    return group.failure().isPresent();
+  }
+
   /** Returns whether more of {@code nodes} should vote. */
   boolean lacksVoters(SortedSet<NodeId> nodes) {
     int present = group.status().configuration().voters().size();

@@ -51,6 +51,9 @@ final class ListDriver {
   /** Rounds between two attempts to find voters for groups that have too few. */
   private static final int VOTER_ROUNDS = 15;
 
+  /** Limits the changes of the leader if a group has stopped on all nodes. */
+  private static final int ATTEMPTS_BEFORE_HANDOVER = 10;
+
   private static final int MIN_VOTERS = 3;
   private static final int MAX_ITEMS = 10;
 
@@ -72,6 +75,7 @@ final class ListDriver {
   private volatile boolean closed;
   private boolean reading;
   private int roundsSinceVoters;
+  private int attemptsWhileStopped;
 
   ListDriver(ConsistentStore<String, Listing> store, RaftNode<?, ?, ?> group, EventLoop loop) {
     this.store = store;
@@ -273,15 +277,24 @@ final class ListDriver {
     }
 
     CompletableFuture<?> run() {
-      if (nodes.contains(environment.self())) {
+      // After a failure, this node could not repeat the change of a group that it has left.
+      if (nodes.contains(environment.self()) && !isUnable()) {
         return changeAll();
       }
-      // After a failure, this node could not repeat the change of a group that it has left.
       List<NodeId> heirs = new ArrayList<>(group.status().configuration().voters());
       heirs.retainAll(nodes);
+      heirs.remove(environment.self());
       return running
           .first(1, heirs)
           .thenCompose(heir -> heir.isEmpty() ? changeAll() : group.transferTo(heir.get(0)));
+    }
+
+    /** Returns true from time to time while this node's part in one of the groups has stopped. */
+    private boolean isUnable() {
+      return !before.covers(wanted.number(), chosen.keySet())
+          && chosen.values().stream()
+              .anyMatch(each -> each instanceof GroupMembers some && some.isStopped())
+          && ++attemptsWhileStopped % ATTEMPTS_BEFORE_HANDOVER == 0;
     }
 
     private CompletableFuture<Void> changeAll() {

@@ -138,7 +138,8 @@ public final class NodeList implements AutoCloseable {
   }
 
   /**
-   * Adds {@code node}, once it runs and has opened {@link Coordination}.
+   * Adds {@code node}, once it runs and has opened {@link Coordination}. A new node can add itself
+   * through the list of {@link Coordination#remote}.
    *
    * @param patience the time after which the future fails. If the node does not answer, nothing has
    *     changed. Otherwise, the failure has the reason why a component does not follow, and the

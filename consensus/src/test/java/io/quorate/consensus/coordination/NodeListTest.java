@@ -467,4 +467,26 @@ class NodeListTest {
 
     assertThat(await(restored.nodes().current())).containsExactlyElementsOf(others);
   }
+
+  @Test
+  void another_node_completes_a_change_if_a_group_has_stopped_on_the_leader() {
+    start(4);
+    await(list(0).add(ids.get(0), LIMIT));
+    int leader = leader();
+    nodes.get(leader).service().events().close();
+
+    await(list((leader + 1) % 3).add(ids.get(3), Duration.ofSeconds(30)));
+  }
+
+  @Test
+  void a_new_node_adds_itself_from_outside() {
+    start(4);
+
+    try (Coordination outside =
+        Coordination.remote(nodes.get(3).environment(), ids.subList(0, 3))) {
+      await(outside.nodes().add(ids.get(3), LIMIT));
+    }
+
+    await(nodes.get(3).service().events().put("key", "value"));
+  }
 }
