@@ -21,8 +21,11 @@ final class GroupClock {
   /** A smaller change of the wall clock is left to the next regular entry. */
   private static final long STEP_MILLIS = 100;
 
-  /** The other members' clocks are often set a little later. */
-  private static final long AFTER_STEP_NANOS = TimeUnit.SECONDS.toNanos(5);
+  /** A greater difference between the two middle clocks means that one of them is wrong. */
+  private static final long DOUBT_MILLIS = 2_000;
+
+  /** The interval while other clocks may be set as well, or a missing clock would decide. */
+  private static final long SOON_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   private final RaftBroker broker;
   private final Releases releases;
@@ -47,21 +50,32 @@ final class GroupClock {
     }
     toldTerm = term;
     toldOffsetMillis = offsetMillis;
-    tellAgainNanos = nowNanos + (stepped ? AFTER_STEP_NANOS : INTERVAL_NANOS);
+    tellAgainNanos = nowNanos + (stepped ? SOON_NANOS : INTERVAL_NANOS);
     tell()
         .whenComplete(
-            (told, failure) -> {
+            (clocks, failure) -> {
               if (failure != null) {
                 tellAgainNanos = nowNanos + RETRY_NANOS;
+              } else if (isDoubtful(clocks)) {
+                tellAgainNanos = nowNanos + SOON_NANOS;
               }
             });
   }
 
-  /** Logs the present time. */
-  CompletableFuture<?> tell() {
+  /** Logs the present time; returns the clocks that have answered. */
+  CompletableFuture<List<Long>> tell() {
     return releases
         .clocks()
-        .thenCompose(clocks -> broker.submitNow(new BrokerCommand.Clock(median(clocks))));
+        .thenCompose(
+            clocks ->
+                broker
+                    .submitNow(new BrokerCommand.Clock(median(clocks)))
+                    .thenApply(done -> clocks));
+  }
+
+  private static boolean isDoubtful(List<Long> clocks) {
+    long later = clocks.stream().sorted().toList().get(clocks.size() / 2);
+    return later - median(clocks) > DOUBT_MILLIS;
   }
 
   /** The median; the earlier of the two middle ones, since no message may be delivered early. */

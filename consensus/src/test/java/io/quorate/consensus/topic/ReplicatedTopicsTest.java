@@ -444,4 +444,23 @@ class ReplicatedTopicsTest {
     nodes.forEach(node -> node.clock().jumpWall(Duration.ofMinutes(10)));
     simulation.runUntil(() -> !received.isEmpty(), Duration.ofSeconds(1));
   }
+
+  @Test
+  void a_clock_that_is_behind_delays_messages_only_while_a_member_is_down() {
+    start(RaftOptions.defaults());
+    await(topics(0).create("t", TopicOptions.of(TopicKind.DURABLE)));
+    int former = leader();
+    int other = (former + 1) % 3;
+    List<Delivery> received = new ArrayList<>();
+    await(topics(other).subscribe("t", SubscribeOptions.group("g"), received::add));
+    Instant soon = Instant.ofEpochMilli(nodes.get(other).clock().wallMillis()).plusSeconds(20);
+    await(topics(other).publish("t", Message.of("later").withDeliverAt(soon)));
+    nodes.get((former + 2) % 3).clock().jumpWall(Duration.ofHours(-1));
+
+    nodes.get(former).crash();
+    simulation.run(Duration.ofSeconds(10));
+    nodes.get(former).restart();
+
+    simulation.runUntil(() -> !received.isEmpty(), Duration.ofSeconds(15));
+  }
 }
