@@ -136,6 +136,20 @@ class DurableBusTest extends SimulatedBusConformance {
         .isBetween(soon.toEpochMilli(), soon.plusSeconds(5).toEpochMilli());
   }
 
+  @Test
+  void a_message_for_later_is_not_early_when_the_clock_is_set_back() {
+    await(bus(0).create("t", TopicOptions.of(TopicKind.DURABLE).withPartitions(1)));
+    Inbox inbox = reread();
+    Instant soon = Instant.ofEpochMilli(host.clock().wallMillis()).plusSeconds(10);
+    publishUntilStored(Message.of("reminder").withDeliverAt(soon));
+
+    host.clock().jumpWall(Duration.ofSeconds(-20));
+    until(() -> inbox.texts().contains("reminder"));
+
+    assertThat(host.clock().wallMillis())
+        .isBetween(soon.toEpochMilli(), soon.plusSeconds(1).toEpochMilli());
+  }
+
   private void publishUntilStored(String text) {
     publishUntilStored(Message.of(text).withKey("key"));
   }

@@ -49,7 +49,11 @@ public final class LocalBroker implements Broker {
   /** The time that applied commands may take to become durable once the broker is closed. */
   private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  private static final long CLOCK_NANOS = TimeUnit.HOURS.toNanos(1);
+  /** The time between two checks of the wall clock, once there are messages for later. */
+  private static final long CLOCK_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  /** A smaller change of the wall clock is not passed to the core. */
+  private static final long CLOCK_STEP_MILLIS = 20;
 
   /** The most that the time of the journal advances while no broker is running. */
   private static final long MAX_PAUSE_MILLIS = TimeUnit.HOURS.toMillis(1);
@@ -94,7 +98,7 @@ public final class LocalBroker implements Broker {
   private final Deque<Held> held = new ArrayDeque<>();
 
   /** True once messages for later have their wall time. */
-  private final AtomicBoolean knowsWallTime;
+  private final AtomicBoolean knowsWallTime = new AtomicBoolean();
 
   /** True if no command is taken any more; those before go their way. */
   private volatile boolean closing;
@@ -117,7 +121,6 @@ public final class LocalBroker implements Broker {
     long wallMillis = environment.clock().wallMillis();
     this.startMillis = startMillis(core.nowMillis(), wallMillis);
     this.startOffsetMillis = wallMillis - startMillis;
-    this.knowsWallTime = new AtomicBoolean(startOffsetMillis == 0);
     Metrics metrics = environment.metrics();
     metrics.describe("broker_waiting_commands", "Commands waiting for the broker.");
     metrics.gauge("broker_waiting_commands", waiting::get, "broker", name);
@@ -127,7 +130,12 @@ public final class LocalBroker implements Broker {
     this.messages = MemoryBudget.of(environment).account("messages of topics");
     messages.set(core.heapBytes());
     loop.schedule(GroupLags.INTERVAL_NANOS, this::tellLags);
-    loop.execute(this::setClock);
+    loop.execute(
+        () -> {
+          if (core.level() > 1) {
+            followClock();
+          }
+        });
     Registration registration =
         environment.onClose(
             () -> {
@@ -144,14 +152,26 @@ public final class LocalBroker implements Broker {
   }
 
   /** Messages for later need the wall time, which may be corrected while this broker is running. */
-  private void setClock() {
-    if (closed) {
-      return;
+  private void followClock() {
+    if (knowsWallTime.compareAndSet(false, true)) {
+      submitNow(new BrokerCommand.Clock(environment.clock().wallMillis()));
+      Aside.on(loop, this::checkClockLater);
     }
-    if (core.level() > 1) {
-      submit(new BrokerCommand.Clock(environment.clock().wallMillis()));
+  }
+
+  private void checkClockLater() {
+    if (!closed) {
+      Aside.after(loop, CLOCK_NANOS, this::checkClock);
     }
-    loop.schedule(CLOCK_NANOS, this::setClock);
+  }
+
+  private void checkClock() {
+    long wallMillis = environment.clock().wallMillis();
+    long believedMillis = core.wallMillis() - core.nowMillis() + nowMillis();
+    if (Math.abs(wallMillis - believedMillis) > CLOCK_STEP_MILLIS) {
+      submitNow(new BrokerCommand.Clock(wallMillis));
+    }
+    checkClockLater();
   }
 
   private void tellLags() {
@@ -177,8 +197,8 @@ public final class LocalBroker implements Broker {
       future.completeExceptionally(new RefusedException("broker is closed"));
       return future;
     }
-    if (command instanceof BrokerCommand.Schedule && knowsWallTime.compareAndSet(false, true)) {
-      submitNow(new BrokerCommand.Clock(environment.clock().wallMillis()));
+    if (command instanceof BrokerCommand.Schedule) {
+      followClock();
     }
     if (waiting.incrementAndGet() > MAX_WAITING) {
       waiting.decrementAndGet();
