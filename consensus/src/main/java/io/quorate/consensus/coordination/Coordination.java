@@ -183,6 +183,9 @@ public final class Coordination implements AutoCloseable {
    * process dies during the run, or is cut off from the others for ten seconds, another one repeats
    * it. A run that throws has ended, and is logged.
    *
+   * <p>The clock that is furthest ahead starts the run: one that is a day ahead takes tomorrow's
+   * run early.
+   *
    * <p>If a change to daylight saving time skips {@code time}, the run is later by the skipped
    * period; if the time occurs twice, the first one counts.
    *

@@ -179,17 +179,14 @@ public final class NodeList implements AutoCloseable {
     group.ifPresent(own -> staying.addAll(own.status().configuration().members()));
     staying.removeAll(leaving);
     if (group.isEmpty() || staying.isEmpty() || !leaving.contains(environment.self())) {
-      return Reply.of(environment, new Call(joining, leaving, patience).run());
+      return new Call(joining, leaving, patience).run();
     }
     // A node that has left the group cannot read the progress as a member.
     staying.add(environment.self());
     Coordination outside = Coordination.remote(environment, staying);
-    return Reply.of(
-        environment,
-        outside
-            .nodes()
-            .change(joining, leaving, patience)
-            .whenComplete((done, failure) -> outside.close()));
+    CompletableFuture<Void> changed = outside.nodes().change(joining, leaving, patience);
+    changed.whenComplete((done, failure) -> outside.close());
+    return changed;
   }
 
   /** One call that changes the list. Its steps run one after another. */
@@ -198,6 +195,8 @@ public final class NodeList implements AutoCloseable {
     private final List<NodeId> leaving;
     private final Duration patience;
     private final long deadlineNanos;
+
+    private final Reply<Void> reply = new Reply<>(store.environment());
 
     /** True once the list may contain the change. */
     private volatile boolean written;
@@ -210,7 +209,7 @@ public final class NodeList implements AutoCloseable {
     }
 
     CompletableFuture<Void> run() {
-      return repeat(() -> listing(deadlineNanos))
+      repeat(() -> listing(deadlineNanos))
           .thenCompose(found -> check(found.value().nodes()))
           .thenCompose(checked -> repeat(this::write))
           .thenCompose(
@@ -219,7 +218,9 @@ public final class NodeList implements AutoCloseable {
                       ? repeat(() -> requireFollowed(number.get()))
                       : CompletableFuture.failedFuture(
                           new RefusedException("the last node cannot be removed")))
-          .exceptionally(failure -> failed(Failures.cause(failure)));
+          .exceptionally(failure -> failed(Failures.cause(failure)))
+          .whenComplete(reply::settle);
+      return reply;
     }
 
     /** Repeats {@code step} after failures, until the deadline. */
@@ -230,6 +231,10 @@ public final class NodeList implements AutoCloseable {
     }
 
     private <T> void attempt(Supplier<CompletableFuture<T>> step, CompletableFuture<T> result) {
+      if (reply.isDone()) {
+        // The caller has cancelled the call.
+        return;
+      }
       step.get()
           .whenComplete(
               (value, failure) -> {
@@ -322,8 +327,8 @@ public final class NodeList implements AutoCloseable {
         throw new CompletionException(cause);
       }
       throw new IndeterminateException(
-          "the components do not use the new nodes within "
-              + patience
+          "the components do not use the new nodes"
+              + (nowNanos() - deadlineNanos > 0 ? " within " + patience : " yet")
               + ", and continue to change: "
               + cause.getMessage(),
           cause);

@@ -489,4 +489,17 @@ class NodeListTest {
 
     await(nodes.get(3).service().events().put("key", "value"));
   }
+
+  @Test
+  void a_node_is_not_added_after_its_caller_has_cancelled() {
+    start(3);
+    CompletableFuture<Void> added = list(0).add(ids.get(3), LIMIT);
+    simulation.run(Duration.ofSeconds(3));
+
+    added.cancel(false);
+    start(4);
+    simulation.run(Duration.ofSeconds(5));
+
+    assertThat(await(list(0).current())).hasSize(3);
+  }
 }
