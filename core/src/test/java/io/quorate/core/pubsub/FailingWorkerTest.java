@@ -164,4 +164,19 @@ class FailingWorkerTest {
 
     assertThat(begun).hasSize(10);
   }
+
+  @Test
+  void a_failing_worker_stays_if_it_is_the_only_member_for_another_topic() {
+    sim.await(bus.create("jobs", TopicOptions.of(TopicKind.DURABLE)), LIMIT);
+    sim.await(bus.create("mail", TopicOptions.of(TopicKind.DURABLE)), LIMIT);
+    SubscribeOptions group = SubscribeOptions.group("workers");
+    sim.await(bus.subscribe("*", group, new Worker(false)), LIMIT);
+    subscribe(true, group);
+
+    publish(0, 8);
+    sim.run(Duration.ofMillis(1_500));
+
+    TopicStatus mail = sim.await(bus.topics("mail"), LIMIT).get(0);
+    assertThat(mail.groups().get("workers").members()).isOne();
+  }
 }

@@ -83,7 +83,6 @@ final class FailingMember {
     } else if (settlement.verdict() == Verdict.NACK
         && delivery.comesAgain()
         && subscription.isCurrent(delivery.effect())) {
-      String topic = delivery.topic();
       long pauseNanos = failed(delivery, bus.nowNanos());
       if (pauseNanos > 0) {
         log.warn(
@@ -93,9 +92,9 @@ final class FailingMember {
             subscription.group().orElse(""),
             TimeUnit.NANOSECONDS.toMillis(pauseNanos),
             settlement.reason());
-        bus.onLoop(() -> leave(topic, pauseNanos));
+        bus.onLoop(() -> leave(pauseNanos));
       } else {
-        askForOthers(topic);
+        askForOthers(delivery.topic());
       }
     }
   }
@@ -108,7 +107,7 @@ final class FailingMember {
       }
       asking = true;
     }
-    members(topic)
+    members()
         .whenComplete(
             (members, failure) -> {
               if (failure == null) {
@@ -130,33 +129,35 @@ final class FailingMember {
     }
   }
 
-  private CompletableFuture<Integer> members(String topic) {
+  /** The lowest number of members that the group has in a topic of the subscription. */
+  private CompletableFuture<Integer> members() {
     String group = subscription.group().orElseThrow();
-    return bus.topics(topic)
+    return bus.topics(subscription.pattern.toString())
         .thenApply(
             found ->
                 found.stream()
                     .filter(each -> each.groups().containsKey(group))
                     .mapToInt(each -> each.groups().get(group).members())
-                    .sum());
+                    .min()
+                    .orElse(0));
   }
 
   /** On the loop. */
-  private void leave(String topic, long pauseNanos) {
+  private void leave(long pauseNanos) {
     if (bus.subscriptions().leaveGroup(subscription)) {
       long number = subscription.number;
       loop.schedule(pauseNanos, () -> bus.subscriptions().rejoin(subscription, number));
-      returnIfLast(topic, number);
+      returnIfLast(number);
     }
   }
 
   /** On the loop: ends the pause early once the group has no other member. */
-  private void returnIfLast(String topic, long number) {
+  private void returnIfLast(long number) {
     loop.schedule(
         LOOK_NANOS,
         () -> {
           if (away && subscription.number == number && subscription.isKnown()) {
-            members(topic)
+            members()
                 .whenComplete(
                     (members, failure) ->
                         bus.onLoop(
@@ -164,7 +165,7 @@ final class FailingMember {
                               if (failure == null && members == 0) {
                                 bus.subscriptions().rejoin(subscription, number);
                               } else {
-                                returnIfLast(topic, number);
+                                returnIfLast(number);
                               }
                             }));
           }
