@@ -144,7 +144,7 @@ public final class NodeList implements AutoCloseable {
    * @param patience the time after which the future fails. If the node does not answer, nothing has
    *     changed. Otherwise, the failure has the reason why a component does not follow, and the
    *     components still continue to change
-   * @return completes when all components use the node
+   * @return completes when all components use the node, and the node still runs
    */
   public CompletableFuture<Void> add(NodeId node, Duration patience) {
     return change(List.of(node), List.of(), patience);
@@ -218,6 +218,7 @@ public final class NodeList implements AutoCloseable {
                       ? repeat(() -> requireFollowed(number.get()))
                       : CompletableFuture.failedFuture(
                           new RefusedException("the last node cannot be removed")))
+          .thenCompose(followed -> repeat(this::requireRunning))
           .exceptionally(failure -> failed(Failures.cause(failure)))
           .whenComplete(reply::settle);
       return reply;
@@ -319,6 +320,23 @@ public final class NodeList implements AutoCloseable {
                                   .map(last -> last.value().problem())
                                   .orElseGet(() -> delayOf(followed, number, names)));
                         });
+              });
+    }
+
+    /** A new node that has died meanwhile does not vote, so the caller must not rely on it. */
+    private CompletableFuture<Void> requireRunning() {
+      if (joining.isEmpty()) {
+        return CompletableFuture.completedFuture(null);
+      }
+      return running
+          .ask(joining.get(0))
+          .handle(
+              (answer, failure) -> {
+                if (failure != null) {
+                  throw new RefusedException(
+                      "node " + joining.get(0) + " is listed, but does not answer", failure);
+                }
+                return null;
               });
     }
 

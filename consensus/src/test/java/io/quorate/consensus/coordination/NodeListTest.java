@@ -502,4 +502,18 @@ class NodeListTest {
 
     assertThat(await(list(0).current())).hasSize(3);
   }
+
+  @Test
+  void a_replacement_fails_if_the_successor_dies_meanwhile() {
+    start(4);
+    await(list(0).add(ids.get(0), LIMIT));
+    firstComponent =
+        now -> {
+          simulation.at(Duration.ofMillis(1), nodes.get(3)::crash);
+          return CompletableFuture.completedFuture(null);
+        };
+
+    assertThatThrownBy(() -> await(list(0).replace(ids.get(2), ids.get(3), Duration.ofSeconds(20))))
+        .hasMessageContaining("node n3 is listed, but does not answer");
+  }
 }
