@@ -37,8 +37,11 @@ final class JointRequests {
   /** False until it was tried. */
   private volatile boolean agree;
 
-  /** True once this is certain: tried with different requests, or disproved. */
+  /** True once it was tried with different requests, or disproved. */
   private volatile boolean proven;
+
+  /** Requests may agree by accident, so the trial is repeated for batch 2, 4, 8 and so on. */
+  private long batches;
 
   JointRequests(UnaryOperator<Tensors> model) {
     this.model = model;
@@ -56,7 +59,7 @@ final class JointRequests {
           left.size() > 1 && consistsOfRows(first) && (agree || !proven)
               ? left.stream().filter(i -> isAlike(first, requests.get(i))).toList()
               : List.of(left.get(0));
-      if (alike.size() > 1 && !proven) {
+      if (alike.size() > 1 && (Long.bitCount(++batches) == 1 || !proven)) {
         tryTogether(alike.stream().map(requests::get).toList());
         alike = agree ? alike : alike.subList(0, 1);
       }
@@ -155,8 +158,8 @@ final class JointRequests {
           && haveRows(bAlone, b.rows())
           && isLike(aAlone, rows(both, 0, a.rows()))
           && isLike(bAlone, rows(both, a.rows(), b.rows()))
-          && ignoresOtherRows(input, both, 0)
-          && ignoresOtherRows(input, both, input.rows() - 1);
+          && ignoresOtherRows(input, both, 0, OUTLIER)
+          && ignoresOtherRows(input, both, input.rows() - 1, -OUTLIER);
     } catch (IllegalArgumentException e) {
       // A traced model may declare any number of rows, and still work for one number only.
       log.debug("requests cannot be computed together", e);
@@ -169,11 +172,11 @@ final class JointRequests {
    * outliers for floats. The shapes stay the same, so no bit may change. This finds influences that
    * are smaller than rounding errors among ordinary requests.
    */
-  private boolean ignoresOtherRows(Tensors input, Tensors output, int row) {
+  private boolean ignoresOtherRows(Tensors input, Tensors output, int row, float factor) {
     Tensors changed = copies(input, row, input.rows());
     Tensors answer;
     try {
-      answer = model.apply(withOutliersBeside(row, changed));
+      answer = model.apply(withOutliersBeside(row, changed, factor));
     } catch (IllegalArgumentException e) {
       // The model may use a float as an index.
       answer = model.apply(changed);
@@ -182,13 +185,13 @@ final class JointRequests {
         && haveEqualValues(rows(output, row, 1), rows(answer, row, 1));
   }
 
-  private static Tensors withOutliersBeside(int row, Tensors input) {
+  private static Tensors withOutliersBeside(int row, Tensors input, float factor) {
     Tensors copy = rows(input, 0, input.rows());
     for (Tensor tensor : copy.byName().values()) {
       if (tensor.values() instanceof float[] values) {
         int width = values.length / tensor.rows();
         for (int i = 0; i < values.length; i++) {
-          values[i] = i / width == row ? values[i] : OUTLIER * (Math.abs(values[i]) + 1);
+          values[i] = i / width == row ? values[i] : factor * (Math.abs(values[i]) + 1);
         }
       }
     }

@@ -54,6 +54,9 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     this.bytes = bytes;
     this.inputs = tensors("input", session.getInputInfo().values());
     this.outputs = tensors("output", session.getOutputInfo().values());
+    if (inputs.isEmpty()) {
+      throw new IllegalArgumentException("it has no inputs.");
+    }
     inputs.forEach(OrtTensors::requireCreatable);
     long rows = rowsOf(inputs.values().iterator().next());
     boolean alike =

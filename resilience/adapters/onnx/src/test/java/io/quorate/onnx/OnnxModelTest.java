@@ -335,6 +335,7 @@ class OnnxModelTest {
               return input;
             });
     together.predict(List.of(row(1, 2), row(3, 4)));
+    together.predict(List.of(row(5, 6), row(7, 8)));
     rows.clear();
 
     together.predict(List.of(row(1, 2), row(3, 4), row(5), row(6, 7)));
@@ -353,5 +354,27 @@ class OnnxModelTest {
 
     assertThatThrownBy(() -> OnnxModel.open(model(graph)))
         .hasMessageContaining("input x has unsigned");
+  }
+
+  @Test
+  void requests_that_agree_by_accident_do_not_end_the_trials() {
+    Protobuf graph =
+        new Protobuf()
+            .message(1, node("ReduceMax", List.of("x"), "most"))
+            .message(1, node("Sub", List.of("x", "most"), "y"))
+            .text(2, "shifted")
+            .message(11, value("x", INT64, ANY, 2))
+            .message(12, value("y", INT64, ANY, 2));
+    try (OnnxModel model = OnnxModel.open(model(graph))) {
+      model.predict(List.of(tokens(0, 1), tokens(1, 0)));
+
+      Tensors answer = model.predict(List.of(tokens(0, 1), tokens(9, 0))).get(0);
+
+      assertThat((long[]) answer.get("y").values()).containsExactly(-1, 0);
+    }
+  }
+
+  private static Tensors tokens(long... values) {
+    return Tensors.of("x", Tensor.of(values, 1, values.length));
   }
 }
