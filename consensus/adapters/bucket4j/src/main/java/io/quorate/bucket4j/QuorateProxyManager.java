@@ -62,11 +62,14 @@ public final class QuorateProxyManager extends AbstractCompareAndSwapBasedProxyM
         .orTimeout(nanos, TimeUnit.NANOSECONDS)
         .exceptionallyAsync(
             failure -> {
-              throw failure instanceof java.util.concurrent.TimeoutException
-                  ? new TimeoutException(
-                      "bucket " + key + ": no answer within " + Duration.ofNanos(nanos),
-                      nanos,
-                      nanos)
+              if (failure instanceof java.util.concurrent.TimeoutException) {
+                throw new TimeoutException(
+                    "bucket " + key + ": no answer within " + Duration.ofNanos(nanos),
+                    nanos,
+                    nanos);
+              }
+              throw failure instanceof CompletionException wrapped
+                  ? wrapped
                   : new CompletionException(failure);
             },
             batches::callBack);

@@ -176,4 +176,14 @@ class QuorateProxyManagerTest {
 
     assertThatThrownBy(() -> bucket.tryConsume(1)).isInstanceOf(TimeoutException.class);
   }
+
+  @Test
+  void a_request_timeout_does_not_hide_other_failures() {
+    ClientSideConfig slow = ClientSideConfig.getDefault().withRequestTimeout(Duration.ofHours(1));
+    Bucket bucket =
+        new QuorateProxyManager(coordinations.get(2), slow).builder().build("ada", () -> HUNDRED);
+    nodes.get(2).close();
+
+    assertThatThrownBy(() -> bucket.tryConsume(1)).isInstanceOf(RefusedException.class);
+  }
 }
