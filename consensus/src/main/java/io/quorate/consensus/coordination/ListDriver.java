@@ -192,7 +192,8 @@ final class ListDriver {
           .put(LIST, Listing.of(wanted.number() + 1, present.members()))
           .put(FOLLOWED, Listing.of(wanted.number(), present.members()))
           .put(FOUNDERS, Listing.of(1, present.voters()))
-          .commit();
+          .commit()
+          .whenComplete((outcome, failure) -> logRetry(failure));
       return;
     }
     int founders = stored.get(FOUNDERS).nodes().size();
@@ -219,11 +220,16 @@ final class ListDriver {
               if (change == next) {
                 change = null;
               }
-              if (failure != null && !closed) {
-                log.debug("list of nodes not followed, trying again", Failures.cause(failure));
-              }
+              logRetry(failure);
             },
             loop);
+  }
+
+  /** The next round repeats a step that has failed; {@code failure} is null after a success. */
+  private void logRetry(Throwable failure) {
+    if (failure != null && !closed) {
+      log.debug("list of nodes not followed, trying again", Failures.cause(failure));
+    }
   }
 
   /**
@@ -271,7 +277,9 @@ final class ListDriver {
       Listing last = now.get(PROBLEM);
       long number = now.get(LIST).number();
       if (name != null && name.equals(previous) && !last.covers(number, List.of(name))) {
-        store.put(PROBLEM, problem(number, name, "has not finished"));
+        store
+            .put(PROBLEM, problem(number, name, "has not finished"))
+            .whenComplete((version, failure) -> logRetry(failure));
       }
       previous = name;
     }

@@ -244,7 +244,7 @@ public final class NodeList implements AutoCloseable {
                 } else if (closed || Ends.isHopeless(failure) || nowNanos() - deadlineNanos > 0) {
                   result.completeExceptionally(failure);
                 } else {
-                  pause().thenRun(() -> attempt(step, result));
+                  later(() -> attempt(step, result));
                 }
               });
     }
@@ -367,7 +367,7 @@ public final class NodeList implements AutoCloseable {
         .whenComplete(
             (found, failure) -> {
               if (failure != null && !closed && !Ends.isFinal(failure)) {
-                pause().thenRun(this::requestList);
+                later(this::requestList);
               }
             });
   }
@@ -393,13 +393,17 @@ public final class NodeList implements AutoCloseable {
 
   private CompletableFuture<Void> pause() {
     CompletableFuture<Void> pause = new CompletableFuture<>();
+    later(() -> pause.complete(null));
+    return pause;
+  }
+
+  private void later(Runnable task) {
     try {
-      loop.schedule(POLL_NANOS, () -> pause.complete(null));
+      loop.schedule(POLL_NANOS, task);
     } catch (RejectedExecutionException e) {
       // The environment fails the replies of all callers.
       log.debug("the environment is closed", e);
     }
-    return pause;
   }
 
   private long nowNanos() {
