@@ -12,9 +12,10 @@ public sealed interface Read {
   Read LINEARIZABLE = new Linearizable(false);
 
   /**
-   * As {@link #LINEARIZABLE}, but a leader that a majority has lately promised not to elect another
-   * answers at once. Rests on clocks that run equally fast to within a quarter of the election
-   * time-out.
+   * As {@link #LINEARIZABLE}, but the leader answers at once while a majority has promised not to
+   * elect another one. Requires clocks that differ by less than a quarter of the election time-out
+   * during a lease. The monotonic clock may stop while a machine is suspended or migrated: when it
+   * resumes, a former leader can return stale values until its lease ends.
    */
   Read LEASE = new Linearizable(true);
 
