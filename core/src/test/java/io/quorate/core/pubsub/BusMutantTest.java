@@ -109,7 +109,7 @@ class BusMutantTest {
           bug(
               "a message that must not be lost is dropped",
               "broker.Topic",
-              "&& log.oldest().sequence() < floor(index)) {",
+              "&& log.oldestSequence() < floor(index)) {",
               ") {"),
           bug(
               "a compacted topic keeps old values",
@@ -129,8 +129,8 @@ class BusMutantTest {
           bug(
               "partitions move for nothing",
               "broker.Group",
-              "if (load != null &&",
-              "if (false &&"),
+              "if (load < least || (load == least && more > 0)) {",
+              "if (false) {"),
           bug(
               "a stalled member keeps its partitions",
               "broker.BrokerSubscription",
@@ -220,7 +220,7 @@ class BusMutantTest {
               "if (false &&"),
           bug(
               "what waits is given back from the front",
-              "bus.BusSubscription",
+              "bus.DeliveryQueue",
               "for (int i = found.size() - 1; i >= 0; i--) {",
               "for (int i = 0; i < found.size(); i++) {"),
           bug(
