@@ -156,6 +156,11 @@ class GrowingGroupTest {
         assertThatThrownBy(() -> await(cluster, cluster.counter(removed).submit(1L)))
             .hasStackTraceContaining(id + " is no longer a member of group");
       }
+
+      // The reason remains while the voters do not answer.
+      cluster.simulation.network().isolate(learner);
+      assertThatThrownBy(() -> await(cluster, cluster.counter(3).submit(1L)))
+          .hasStackTraceContaining("n3 is no longer a member of group");
     }
   }
 

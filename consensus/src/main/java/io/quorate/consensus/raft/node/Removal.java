@@ -5,7 +5,7 @@ import io.quorate.core.NodeId;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.SortedSet;
-import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -22,8 +22,11 @@ final class Removal {
 
   private final RaftDriver<?, ?> driver;
 
-  /** The voters according to those former fellow members whose list lacks this node. */
-  private final TreeMap<NodeId, SortedSet<NodeId>> lists = new TreeMap<>();
+  /** The voters that have answered the latest query with a list that lacks this node. */
+  private final SortedSet<NodeId> witnesses = new TreeSet<>();
+
+  /** The voters in the last such list. */
+  private SortedSet<NodeId> remaining = new TreeSet<>();
 
   private long sinceNanos;
   private boolean searching;
@@ -43,7 +46,7 @@ final class Removal {
         + " is no longer a member of group "
         + driver.group()
         + "; the voters are "
-        + lists.firstEntry().getValue();
+        + remaining;
   }
 
   private NodeId self() {
@@ -63,7 +66,7 @@ final class Removal {
       sinceNanos = now;
     } else if (now - sinceNanos >= PERIOD_NANOS && known.members().contains(self())) {
       sinceNanos = now;
-      lists.clear();
+      witnesses.clear();
       known.voters().stream()
           .filter(voter -> !voter.equals(self()))
           .forEach(voter -> ask(voter, known));
@@ -90,8 +93,9 @@ final class Removal {
     if (!searching || voters.isEmpty() || voters.contains(self()) || learner) {
       return;
     }
-    lists.put(voter, voters);
-    if (!certain && lists.size() > known.voters().size() / 2) {
+    witnesses.add(voter);
+    remaining = voters;
+    if (!certain && witnesses.size() > known.voters().size() / 2) {
       certain = true;
       log.warn("raft member is inactive reason={}", reason());
     }
