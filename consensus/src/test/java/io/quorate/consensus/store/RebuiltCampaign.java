@@ -41,6 +41,7 @@ final class RebuiltCampaign implements AutoCloseable {
   private final Simulation simulation;
   private final RandomGenerator random;
   private final List<ConsistentStore<String, String>> guests = new ArrayList<>();
+  private final List<ConsistentStore<String, String>> rare = new ArrayList<>();
   private final List<WatchedContent> watchers = new ArrayList<>();
 
   /** The operations on the present cluster. */
@@ -80,16 +81,49 @@ final class RebuiltCampaign implements AutoCloseable {
                   Raft.open(environment, options), "kv", MEMBERS, Codec.STRING, Codec.STRING));
     }
     for (int i = 0; i < 3; i++) {
-      guests.add(
-          simulation
-              .node(
-                  NodeId.of("guest" + i),
-                  environment ->
-                      ConsistentStore.remote(
-                          environment, "kv", MEMBERS, Codec.STRING, Codec.STRING))
-              .service());
+      guests.add(client("guest" + i));
       watchers.add(new WatchedContent(guests.get(i)));
     }
+  }
+
+  private ConsistentStore<String, String> client(String name) {
+    return simulation
+        .node(
+            NodeId.of(name),
+            environment ->
+                ConsistentStore.remote(environment, "kv", MEMBERS, Codec.STRING, Codec.STRING))
+        .service();
+  }
+
+  /**
+   * Starts a client that rarely writes, then lets the earlier ones write once more. If it is the
+   * first client of its cluster, it gets the session id that they had in theirs.
+   */
+  private void useRareClients() {
+    rare.add(client("rare" + rare.size()));
+    for (int i = 1; i < rare.size(); i++) {
+      writeAndRead(rare.size() - 1);
+    }
+    for (int i = rare.size() - 1; i >= 0; i--) {
+      writeAndRead(i);
+    }
+  }
+
+  private void writeAndRead(int number) {
+    ConsistentStore<String, String> store = rare.get(number);
+    int guest = guests.size() + number;
+    String value = "v" + values++;
+    Register.Input write = new Register.Write("k0", Optional.of(value));
+    CompletableFuture<?> written =
+        call(guest, write, store.put("k0", value), version -> Register.Output.done());
+    simulation.runUntil(written::isDone, PATIENCE);
+    CompletableFuture<?> read =
+        call(
+            guest,
+            new Register.Read("k0"),
+            store.get("k0"),
+            found -> Register.Output.found(found.map(Versioned::value)));
+    simulation.runUntil(read::isDone, PATIENCE);
   }
 
   /** Runs the seed and returns the number of answered operations; a failure names the seed. */
@@ -109,6 +143,7 @@ final class RebuiltCampaign implements AutoCloseable {
 
   private void play() {
     for (int cluster = 1; cluster <= CLUSTERS; cluster++) {
+      useRareClients();
       work();
       for (int i = 0; i < FAULTS; i++) {
         simulation.run(Duration.ofMillis(100 + random.nextInt(400)));
@@ -222,7 +257,9 @@ final class RebuiltCampaign implements AutoCloseable {
     if (restored) {
       simulation.await(group.nodes().get(0).service().backup(backup), PATIENCE);
     }
-    work();
+    if (random.nextBoolean()) {
+      work();
+    }
     simulation.run(Duration.ofMillis(random.nextInt(300)));
     group.nodes().forEach(SimNode::crash);
     group.nodes().forEach(SimNode::wipe);
