@@ -54,10 +54,9 @@ import java.util.function.Consumer;
  */
 public final class RaftClient<C, R> implements AutoCloseable {
   private static final int TICKS_PER_TIMEOUT = 24;
-  private static final long LEARN_NANOS = 10_000_000_000L;
 
-  /** The shortest interval of queries after failures, which may mean that members have left. */
-  private static final long RELEARN_NANOS = 500_000_000L;
+  /** The shortest interval at which a client in use queries the members. */
+  private static final long LEARN_NANOS = 500_000_000L;
 
   /** The interval at which an unused client queries the members, since all may be replaced. */
   private static final long IDLE_LEARN_NANOS = 30_000_000_000L;
@@ -72,6 +71,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
   private final Guest guest;
   private final Client<C, R> commands;
   private final Pending questions;
+  private final Registration following;
   private final Registration ending;
   private volatile EventLoop.Timer learning = () -> {};
   private volatile boolean closed;
@@ -101,6 +101,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
     this.commands =
         new Client<>(guest, loop, Objects.requireNonNull(commands, "commands"), false, options);
     this.questions = new Pending(environment, loop);
+    this.following = service.follow(groupId, host -> Aside.on(loop, () -> guest.heard(host)));
     this.ending =
         environment.onClose(
             () -> {
@@ -226,6 +227,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
   public void close() {
     RaftStoppedException closed = new RaftStoppedException(group + ": client closed", null);
     ending.close();
+    following.close();
     this.closed = true;
     learning.cancel();
     questions.close(closed);
@@ -246,6 +248,10 @@ public final class RaftClient<C, R> implements AutoCloseable {
 
     private long learnedNanos;
     private boolean learned;
+
+    /** The member for the scheduled query of members; null if none is scheduled. */
+    private NodeId informant;
+
     private final long tickNanos = options.electionTimeout().toNanos() / TICKS_PER_TIMEOUT;
     private int at;
     private String failure = "";
@@ -268,6 +274,21 @@ public final class RaftClient<C, R> implements AutoCloseable {
       if (!learned || now - learnedNanos >= LEARN_NANOS) {
         NodeId host = host();
         askMembers(host, error -> failed(host, error));
+      }
+    }
+
+    /** Queries the members from {@code host} soon: a watcher may get no further answer for long. */
+    void heard(NodeId host) {
+      boolean scheduled = informant != null;
+      informant = host;
+      if (!scheduled) {
+        Aside.after(
+            loop,
+            learned ? Math.max(0, learnedNanos + LEARN_NANOS - nowNanos()) : 0,
+            () -> {
+              askMembers(informant, unreachable -> learned = false);
+              informant = null;
+            });
       }
     }
 
@@ -305,7 +326,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
       if (host.equals(host())) {
         at = (at + 1) % members.size();
       }
-      if (learned && nowNanos() - learnedNanos >= RELEARN_NANOS) {
+      if (learned && nowNanos() - learnedNanos >= LEARN_NANOS) {
         // A member that has left the group still knows those that have replaced it.
         askMembers(host, unreachable -> learned = false);
       }

@@ -1,6 +1,7 @@
 package io.quorate.consensus.store;
 
 import io.quorate.consensus.raft.RaftStoppedException;
+import io.quorate.consensus.raft.node.ClientService;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
@@ -10,6 +11,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
@@ -17,7 +19,10 @@ import java.util.function.Supplier;
  * refuses, then the next. Thread-safe.
  */
 final class Hosts {
+  private record Call(byte[] payload, Duration timeout, Consumer<NodeId> answered) {}
+
   private final StoreService service;
+  private final ClientService clients;
   private final long group;
 
   /** Returns the present members, which may be replaced. */
@@ -29,6 +34,7 @@ final class Hosts {
 
   Hosts(Environment environment, long group, Supplier<List<NodeId>> members) {
     this.service = StoreService.of(environment);
+    this.clients = ClientService.of(environment);
     this.group = group;
     this.members = members;
     // Distributes processes over the members.
@@ -42,6 +48,17 @@ final class Hosts {
 
   /** Sends a request; tries each member once while they refuse. */
   CompletableFuture<byte[]> request(byte[] payload, Duration timeout) {
+    return request(new Call(payload, timeout, host -> {}));
+  }
+
+  /**
+   * Sends a request for changes. The client learns the present members from the one that answers.
+   */
+  CompletableFuture<byte[]> watch(byte[] payload, Duration timeout) {
+    return request(new Call(payload, timeout, host -> clients.heard(group, host)));
+  }
+
+  private CompletableFuture<byte[]> request(Call call) {
     CompletableFuture<byte[]> answer = new CompletableFuture<>();
     int attempts;
     synchronized (this) {
@@ -51,7 +68,7 @@ final class Hosts {
       pending.add(answer);
       attempts = members.get().size();
     }
-    request(payload, timeout, attempts, answer);
+    request(call, attempts, answer);
     return answer;
   }
 
@@ -59,19 +76,20 @@ final class Hosts {
     return new RaftStoppedException("the store's client is closed", null);
   }
 
-  private void request(
-      byte[] payload, Duration timeout, int attempts, CompletableFuture<byte[]> answer) {
+  private void request(Call call, int attempts, CompletableFuture<byte[]> answer) {
     NodeId host = host();
-    CompletableFuture<byte[]> request = service.endpoint().request(host, payload, timeout);
+    CompletableFuture<byte[]> request =
+        service.endpoint().request(host, call.payload(), call.timeout());
     request.whenComplete(
         (bytes, error) -> {
           if (error == null) {
+            call.answered().accept(host);
             answer.complete(bytes);
             return;
           }
           leave(host);
           if (attempts > 1 && Failures.cause(error) instanceof RefusedException) {
-            request(payload, timeout, attempts - 1, answer);
+            request(call, attempts - 1, answer);
           } else {
             answer.completeExceptionally(Failures.cause(error));
           }

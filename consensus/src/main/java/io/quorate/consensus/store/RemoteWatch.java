@@ -69,7 +69,7 @@ final class RemoteWatch implements Registration {
     }
     NodeId host = hosts.host();
     hosts
-        .request(Question.watch(hosts.group(), logId, next, filter), TIMEOUT)
+        .watch(Question.watch(hosts.group(), logId, next, filter), TIMEOUT)
         .whenCompleteAsync(
             (bytes, error) -> {
               if (error == null) {

@@ -42,6 +42,7 @@ final class StoreMember {
   private final Map<CompletableFuture<byte[]>, NodeId> passedOn = new LinkedHashMap<>();
 
   private final Set<ParkedWatch> watches = new LinkedHashSet<>();
+  private Set<NodeId> voters = Set.of();
   private boolean ticking;
 
   StoreMember(
@@ -72,6 +73,11 @@ final class StoreMember {
         .forEach(entry -> entry.getKey().cancel(false));
     if (status.leader().isEmpty()) {
       List.copyOf(watches).forEach(ParkedWatch::refuse);
+    }
+    if (!voters.equals(status.configuration().voters())) {
+      voters = status.configuration().voters();
+      // An answer makes the clients query the members, before those that they know are gone.
+      List.copyOf(watches).forEach(watch -> watch.look(true));
     }
   }
 

@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -48,6 +49,20 @@ class OutsideTest {
                     Raft.open(environment), "kv", MEMBERS, Codec.STRING, Codec.STRING);
               }));
     }
+  }
+
+  /** Replaces the {@code i}th of the first members by a new node. */
+  private void replace(int i) {
+    NodeId successor = id(List.of("d", "e", "f").get(i));
+    members.add(
+        simulation.node(
+            successor,
+            environment -> {
+              connect(environment);
+              return ConsistentStore.open(
+                  Raft.open(environment), "kv", List.of(), Codec.STRING, Codec.STRING);
+            }));
+    await(members.get(i + 1).service().node().replaceMember(MEMBERS.get(i), successor, LIMIT));
   }
 
   private SimNode<ConsistentStore<String, String>> guest(String name) {
@@ -108,16 +123,7 @@ class OutsideTest {
     ConsistentStore<String, String> guest = guest("g").service();
     await(guest.put("k", "v"));
     for (int i = 0; i < 3; i++) {
-      NodeId successor = id(List.of("d", "e", "f").get(i));
-      members.add(
-          simulation.node(
-              successor,
-              environment -> {
-                connect(environment);
-                return ConsistentStore.open(
-                    Raft.open(environment), "kv", List.of(), Codec.STRING, Codec.STRING);
-              }));
-      await(members.get(i + 1).service().node().replaceMember(MEMBERS.get(i), successor, LIMIT));
+      replace(i);
       simulation.run(Duration.ofSeconds(40));
       members.get(i).stop();
     }
@@ -125,6 +131,41 @@ class OutsideTest {
     assertThat(await(guest.put("k", "w"))).isPositive();
     assertThat(await(guest.get("k")).orElseThrow().value()).isEqualTo("w");
     assertThat(await(guest.keepIfAbsent("lock", "g", LIMIT, Duration.ZERO))).isPresent();
+  }
+
+  @Test
+  void a_watcher_outside_follows_a_group_whose_members_are_all_replaced_within_seconds() {
+    startMembers();
+    ConsistentStore<String, String> guest = guest("g").service();
+    List<StoreEvent<String, String>> events = new ArrayList<>();
+    await(guest.watch(WatchOptions.all(), events::add).begun());
+    for (int i = 0; i < 3; i++) {
+      replace(i);
+      simulation.run(Duration.ofSeconds(1));
+      members.get(i).stop();
+    }
+
+    long version = await(members.get(3).service().put("k", "v"));
+    simulation.runUntil(() -> !events.isEmpty(), LIMIT);
+
+    assertThat(events).containsExactly(new StoreEvent.Put<>("k", "v", version));
+    assertThat(await(guest.get("k"))).isPresent();
+  }
+
+  @Test
+  void a_writer_outside_follows_a_group_whose_members_are_all_replaced_within_seconds() {
+    startMembers();
+    // Each client begins with another member, and some notice no failure until the last one stops.
+    List<ConsistentStore<String, String>> guests =
+        Stream.of("g", "h", "i", "j", "k", "l").map(name -> guest(name).service()).toList();
+    guests.forEach(guest -> await(guest.put("k", "v")));
+    for (int i = 0; i < 3; i++) {
+      simulation.run(Duration.ofSeconds(1));
+      replace(i);
+      members.get(i).stop();
+
+      guests.forEach(guest -> assertThat(await(guest.put("k", "v"))).isPositive());
+    }
   }
 
   @Test

@@ -4,12 +4,17 @@ import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.replica.LoopbackEndpoint;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.NodeId;
+import io.quorate.core.Registration;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
 
 /**
  * Handles requests from nodes outside a group, or that do not lead it, to its members. Belongs to
@@ -38,7 +43,10 @@ public final class ClientService {
   static final int FULL = 6;
   private static final int VERSION = 1;
 
+  private record Follower(long group, Consumer<NodeId> listener) {}
+
   private final Endpoint endpoint;
+  private final List<Follower> followers = new CopyOnWriteArrayList<>();
 
   /** Null while this node is in no group. */
   private volatile NodeHost host;
@@ -72,6 +80,22 @@ public final class ClientService {
   /** Starts a request of {@code kind} to the group {@code id}. */
   public static ByteWriter header(int kind, long id) {
     return new ByteWriter().int8(VERSION).int8(kind).int64(id);
+  }
+
+  /** Passes each member of {@code group} that is reported to {@link #heard} to {@code listener}. */
+  public Registration follow(long group, Consumer<NodeId> listener) {
+    Follower follower = new Follower(group, listener);
+    followers.add(follower);
+    return () -> followers.remove(follower);
+  }
+
+  /** Reports that {@code member}, which has a leader, has answered a request to another service. */
+  public void heard(long group, NodeId member) {
+    for (Follower follower : followers) {
+      if (follower.group() == group) {
+        follower.listener().accept(member);
+      }
+    }
   }
 
   /** Makes {@code raft} answer requests. */
