@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
+import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
 import java.util.List;
@@ -135,6 +136,36 @@ class GrowingGroupTest {
       await(cluster, cluster.counter(0).removeMember(NodeId.of("n1"), PATIENCE));
       await(cluster, cluster.counter(0).removeMember(NodeId.of("n2"), PATIENCE));
       assertThat(cluster.add(0, 1)).isEqualTo(3);
+    }
+  }
+
+  @Test
+  void a_voter_is_not_removed_while_the_majority_needs_one_with_a_new_disk_that_lags() {
+    try (CounterCluster cluster = new CounterCluster(Simulation.seeded(8), 3, OPTIONS)) {
+      for (int i = 0; i < 40; i++) {
+        cluster.add(0, 1);
+      }
+      int leader = cluster.nodes.indexOf(cluster.awaitLeader());
+      int emptied = (leader + 1) % 3;
+      SimNode<?> node = cluster.nodes.get(emptied);
+      node.crash();
+      node.wipe();
+      cluster.simulation.run(Duration.ofSeconds(1));
+      node.restart();
+      await(cluster, cluster.counter(emptied).ready());
+      cluster.simulation.runUntil(
+          () -> cluster.counter(emptied).status().leader().isPresent(), PATIENCE);
+      // The leader gets the first answer, but cannot send the data yet.
+      cluster
+          .simulation
+          .network()
+          .clog(cluster.nodes.get(leader).id(), node.id(), Duration.ofSeconds(2));
+      cluster.simulation.run(Duration.ofMillis(100));
+
+      NodeId leaving = cluster.nodes.get((leader + 2) % 3).id();
+      await(cluster, cluster.counter(leader).removeMember(leaving, PATIENCE));
+
+      assertThat(cluster.add(emptied, 1)).isEqualTo(41);
     }
   }
 

@@ -262,8 +262,10 @@ public final class Leadership {
     boolean caughtUp =
         peer.mode == Progress.Mode.REPLICATE
             && peer.matchIndex + NEARLY_ALL_ENTRIES >= state.commitIndex;
+    // A voter with a new directory is never admitted during a change, so none must depend on it.
+    boolean counts = peer.birth != 0 && state.log.configuration().votes(new Member(node, peer.birth));
     return Replication.contactAge(peer, state.nowNanos) < CHECK_QUORUM_TIMEOUTS * silenceNanos()
-        && (caughtUp || state.log.isVoter(node));
+        && (state.log.isVoter(node) ? counts : caughtUp);
   }
 
   boolean termCommitted() {

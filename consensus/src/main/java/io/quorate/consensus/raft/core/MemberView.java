@@ -8,8 +8,9 @@ import java.util.SortedSet;
  *
  * @param index the index of the configuration
  * @param changing whether a change is in progress
- * @param ready the members that can vote now: the leader, voters that answer, and learners that
- *     answer and have nearly all committed entries. Leaders of earlier releases name no voters.
+ * @param ready the members that can vote now: the leader, voters that answer and count with their
+ *     present directory, and learners that answer and have nearly all committed entries. Leaders of
+ *     earlier releases name no voters.
  */
 public record MemberView(
     long index, boolean changing, Electorate members, SortedSet<NodeId> ready) {}

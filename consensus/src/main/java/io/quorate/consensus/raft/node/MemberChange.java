@@ -112,14 +112,14 @@ public final class MemberChange {
               + wanted.voters()
               + " would have no majority while "
               + silent
-              + " do not answer; start or remove those nodes first";
+              + " do not answer or have not caught up; start or remove those nodes first";
       later();
     } else {
       change(now, wanted);
     }
   }
 
-  /** The wanted voters that are down; empty if the leader's release does not report them. */
+  /** The wanted voters that cannot vote now; empty if the leader's release does not report them. */
   private static SortedSet<NodeId> silent(MemberView now, Electorate wanted) {
     SortedSet<NodeId> silent = new TreeSet<>();
     if (!Collections.disjoint(now.ready(), now.members().voters())) {
