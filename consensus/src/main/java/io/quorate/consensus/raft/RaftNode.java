@@ -365,7 +365,35 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
                             null,
                             handedOver
                                 ? null
-                                : new RefusedException("leadership was not transferred"))));
+                                : notTransferred(target))));
+  }
+
+  private RefusedException notTransferred(Optional<NodeId> target) {
+    SortedSet<NodeId> others = new TreeSet<>(status().configuration().voters());
+    others.remove(host.environment().self());
+    String why;
+    if (status().role() != Role.LEADER) {
+      why = reason(Refusal.NOT_LEADER);
+    } else if (others.isEmpty()) {
+      why = "there is no other voter";
+    } else if (target.isPresent() && !others.contains(target.get())) {
+      why = target.get() + " is not one of the other voters " + others;
+    } else {
+      why =
+          target.map(NodeId::toString).orElse("the successor")
+              + " did not take over in time, or another transfer is in progress";
+    }
+    return new RefusedException("leadership was not transferred: " + why);
+  }
+
+  private static String reason(Refusal refusal) {
+    return switch (refusal) {
+      case NOT_LEADER -> "this node does not lead; call this on the leader";
+      case CHANGE_UNDER_WAY -> "another change of members is in progress";
+      case NOT_READY -> "the leader is new, or a new voter has not answered as a learner yet";
+      case STALE_CONFIGURATION -> "the members have changed in the meantime";
+      default -> refusal.toString();
+    };
   }
 
   private static void complete(Reply<Void> reply, Optional<Refusal> refusal) {
@@ -374,7 +402,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
     } else if (refusal.get() == Refusal.UNKNOWN) {
       reply.settle(null, new IndeterminateException("leadership lost"));
     } else {
-      reply.settle(null, new RefusedException("refused: " + refusal.get()));
+      reply.settle(null, new RefusedException("refused: " + reason(refusal.get())));
     }
   }
 }

@@ -170,6 +170,27 @@ class GrowingGroupTest {
   }
 
   @Test
+  void a_transfer_or_change_that_is_refused_names_the_reason() {
+    try (CounterCluster cluster = new CounterCluster(Simulation.seeded(8), 3, OPTIONS)) {
+      cluster.add(0, 1);
+      int leader = cluster.nodes.indexOf(cluster.awaitLeader());
+      RaftNode<?, ?, ?> follower = cluster.counter((leader + 1) % 3);
+      SimNode<?> dead = cluster.nodes.get((leader + 2) % 3);
+      NodeId stranger = NodeId.of("n9");
+      dead.crash();
+
+      assertThatThrownBy(() -> await(cluster, follower.resign()))
+          .hasStackTraceContaining("this node does not lead");
+      assertThatThrownBy(() -> await(cluster, follower.addLearner(stranger)))
+          .hasStackTraceContaining("this node does not lead");
+      assertThatThrownBy(() -> await(cluster, cluster.counter(leader).transferTo(stranger)))
+          .hasStackTraceContaining("n9 is not one of the other voters");
+      assertThatThrownBy(() -> await(cluster, cluster.counter(leader).transferTo(dead.id())))
+          .hasStackTraceContaining(dead.id() + " did not take over in time");
+    }
+  }
+
+  @Test
   void followers_and_learners_that_are_removed_while_they_run_report_it() {
     try (CounterCluster cluster = new CounterCluster(Simulation.seeded(10), 3, OPTIONS)) {
       NodeId learner = NodeId.of("n3");
