@@ -250,8 +250,8 @@ final class StoreMember {
         return;
       }
       RecentChanges recent = replica.recent();
-      // A replica without commands does not know its log, and the first index fits every log.
-      long log = replica.index() > 0 ? replica.logId() : Math.max(0, knownLog);
+      // A replica without commands belongs to its leader's log. The first index fits every log.
+      long log = replica.index() > 0 ? replica.logId() : logId();
       boolean otherLog = knownLog >= 0 && fromIndex > 1 && knownLog != log;
       // The caller knows no changes of the present log, so a gap is reported.
       Question.Changes changes = recent.after(otherLog ? 0 : fromIndex, filter, replica.index());

@@ -64,6 +64,25 @@ class RestoredClusterTest {
   }
 
   @Test
+  void a_watcher_outside_hears_of_a_gap_although_the_new_cluster_gets_no_writes() {
+    List<StoreEvent<String, String>> told = new ArrayList<>();
+    await(guest.watch(WatchOptions.key("price"), told::add).begun());
+    await(server.service().put("price", "last"));
+    simulation.runUntil(() -> !told.isEmpty(), LIMIT);
+    told.clear();
+
+    server.stop();
+    server.wipe();
+    server.restart();
+    simulation.run(Duration.ofSeconds(40));
+    assertThat(told).singleElement().isInstanceOf(StoreEvent.Gap.class);
+
+    long version = await(server.service().put("price", "new"));
+    simulation.run(Duration.ofSeconds(1));
+    assertThat(told).hasSize(2).last().isEqualTo(new StoreEvent.Put<>("price", "new", version));
+  }
+
+  @Test
   void a_remembered_index_of_the_former_log_is_reported_as_a_gap() {
     long seen = fill();
     long logId = await(server.service().logId());
