@@ -206,7 +206,11 @@ public final class RaftClient<C, R> implements AutoCloseable {
         .whenComplete(
             (answer, error) -> {
               if (error != null) {
-                guest.failed(host, error);
+                // An attempt that the deadline cut short would hide the reason of the failures.
+                long fairNanos = Math.min(patienceNanos, options.operationTimeout().toNanos()) / 2;
+                if (leftNanos >= fairNanos || deadlineNanos - guest.nowNanos() > 0) {
+                  guest.failed(host, error);
+                }
                 loop.schedule(
                     guest.tickNanos, () -> ask(payload, deadlineNanos, patienceNanos, reply));
                 return;

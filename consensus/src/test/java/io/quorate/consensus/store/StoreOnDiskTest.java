@@ -331,6 +331,25 @@ class StoreOnDiskTest {
   }
 
   @Test
+  void a_client_names_the_damage_if_no_member_can_answer() {
+    start();
+    fill(0, 100);
+    simulation.run(Duration.ofSeconds(5));
+    ConsistentStore<String, String> client = outside();
+    for (SimNode<?> node : nodes) {
+      SimDisk disk = node.disk();
+      disk.paths().stream()
+          .filter(path -> path.contains("/run-"))
+          .forEach(path -> disk.flipBit(path, 800));
+    }
+
+    // The time that remains for the last attempt differs from read to read.
+    for (int i = 0; i < 30; i++) {
+      assertThatThrownBy(() -> await(client.get(key(0)))).hasStackTraceContaining("/run-");
+    }
+  }
+
+  @Test
   void a_client_writes_while_its_own_memory_is_full() {
     start();
     ConsistentStore<String, String> client = outside();
