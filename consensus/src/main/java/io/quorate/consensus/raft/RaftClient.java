@@ -250,7 +250,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
     /** All possible members: the latest known voters, then the first ones. */
     private volatile List<NodeId> members;
 
-    private long learnedNanos;
+    private long learnedNanos = nowNanos() - LEARN_NANOS;
     private boolean learned;
 
     /** The member for the scheduled query of members; null if none is scheduled. */
@@ -330,7 +330,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
       if (host.equals(host())) {
         at = (at + 1) % members.size();
       }
-      if (learned && nowNanos() - learnedNanos >= LEARN_NANOS) {
+      if (nowNanos() - learnedNanos >= LEARN_NANOS) {
         // A member that has left the group still knows those that have replaced it.
         askMembers(host, unreachable -> learned = false);
       }

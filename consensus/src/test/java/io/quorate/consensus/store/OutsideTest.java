@@ -169,6 +169,19 @@ class OutsideTest {
   }
 
   @Test
+  void a_new_process_outside_finds_the_group_through_a_removed_member_that_still_runs() {
+    startMembers();
+    for (int i = 0; i < 3; i++) {
+      replace(i);
+    }
+    ConsistentStore<String, String> guest = guest("g").service();
+
+    await(guest.ready());
+
+    assertThat(await(guest.put("k", "v"))).isPositive();
+  }
+
+  @Test
   void a_scan_from_outside_has_all_values_however_large() {
     startMembers();
     ConsistentStore<String, String> guest = guest("g").service();
