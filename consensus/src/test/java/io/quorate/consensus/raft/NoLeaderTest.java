@@ -115,6 +115,21 @@ class NoLeaderTest {
   }
 
   @Test
+  void a_majority_that_has_lost_its_directories_is_named() {
+    List<RaftNode<Long, Long, Counter>> nodes =
+        IDS.stream().map(id -> start(id.value(), IDS, IDS)).toList();
+    simulation.await(nodes.get(0).submit(1L), LIMIT);
+    simulation.run(Duration.ofSeconds(2));
+    List<SimNode<?>> lost = List.of(simulation.node(IDS.get(1)), simulation.node(IDS.get(2)));
+    lost.forEach(SimNode::crash);
+    lost.forEach(SimNode::wipe);
+    lost.forEach(SimNode::restart);
+    simulation.run(Duration.ofSeconds(5));
+
+    assertThat(whyNot(nodes.get(0))).contains("[b, c] have new directories", "unsafeForceMembers");
+  }
+
+  @Test
   void a_network_that_is_too_slow_for_the_election_timeout_is_named() {
     simulation
         .network()

@@ -1,10 +1,14 @@
 package io.quorate.consensus.raft.node;
 
+import io.quorate.consensus.raft.Configuration;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.core.NodeId;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -18,8 +22,13 @@ public final class Contacts {
   private final String group;
   private final long silenceNanos;
 
-  /** When each node was heard last; each time alone in an array, which is written again. */
-  private final Map<NodeId, long[]> heardNanos = new TreeMap<>();
+  /** The time of a node's last message, and the id of its directory then. */
+  private static final class Contact {
+    long nanos;
+    long birth;
+  }
+
+  private final Map<NodeId, Contact> heard = new TreeMap<>();
 
   private final Set<NodeId> unreachable = new HashSet<>();
 
@@ -34,13 +43,24 @@ public final class Contacts {
     this.silenceNanos = silenceNanos;
   }
 
-  void heard(NodeId from, long nowNanos) {
-    heardNanos.computeIfAbsent(from, unknown -> new long[1])[0] = nowNanos;
+  void heard(NodeId from, long birth, long nowNanos) {
+    Contact contact = heard.computeIfAbsent(from, unknown -> new Contact());
+    contact.nanos = nowNanos;
+    contact.birth = birth;
   }
 
   private boolean isSilent(NodeId node, long nowNanos) {
-    long[] heard = heardNanos.get(node);
-    return heard == null || nowNanos - heard[0] > silenceNanos;
+    Contact contact = heard.get(node);
+    return contact == null || nowNanos - contact.nanos > silenceNanos;
+  }
+
+  /** The voters that answer with another directory than that in {@code births}, if half do. */
+  private Optional<List<NodeId>> withoutVote(SortedMap<NodeId, Long> births, int voters) {
+    List<NodeId> nodes =
+        births.keySet().stream()
+            .filter(node -> heard.containsKey(node) && heard.get(node).birth != births.get(node))
+            .toList();
+    return nodes.isEmpty() || 2 * nodes.size() < voters ? Optional.empty() : Optional.of(nodes);
   }
 
   /** True if the group has members and this node is not one of them. */
@@ -71,6 +91,16 @@ public final class Contacts {
     SortedSet<NodeId> silent = new TreeSet<>(members.voters());
     silent.remove(self);
     silent.removeIf(node -> !isSilent(node, nowNanos));
+    Configuration known = members.configuration();
+    Optional<List<NodeId>> withoutVote =
+        withoutVote(known.births(), known.voters().size())
+            .or(() -> withoutVote(known.outgoingBirths(), known.outgoing().size()));
+    if (silent.isEmpty() && withoutVote.isPresent()) {
+      return "no leader: "
+          + withoutVote.get()
+          + " have new directories, which have no vote; start them with their former directories"
+          + " or, if those are lost, see RaftNode.unsafeForceMembers";
+    }
     if (silent.isEmpty()) {
       return "no leader, though all members answer: an election is in progress, or the election"
           + " time-out is too short for the network, see RaftOptions.withElectionTimeout";

@@ -346,7 +346,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     }
     Message message = MessageCodec.INSTANCE.read(in);
     in.expectEnd();
-    contacts.heard(from, nowNanos());
+    contacts.heard(from, birth, nowNanos());
     checkEligibility();
     step(new Input.Receive(new Member(from, birth), message, nowNanos()));
     if (message instanceof Message.Append && from.equals(core.leader().orElse(null))) {
