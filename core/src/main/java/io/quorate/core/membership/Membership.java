@@ -23,9 +23,10 @@ public interface Membership extends AutoCloseable {
   }
 
   /**
-   * Completes once a seed has answered; at once for a node without seeds, and soon for one whose
-   * seeds lead to nobody but itself. Seeds are asked again and again until then. Fails with {@link
-   * io.quorate.core.RefusedException} if a live node elsewhere has this node's id.
+   * Completes once a seed has answered, or a member that remembers this node from before a crash;
+   * at once for a node without seeds, and soon for one whose seeds lead to nobody but itself. Seeds
+   * are asked again and again until then. Fails with {@link io.quorate.core.RefusedException} if a
+   * live node elsewhere has this node's id.
    */
   default CompletableFuture<Void> ready() {
     return joined();

@@ -314,6 +314,11 @@ final class SwimCore {
       enter(now);
     } else if (message instanceof Message.SyncRequest request) {
       reply(received.from(), request.digest());
+      if (phase == Phase.JOINING && datagram.rumors().stream().anyMatch(this::isAboutSelf)) {
+        // A member that remembers an earlier start of this node stands in for seeds that are gone.
+        Message own = new Message.SyncRequest(roster.digest());
+        effects.add(new Send(received.from(), datagram(own, List.of())));
+      }
     } else if (phase == Phase.IN || phase == Phase.LEAVING) {
       prober
           .receive(received.from(), datagram.from(), message, now)
@@ -326,6 +331,10 @@ final class SwimCore {
         effects.add(new Send(received.from(), datagram(request, List.of())));
       }
     }
+  }
+
+  private boolean isAboutSelf(Rumor rumor) {
+    return rumor.member().id().equals(roster.self().id());
   }
 
   /** Our own echo, or the answer of another process under our name. */

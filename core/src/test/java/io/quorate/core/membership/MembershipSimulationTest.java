@@ -77,6 +77,22 @@ class MembershipSimulationTest {
   }
 
   @Test
+  void a_restarted_member_whose_seed_is_gone_joins_through_members_that_remember_it() {
+    startNodes(4);
+    nodes.get(0).stop();
+    sim.run(Duration.ofSeconds(10));
+
+    nodes.get(3).kill();
+    nodes.get(3).restart();
+    sim.run(Duration.ofSeconds(30));
+
+    assertThat(nodes.get(3).service().ready()).isCompleted();
+    for (SimNode<Membership> node : nodes.subList(1, 4)) {
+      assertThat(node.service().view().present()).hasSize(3);
+    }
+  }
+
+  @Test
   void members_can_talk_to_each_other_without_having_been_named() {
     startNodes(3);
     List<String> received = new ArrayList<>();
