@@ -83,6 +83,8 @@ public final class RaftClient<C, R> implements AutoCloseable {
    */
   public record Answer(long index, byte[] bytes) {}
 
+  private record Query(byte[] payload, Read mode, long deadlineNanos, long patienceNanos) {}
+
   private RaftClient(
       Environment environment,
       String group,
@@ -117,7 +119,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
           loop.schedule(
               IDLE_LEARN_NANOS,
               () -> {
-                guest.answered();
+                guest.answered(guest.host(), false);
                 learnLater();
               });
     }
@@ -184,10 +186,13 @@ public final class RaftClient<C, R> implements AutoCloseable {
                 ? options.operationTimeout()
                 : options.electionTimeout().multipliedBy(4))
             .toNanos();
-    return questions.begin(reply -> ask(payload, deadlineNanos, patienceNanos, reply));
+    Query query = new Query(payload, mode, deadlineNanos, patienceNanos);
+    return questions.begin(reply -> ask(query, reply));
   }
 
-  private void ask(byte[] payload, long deadlineNanos, long patienceNanos, Reply<Answer> reply) {
+  private void ask(Query query, Reply<Answer> reply) {
+    long deadlineNanos = query.deadlineNanos();
+    long patienceNanos = query.patienceNanos();
     long leftNanos = deadlineNanos - guest.nowNanos();
     if (reply.isDone()) {
       return;
@@ -202,7 +207,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
     NodeId host = guest.host();
     service
         .endpoint()
-        .request(host, payload, Duration.ofNanos(Math.min(leftNanos, patienceNanos)))
+        .request(host, query.payload(), Duration.ofNanos(Math.min(leftNanos, patienceNanos)))
         .whenComplete(
             (answer, error) -> {
               if (error != null) {
@@ -211,11 +216,10 @@ public final class RaftClient<C, R> implements AutoCloseable {
                 if (leftNanos >= fairNanos || deadlineNanos - guest.nowNanos() > 0) {
                   guest.failed(host, error);
                 }
-                loop.schedule(
-                    guest.tickNanos, () -> ask(payload, deadlineNanos, patienceNanos, reply));
+                loop.schedule(guest.tickNanos, () -> ask(query, reply));
                 return;
               }
-              guest.answered();
+              guest.answered(host, query.mode() instanceof Read.Linearizable);
               try {
                 reply.settle(Questions.read(answer), null);
               } catch (RefusedException e) {
@@ -250,6 +254,9 @@ public final class RaftClient<C, R> implements AutoCloseable {
     /** All possible members: the latest known voters, then the first ones. */
     private volatile List<NodeId> members;
 
+    /** The voters according to the last member that was in contact with a leader. */
+    private Collection<NodeId> confirmed = List.of();
+
     private long learnedNanos = nowNanos() - LEARN_NANOS;
     private boolean learned;
 
@@ -272,12 +279,15 @@ public final class RaftClient<C, R> implements AutoCloseable {
       return members.get(at);
     }
 
-    /** After an answer, sometimes queries the members, since they may be replaced. */
-    void answered() {
+    /**
+     * After an answer, sometimes queries the members, since they may be replaced.
+     *
+     * @param current whether the answer shows that {@code host} is in contact with a leader
+     */
+    void answered(NodeId host, boolean current) {
       long now = nowNanos();
       if (!learned || now - learnedNanos >= LEARN_NANOS) {
-        NodeId host = host();
-        askMembers(host, error -> failed(host, error));
+        askMembers(host, current, error -> failed(host, error));
       }
     }
 
@@ -290,13 +300,13 @@ public final class RaftClient<C, R> implements AutoCloseable {
             loop,
             learned ? Math.max(0, learnedNanos + LEARN_NANOS - nowNanos()) : 0,
             () -> {
-              askMembers(informant, unreachable -> learned = false);
+              askMembers(informant, true, unreachable -> learned = false);
               informant = null;
             });
       }
     }
 
-    private void askMembers(NodeId host, Consumer<Throwable> failed) {
+    private void askMembers(NodeId host, boolean current, Consumer<Throwable> failed) {
       learned = true;
       learnedNanos = nowNanos();
       service
@@ -311,14 +321,19 @@ public final class RaftClient<C, R> implements AutoCloseable {
                 if (error != null) {
                   failed.accept(error);
                 } else if (!voters.isEmpty()) {
-                  learn(voters);
+                  learn(voters, current);
                 }
               });
     }
 
-    private void learn(SortedSet<NodeId> voters) {
+    private void learn(SortedSet<NodeId> voters, boolean current) {
+      if (current) {
+        confirmed = voters;
+      }
       NodeId host = host();
       Set<NodeId> all = new LinkedHashSet<>(voters);
+      // A member that was removed long ago must not displace the present ones.
+      all.addAll(confirmed);
       all.addAll(first);
       members = List.copyOf(all);
       at = Math.max(0, members.indexOf(host));
@@ -332,7 +347,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
       }
       if (nowNanos() - learnedNanos >= LEARN_NANOS) {
         // A member that has left the group still knows those that have replaced it.
-        askMembers(host, unreachable -> learned = false);
+        askMembers(host, false, unreachable -> learned = false);
       }
     }
 
@@ -403,7 +418,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
                   OperationException cause = NodeHost.operationFailure(error);
                   completions.forEach(completion -> completion.failed(cause));
                 } else {
-                  answered();
+                  answered(host, true);
                   environment
                       .callbackExecutor()
                       .execute(() -> Forwarding.tell(answer, results, batch, completions));

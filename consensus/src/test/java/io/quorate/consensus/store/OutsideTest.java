@@ -182,6 +182,30 @@ class OutsideTest {
   }
 
   @Test
+  void a_member_that_was_removed_long_ago_does_not_make_a_client_forget_the_present_ones() {
+    startMembers();
+    ConsistentStore<String, String> guest = guest("g").service();
+    List<StoreEvent<String, String>> events = new ArrayList<>();
+    await(guest.watch(WatchOptions.all(), events::add).begun());
+    for (int i = 0; i < 3; i++) {
+      replace(i);
+      simulation.run(Duration.ofSeconds(1));
+    }
+    // Only a, which knows b, c and d, keeps running besides the last two voters.
+    await(members.get(5).service().node().removeMember(id("d"), LIMIT));
+    members.subList(1, 4).forEach(SimNode::stop);
+    simulation.run(Duration.ofSeconds(1));
+
+    members.subList(4, 6).forEach(SimNode::stop);
+    simulation.run(Duration.ofSeconds(40));
+    members.subList(4, 6).forEach(SimNode::restart);
+    await(guest.ready());
+
+    long version = await(guest.put("k", "v"));
+    simulation.runUntil(() -> events.contains(new StoreEvent.Put<>("k", "v", version)), LIMIT);
+  }
+
+  @Test
   void a_scan_from_outside_has_all_values_however_large() {
     startMembers();
     ConsistentStore<String, String> guest = guest("g").service();
