@@ -43,7 +43,7 @@ abstract class RealTransportConformance extends TransportConformance {
     } while (happensSoon(pair.atA.writable(refills++)));
 
     assertThat(pair.a.isWritable(B)).isFalse();
-    assertRefused(pair.a.request(B, bytes("echo:"), LONG), "waiting");
+    assertRefused(pair.a.request(B, bytes("echo:"), LONG), "the send queue is full");
     busy.countDown();
     assertThat(await(pair.atA.writable(refills - 1))).isEqualTo(B);
     assertThat(pair.a.isWritable(B)).isTrue();
