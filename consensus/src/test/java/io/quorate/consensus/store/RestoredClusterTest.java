@@ -101,6 +101,30 @@ class RestoredClusterTest {
   }
 
   @Test
+  void a_write_of_a_former_client_is_not_mistaken_for_the_repetition_of_another() {
+    await(guest.put("a", "1"));
+    server.stop();
+    server.wipe();
+    server.restart();
+    simulation.run(Duration.ofSeconds(10));
+
+    // The new client's session has the id of the former one, and is one command ahead.
+    ConsistentStore<String, String> other =
+        simulation
+            .node(
+                NodeId.of("h"),
+                environment ->
+                    ConsistentStore.remote(
+                        environment, "config", List.of(MEMBER), Codec.STRING, Codec.STRING))
+            .service();
+    await(other.put("b", "1"));
+    await(other.put("b", "2"));
+    await(guest.put("a", "2"));
+
+    assertThat(await(server.service().get("a"))).isPresent();
+  }
+
+  @Test
   void fencing_tokens_are_higher_than_those_of_all_earlier_holders() {
     fill();
     long before = token(server.service());
