@@ -217,6 +217,27 @@ class GrowingGroupTest {
   }
 
   @Test
+  void removed_founders_with_new_disks_form_no_second_group_while_a_member_answers() {
+    try (CounterCluster cluster = new CounterCluster(Simulation.seeded(11), 3, OPTIONS)) {
+      cluster.add(0, 1);
+      await(cluster, cluster.counter(0).setMembers(List.of(NodeId.of("n0")), List.of(), PATIENCE));
+      for (int i = 1; i < 3; i++) {
+        cluster.nodes.get(i).stop();
+        cluster.nodes.get(i).wipe();
+      }
+      cluster.nodes.forEach(SimNode::restart);
+      cluster.simulation.run(Duration.ofSeconds(10));
+
+      assertThatThrownBy(() -> await(cluster, cluster.counter(1).submit(1L)))
+          .hasRootCauseInstanceOf(RefusedException.class);
+      assertThat(cluster.add(0, 1)).isEqualTo(2);
+
+      await(cluster, cluster.counter(0).addMember(NodeId.of("n1"), PATIENCE));
+      assertThat(cluster.add(1, 1)).isEqualTo(3);
+    }
+  }
+
+  @Test
   void a_survivor_told_to_go_on_alone_says_when_it_does() {
     try (CounterCluster cluster = new CounterCluster(Simulation.seeded(9), 3, OPTIONS)) {
       cluster.add(0, 5);
