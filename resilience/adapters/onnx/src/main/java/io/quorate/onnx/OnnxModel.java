@@ -15,6 +15,7 @@ import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -184,14 +185,21 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     // Some exports, such as that of YOLO with a dynamic size, declare no shape at all.
     boolean fits =
         (wanted.length == 0 || shape.length == wanted.length)
-            && OrtTensors.fits(tensor.values(), info.type)
-            && (fixedRows == 0 || tensor.rows() == rows);
+            && OrtTensors.fits(tensor.values(), info.type);
     for (int i = joins ? 1 : 0; i < wanted.length && fits; i++) {
       fits = wanted[i] < 0 || wanted[i] == shape[i];
     }
     if (!fits) {
       throw new IllegalArgumentException(
           "input " + name + " must be " + OrtTensors.text(info) + ", was " + tensor);
+    }
+    if (fixedRows > 0 && tensor.rows() != rows) {
+      throw new IllegalArgumentException(
+          "input " + name + " must have " + rows + " rows like the other inputs, was " + tensor);
+    }
+    // The native code of the runtime would crash the process.
+    if (tensor.values() instanceof String[] texts && Arrays.asList(texts).contains(null)) {
+      throw new IllegalArgumentException("input " + name + " must not contain null");
     }
   }
 

@@ -27,6 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 class OnnxModelTest {
   private static final int FLOAT = 1;
   private static final int INT64 = 7;
+  private static final int STRING = 8;
   private static final int UINT32 = 12;
   private static final int ANY = 0;
 
@@ -376,5 +377,35 @@ class OnnxModelTest {
 
   private static Tensors tokens(long... values) {
     return Tensors.of("x", Tensor.of(values, 1, values.length));
+  }
+
+  /** A graph of one node from {@code x} to {@code y}, both of which have one column. */
+  private static Protobuf column(Protobuf node, int type, int rows) {
+    return new Protobuf()
+        .message(1, node)
+        .text(2, "column")
+        .message(11, value("x", type, rows, 1))
+        .message(12, value("y", type, rows, 1));
+  }
+
+  @Test
+  void a_text_that_is_null_is_refused() {
+    try (OnnxModel model =
+        OnnxModel.open(model(column(node("Identity", List.of("x"), "y"), STRING, ANY)))) {
+      Tensors missing = Tensors.of("x", Tensor.of(new String[] {"a", null}, 2, 1));
+
+      assertThatThrownBy(() -> model.check(missing)).hasMessage("input x must not contain null");
+    }
+  }
+
+  @Test
+  void inputs_of_a_fixed_batch_must_have_equal_numbers_of_rows() {
+    Protobuf graph =
+        column(node("Mul", List.of("x", "z"), "y"), FLOAT, 1).message(11, value("z", FLOAT, 1, 1));
+    try (OnnxModel model = OnnxModel.open(model(graph))) {
+      Tensors uneven = Tensors.of("x", Tensor.of(new float[3], 3, 1)).with("z", Tensor.row(1));
+
+      assertThatThrownBy(() -> model.check(uneven)).hasMessageContaining("z must have 3 rows");
+    }
   }
 }
