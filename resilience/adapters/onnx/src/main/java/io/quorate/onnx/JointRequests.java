@@ -126,7 +126,7 @@ final class JointRequests {
     }
   }
 
-  private static Tensors joined(List<Tensors> requests) {
+  static Tensors joined(List<Tensors> requests) {
     TreeMap<String, Tensor> joined = new TreeMap<>();
     for (String name : requests.get(0).byName().keySet()) {
       joined.put(name, Tensor.joined(requests.stream().map(each -> each.get(name)).toList()));

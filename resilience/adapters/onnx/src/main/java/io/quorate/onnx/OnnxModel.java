@@ -17,6 +17,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -28,10 +29,10 @@ import java.util.stream.Stream;
  * A model in ONNX format, as frameworks export it: any number of inputs and outputs of the usual
  * types, with a fixed or a variable number of rows, in one file or in two.
  *
- * <p>A model that was exported for a fixed number of rows gets that number: missing rows are
- * padded, and more rows are computed in several steps. Requests whose rows differ in shape, such as
- * texts of different length, are computed separately. So are those of a model whose outputs do not
- * have one row for each row of the input, such as the objects found in all images.
+ * <p>A model that was exported for a fixed number of rows gets that number: missing rows are copies
+ * of a given row, and more rows are computed in several steps. Requests whose rows differ in shape,
+ * such as texts of different length, are computed separately. So are those of a model whose outputs
+ * do not have one row for each row of the input, such as the objects found in all images.
  */
 public final class OnnxModel implements Model<Tensors, Tensors> {
   private static final OrtEnvironment RUNTIME = OrtEnvironment.getEnvironment();
@@ -237,13 +238,35 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     TreeMap<String, List<Tensor>> parts = new TreeMap<>();
     // Even a request without rows is computed, since only the answer shows its shape.
     for (int from = 0; from < Math.max(1, rows); from += fixedRows) {
-      compute(JointRequests.rows(input, from, fixedRows))
+      compute(filled(input, from))
           .byName()
           .forEach((name, part) -> parts.computeIfAbsent(name, key -> new ArrayList<>()).add(part));
     }
     TreeMap<String, Tensor> whole = new TreeMap<>();
     parts.forEach((name, list) -> whole.put(name, Tensor.joined(list).rows(0, rows)));
     return new Tensors(whole);
+  }
+
+  /**
+   * The rows of one step. Missing rows are copies of the first, since zeros may be invalid: an
+   * integer division by zero even crashes the process. A request without rows gets ones for its
+   * integers.
+   */
+  private Tensors filled(Tensors input, int from) {
+    int present = Math.min(fixedRows, input.rows() - from);
+    Tensors filler = JointRequests.rows(input, from, 1);
+    if (present == 0) {
+      for (Tensor tensor : filler.byName().values()) {
+        if (tensor.values() instanceof long[] longs) {
+          Arrays.fill(longs, 1);
+        } else if (tensor.values() instanceof int[] ints) {
+          Arrays.fill(ints, 1);
+        }
+      }
+    }
+    List<Tensors> rows = new ArrayList<>(List.of(JointRequests.rows(input, from, present)));
+    rows.addAll(Collections.nCopies(fixedRows - present, filler));
+    return JointRequests.joined(rows);
   }
 
   private Tensors compute(Tensors input) {

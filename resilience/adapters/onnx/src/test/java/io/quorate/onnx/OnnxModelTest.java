@@ -408,4 +408,28 @@ class OnnxModelTest {
       assertThatThrownBy(() -> model.check(uneven)).hasMessageContaining("z must have 3 rows");
     }
   }
+
+  @Test
+  void a_fixed_batch_is_filled_with_rows_that_the_model_accepts() {
+    // The index 0 - 100 is out of range.
+    Protobuf graph =
+        column(node("Sub", List.of("x", "first"), "index"), INT64, 4)
+            .message(1, node("Gather", List.of("table", "index"), "y"))
+            .message(5, new Protobuf().number(2, INT64).number(7, 100).text(8, "first"))
+            .message(5, new Protobuf().number(1, 1).number(2, INT64).number(7, 7).text(8, "table"));
+    try (OnnxModel model = OnnxModel.open(model(graph))) {
+      assertThat((long[]) model.predict(List.of(tokens(100))).get(0).get("y").values())
+          .containsExactly(7);
+    }
+  }
+
+  @Test
+  void a_request_without_rows_does_not_make_a_fixed_batch_divide_by_zero() {
+    try (OnnxModel model =
+        OnnxModel.open(model(column(node("Div", List.of("x", "x"), "y"), INT64, 4)))) {
+      Tensors empty = Tensors.of("x", Tensor.of(new long[0], 0, 1));
+
+      assertThat(model.predict(List.of(empty)).get(0).rows()).isZero();
+    }
+  }
 }
