@@ -10,7 +10,6 @@ import ai.onnxruntime.TensorInfo;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
-import java.io.File;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,7 +22,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.stream.Stream;
 
 /**
  * A model in ONNX format, as frameworks export it: any number of inputs and outputs of the usual
@@ -89,13 +87,8 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
         "the model " + path,
         "The file must be an ONNX model, complete, and next to its weights if these are in a second"
             + " file",
-        sizeWithWeights(path),
+        WeightFiles.totalBytes(path),
         options -> RUNTIME.createSession(path.toString(), options));
-  }
-
-  /** PyTorch and Optimum give the second file one of these names. */
-  private static long sizeWithWeights(Path model) {
-    return Stream.of("", ".data", "_data").mapToLong(end -> new File(model + end).length()).sum();
   }
 
   /**
@@ -210,8 +203,8 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   }
 
   /**
-   * The size of the model, with the weights in {@code NAME.data} or {@code NAME_data}. The runtime
-   * takes about 1.3 times that for a model opened by path.
+   * The size of the model, including weights in other files. The runtime takes about 1.3 times that
+   * for a model opened by path.
    */
   @Override
   public long bytes() {

@@ -432,4 +432,15 @@ class OnnxModelTest {
       assertThat(model.predict(List.of(empty)).get(0).rows()).isZero();
     }
   }
+
+  @Test
+  void weights_count_as_memory_whatever_the_name_of_their_file() throws Exception {
+    Protobuf location = new Protobuf().text(1, "location").text(2, "weights.bin");
+    byte[] bytes = model(sums(ANY).message(5, weight().message(13, location).number(14, 1)));
+    Files.write(directory.resolve("weights.bin"), weights(1, 2));
+
+    try (OnnxModel model = OnnxModel.open(Files.write(directory.resolve("model.onnx"), bytes))) {
+      assertThat(model.bytes()).isEqualTo(bytes.length + 8);
+    }
+  }
 }
