@@ -5,7 +5,6 @@ import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
-import java.util.List;
 
 /** Short SHA-256 digests for the names of models. */
 final class Digests {
@@ -14,11 +13,12 @@ final class Digests {
   private Digests() {}
 
   /** A digest of the names and shapes of parameters, in their order. */
-  static String of(List<Lane.Weight> weights) {
+  static String of(Lane lane) {
     StringBuilder text = new StringBuilder();
-    for (Lane.Weight weight : weights) {
+    for (Lane.Weight weight : lane.weights()) {
       text.append(weight.name()).append(weight.array().getShape()).append('\n');
     }
+    lane.frozen().forEach(text::append);
     return digest(text.toString().getBytes(StandardCharsets.UTF_8));
   }
 

@@ -5,6 +5,7 @@ import ai.djl.MalformedModelException;
 import ai.djl.ndarray.NDArray;
 import ai.djl.ndarray.NDManager;
 import ai.djl.ndarray.types.DataType;
+import ai.djl.ndarray.types.Shape;
 import ai.djl.nn.Block;
 import ai.djl.nn.Parameter;
 import ai.djl.nn.SymbolBlock;
@@ -46,6 +47,7 @@ final class Lane implements AutoCloseable {
   private final Block block;
   private final ParameterStore store;
   private final List<Weight> weights = new ArrayList<>();
+  private final List<Shape> frozen = new ArrayList<>();
   private final Set<NDArray> lasting = Collections.newSetFromMap(new IdentityHashMap<>());
   private final Set<NDArray> parameters = Collections.newSetFromMap(new IdentityHashMap<>());
 
@@ -102,6 +104,8 @@ final class Lane implements AutoCloseable {
           Weight weight = weight(pair.getKey(), parameter, next);
           weights.add(weight);
           next += weight.length;
+        } else if (!Calibration.isStatistic(parameter)) {
+          frozen.add(parameter.getArray().getShape());
         }
         parameters.add(parameter.getArray());
       }
@@ -180,6 +184,11 @@ final class Lane implements AutoCloseable {
 
   List<Weight> weights() {
     return Collections.unmodifiableList(weights);
+  }
+
+  /** The shapes of the parameters that are not trained. */
+  List<Shape> frozen() {
+    return Collections.unmodifiableList(frozen);
   }
 
   Block block() {

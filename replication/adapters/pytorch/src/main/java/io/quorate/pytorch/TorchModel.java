@@ -47,7 +47,7 @@ public final class TorchModel<B> implements AutoCloseable {
     this.objective = Objects.requireNonNull(objective, "objective");
     Lane first = lanes.take();
     size = first.size();
-    layout = Digests.of(first.weights());
+    layout = Digests.of(first);
     lanes.putBack(first);
   }
 
@@ -251,7 +251,7 @@ public final class TorchModel<B> implements AutoCloseable {
    */
   public Model<Tensor, Tensor> open(Path file) {
     Lane lane = lanes.read(manager -> read(manager, file));
-    if (!Digests.of(lane.weights()).equals(layout)) {
+    if (!Digests.of(lane).equals(layout)) {
       lane.close();
       throw new IllegalArgumentException("file " + file + " contains another network");
     }

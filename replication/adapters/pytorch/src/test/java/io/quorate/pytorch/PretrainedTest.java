@@ -216,4 +216,22 @@ class PretrainedTest {
       assertThat(served.predict(List.of(Tensor.row(1, 2))).get(0).floats()).containsExactly(1, 2);
     }
   }
+
+  private static String nameWithFrozenLayerOf(int units) {
+    Supplier<Block> network =
+        () -> {
+          Block part =
+              new SequentialBlock().add(Linear.builder().setUnits(units).build()).add(linear());
+          part.freezeParameters(true);
+          return new SequentialBlock().add(part).add(linear());
+        };
+    try (TorchModel<float[][]> model = TorchModel.of(network, INPUT, SUM)) {
+      return model.name("v1");
+    }
+  }
+
+  @Test
+  void networks_that_differ_in_frozen_layers_have_different_names() {
+    assertThat(nameWithFrozenLayerOf(4)).isNotEqualTo(nameWithFrozenLayerOf(8));
+  }
 }
