@@ -76,6 +76,12 @@ final class Calibration {
     float[] values = array.toFloatArray();
     fromZero = values[0];
     for (int i = 0; i < values.length; i++) {
+      if (!Float.isFinite(values[i])) {
+        throw new IllegalArgumentException(
+            "calibration must give finite statistics, but gave "
+                + values[i]
+                + "; check its batches and the parameters for NaN and infinity");
+      }
       sum[i] += values[i];
     }
   }

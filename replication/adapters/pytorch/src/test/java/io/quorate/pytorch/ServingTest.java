@@ -221,4 +221,14 @@ class ServingTest {
       }
     }
   }
+
+  @Test
+  void a_nan_in_a_calibration_batch_is_refused() {
+    List<float[]> batch = List.of(new float[] {1, Float.NaN}, new float[] {3, 5});
+    try (TorchModel<List<float[]>> model = squeezing(new Shape(2, 2))) {
+      assertThatThrownBy(() -> model.open(model.initial(1), List.of(batch)))
+          .isInstanceOf(IllegalArgumentException.class)
+          .hasMessageContaining("calibration must give finite statistics");
+    }
+  }
 }
