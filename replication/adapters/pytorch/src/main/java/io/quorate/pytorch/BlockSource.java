@@ -10,6 +10,8 @@ import ai.djl.ndarray.types.Shape;
 import ai.djl.nn.Block;
 import ai.djl.nn.LambdaBlock;
 import ai.djl.nn.Parameter;
+import ai.djl.pytorch.engine.PtSymbolBlock;
+import ai.djl.pytorch.jni.JniUtils;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -18,6 +20,7 @@ import java.nio.file.Path;
 import java.util.Collections;
 import java.util.IdentityHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.WeakHashMap;
@@ -58,6 +61,7 @@ final class BlockSource implements NetworkSource {
   @Override
   public Block create(NDManager manager) {
     Block block = create();
+    Lane.scriptsIn(block).forEach(script -> takeOver(script, manager));
     if (!block.isInitialized()) {
       try {
         block.initialize(manager, DataType.FLOAT32, input);
@@ -72,16 +76,41 @@ final class BlockSource implements NetworkSource {
     return block;
   }
 
+  /**
+   * Moves a script from its DJL model to {@code owner}. The application cannot know when to close
+   * that model, and DJL closes it as soon as it is garbage, even while the script is in use.
+   */
+  private static void takeOver(PtSymbolBlock script, NDManager owner) {
+    List<NDArray> arrays = arraysOf(script);
+    // Blocks may share a script that has no parameters.
+    if (!arrays.isEmpty()) {
+      String id = String.valueOf(script.getHandle());
+      arrays.get(0).getManager().detachInternal(id);
+      owner.attachInternal(id, script);
+      arrays.forEach(array -> array.attach(owner));
+    }
+  }
+
   @Override
   public Block read(NDManager manager, Path file) throws IOException, MalformedModelException {
     // Blocks may create constants when they are initialised, and the file lacks these.
     Block block = Randomness.seeded(0, () -> create(manager));
     List<NDArray> initial = arraysOf(block);
+    Map<PtSymbolBlock, Long> modules = new IdentityHashMap<>();
+    Lane.scriptsIn(block).forEach(script -> modules.put(script, script.getHandle()));
     Loading loading = new Loading(block, manager);
     try (Model model = TorchEngine.instance().newModel(NAME, manager.getDevice());
         InputStream in = Files.newInputStream(file)) {
       model.setBlock(loading);
       model.load(in);
+    } finally {
+      // DJL replaces the module of a script with that of the file, and does not delete the former.
+      modules.forEach(
+          (script, former) -> {
+            if (!former.equals(script.getHandle())) {
+              JniUtils.deleteModule(former);
+            }
+          });
     }
     if (!loading.done) {
       throw new MalformedModelException("the file does not have the format of DJL");

@@ -8,7 +8,7 @@ import ai.djl.ndarray.types.DataType;
 import ai.djl.ndarray.types.Shape;
 import ai.djl.nn.Block;
 import ai.djl.nn.Parameter;
-import ai.djl.nn.SymbolBlock;
+import ai.djl.pytorch.engine.PtSymbolBlock;
 import ai.djl.training.ParameterStore;
 import ai.djl.util.Pair;
 import java.io.ByteArrayInputStream;
@@ -70,7 +70,7 @@ final class Lane implements AutoCloseable {
       owner = manager.newSubManager();
       block = source.apply(owner);
       store = new ParameterStore(manager, false);
-      findScripts(block);
+      scriptsIn(block).forEach(script -> scripted.addAll(script.getParameters().values()));
       size = adopt();
       // Blocks may have created constants beside their parameters.
       lasting.addAll(owner.getManagedArrays());
@@ -81,12 +81,13 @@ final class Lane implements AutoCloseable {
   }
 
   /** A script may be the whole network, or a pretrained part of it. */
-  private void findScripts(Block part) {
-    if (part instanceof SymbolBlock) {
-      scripted.addAll(part.getParameters().values());
-    } else {
-      part.getChildren().values().forEach(this::findScripts);
-    }
+  static List<PtSymbolBlock> scriptsIn(Block part) {
+    return part instanceof PtSymbolBlock script
+        ? List.of(script)
+        : part.getChildren().values().stream()
+            .flatMap(child -> scriptsIn(child).stream())
+            .distinct()
+            .toList();
   }
 
   /** Finds the parameters, in the order of the network, and returns how many numbers they have. */

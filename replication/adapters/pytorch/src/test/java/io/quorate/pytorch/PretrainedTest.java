@@ -234,4 +234,32 @@ class PretrainedTest {
   void networks_that_differ_in_frozen_layers_have_different_names() {
     assertThat(nameWithFrozenLayerOf(4)).isNotEqualTo(nameWithFrozenLayerOf(8));
   }
+
+  @Test
+  void a_script_that_was_loaded_for_a_served_model_is_closed_with_it() throws Exception {
+    Path script = ScriptFile.write(directory.resolve("part.pt"), PRODUCT, 2, 1);
+    try (NDManager scripts = TorchEngine.instance().newBaseManager()) {
+      Supplier<Block> network =
+          () -> new SequentialBlock().add(new ScriptSource(script).create(scripts)).add(linear());
+      try (TorchModel<float[][]> model = TorchModel.of(network, INPUT, SUM)) {
+        model.open(model.initial(1), List.of()).close();
+      }
+
+      assertThat(scripts.getManagedArrays()).isEmpty();
+    }
+  }
+
+  @Test
+  void a_script_outlives_the_djl_model_that_has_loaded_it() throws Exception {
+    Path script = ScriptFile.write(directory.resolve("part.pt"), PRODUCT, 2, 1);
+    NDManager scripts = TorchEngine.instance().newBaseManager();
+    Supplier<Block> network =
+        () -> new SequentialBlock().add(new ScriptSource(script).create(scripts)).add(linear());
+    try (TorchModel<float[][]> model = TorchModel.of(network, INPUT, SUM)) {
+      // As the finalizer of a DJL model does.
+      scripts.close();
+
+      assertThat(Gradients.of(model, all(3, 2), ROW, 0).sum()).containsExactly(2, 4, 6);
+    }
+  }
 }
