@@ -22,8 +22,14 @@ final class Calibration {
   private final NDArray array;
   private final float[] initial;
   private final double[] sum;
-  private float fromZero;
+
+  /** The statistic after the present batch, if it was 0 before. */
+  private float[] fromZero;
+
   private float previous;
+
+  /** The number of batches that have reached the layer. */
+  private int batches;
 
   private Calibration(NDArray array) {
     this.array = array;
@@ -55,11 +61,11 @@ final class Calibration {
     for (B batch : batches) {
       all.forEach(statistic -> statistic.fill(0));
       forward.accept(batch);
+      all.forEach(Calibration::prepareSecondPass);
+      forward.accept(batch);
       all.forEach(Calibration::add);
     }
-    all.forEach(statistic -> statistic.fill(LARGE * (1 + Math.abs(statistic.fromZero))));
-    forward.accept(batches.get(batches.size() - 1));
-    all.forEach(statistic -> statistic.finish(batches.size()));
+    all.forEach(Calibration::finish);
   }
 
   static boolean isStatistic(Parameter parameter) {
@@ -72,26 +78,34 @@ final class Calibration {
     array.muli(0).addi(value);
   }
 
-  private void add() {
-    float[] values = array.toFloatArray();
-    fromZero = values[0];
-    for (int i = 0; i < values.length; i++) {
-      if (!Float.isFinite(values[i])) {
+  private void prepareSecondPass() {
+    fromZero = array.toFloatArray();
+    for (float value : fromZero) {
+      if (!Float.isFinite(value)) {
         throw new IllegalArgumentException(
             "calibration must give finite statistics, but gave "
-                + values[i]
+                + value
                 + "; check its batches and the parameters for NaN and infinity");
       }
-      sum[i] += values[i];
+    }
+    fill(LARGE * (1 + Math.abs(fromZero[0])));
+  }
+
+  private void add() {
+    double keep = ((double) array.toFloatArray()[0] - fromZero[0]) / previous;
+    // A batch without examples, or one that takes another branch, does not reach the layer.
+    if (keep != 1) {
+      batches++;
+      for (int i = 0; i < sum.length; i++) {
+        sum[i] += fromZero[i] / (1 - keep);
+      }
     }
   }
 
-  private void finish(int batches) {
-    double keep = ((double) array.getFloat(0) - fromZero) / previous;
+  private void finish() {
     float[] mean = new float[sum.length];
     for (int i = 0; i < mean.length; i++) {
-      // A layer that the batches have not reached keeps its statistics.
-      mean[i] = keep == 1 ? initial[i] : (float) (sum[i] / (1 - keep) / batches);
+      mean[i] = batches == 0 ? initial[i] : (float) (sum[i] / batches);
     }
     try (NDManager arrays = array.getManager().newSubManager()) {
       array.muli(0).addi(arrays.create(mean));

@@ -231,4 +231,25 @@ class ServingTest {
           .hasMessageContaining("calibration must give finite statistics");
     }
   }
+
+  @Test
+  void a_calibration_batch_that_does_not_reach_a_layer_does_not_count() {
+    float[][] batch = {{1, 2}, {3, 6}};
+    float[][] skipped = {{9, 9}};
+    try (TorchModel<float[][]> model =
+        TorchModel.of(
+            () -> BatchNorm.builder().build(),
+            new Shape(2, 2),
+            (network, rows, arrays) ->
+                rows.length == 1
+                    ? new TorchLoss(arrays.zeros(new Shape()), 0)
+                    : new TorchLoss(network.apply(arrays.create(rows)).sum(), rows.length))) {
+      for (List<float[][]> batches : List.of(List.of(batch, skipped), List.of(skipped, batch))) {
+        try (Model<Tensor, Tensor> served = model.open(model.initial(0), batches)) {
+          assertThat(served.predict(List.of(Tensor.row(2, 4))).get(0).floats())
+              .containsExactly(new float[2], within(1e-4f));
+        }
+      }
+    }
+  }
 }
