@@ -4,12 +4,14 @@ import ai.djl.Device;
 import ai.djl.MalformedModelException;
 import ai.djl.Model;
 import ai.djl.ndarray.NDArray;
+import ai.djl.ndarray.NDList;
 import ai.djl.ndarray.NDManager;
 import ai.djl.ndarray.types.DataType;
 import ai.djl.ndarray.types.Shape;
 import ai.djl.nn.Block;
 import ai.djl.nn.LambdaBlock;
 import ai.djl.nn.Parameter;
+import ai.djl.pytorch.engine.PtNDManager;
 import ai.djl.pytorch.engine.PtSymbolBlock;
 import ai.djl.pytorch.jni.JniUtils;
 import java.io.DataInputStream;
@@ -17,6 +19,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.IdentityHashMap;
 import java.util.List;
@@ -114,6 +117,14 @@ final class BlockSource implements NetworkSource {
     }
     if (!loading.done) {
       throw new MalformedModelException("the file does not have the format of DJL");
+    }
+    for (PtSymbolBlock script : modules.keySet()) {
+      // The block still lists the parameters of its former module.
+      try (NDList read = JniUtils.moduleGetParams(script, (PtNDManager) manager)) {
+        if (!Arrays.equals(read.getShapes(), new NDList(arraysOf(script)).getShapes())) {
+          throw new MalformedModelException("a script in the file has other parameters");
+        }
+      }
     }
     Set<NDArray> loaded = Collections.newSetFromMap(new IdentityHashMap<>());
     loaded.addAll(arraysOf(block));

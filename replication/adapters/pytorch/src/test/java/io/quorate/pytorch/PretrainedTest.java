@@ -262,4 +262,22 @@ class PretrainedTest {
       assertThat(Gradients.of(model, all(3, 2), ROW, 0).sum()).containsExactly(2, 4, 6);
     }
   }
+
+  private TorchModel<float[][]> withScriptOf(int outputs, NDManager scripts) throws Exception {
+    Path script = ScriptFile.write(directory.resolve(outputs + ".pt"), PRODUCT, 2, outputs);
+    return TorchModel.of(
+        () -> new SequentialBlock().add(new ScriptSource(script).create(scripts)), INPUT, SUM);
+  }
+
+  @Test
+  void a_file_with_another_script_as_a_part_is_refused() throws Exception {
+    Path file = directory.resolve("whole");
+    try (NDManager scripts = TorchEngine.instance().newBaseManager();
+        TorchModel<float[][]> narrow = withScriptOf(3, scripts);
+        TorchModel<float[][]> wide = withScriptOf(5, scripts)) {
+      wide.save(wide.initial(1), List.of(), file);
+
+      assertThatThrownBy(() -> narrow.open(file)).hasMessageContaining("other parameters");
+    }
+  }
 }
