@@ -11,6 +11,7 @@ import ai.djl.ndarray.types.Shape;
 import ai.djl.nn.Block;
 import ai.djl.nn.LambdaBlock;
 import ai.djl.nn.Parameter;
+import ai.djl.nn.SequentialBlock;
 import ai.djl.pytorch.engine.PtNDManager;
 import ai.djl.pytorch.engine.PtSymbolBlock;
 import ai.djl.pytorch.jni.JniUtils;
@@ -58,7 +59,8 @@ final class BlockSource implements NetworkSource {
                 + " is in use");
       }
     }
-    return block;
+    // DJL would save a script without other layers in another format.
+    return block instanceof PtSymbolBlock ? new SequentialBlock().add(block) : block;
   }
 
   @Override

@@ -280,4 +280,19 @@ class PretrainedTest {
       assertThatThrownBy(() -> narrow.open(file)).hasMessageContaining("other parameters");
     }
   }
+
+  @Test
+  void a_network_that_is_only_a_script_is_saved() throws Exception {
+    Path script = ScriptFile.write(directory.resolve("part.pt"), PRODUCT, 2, 1);
+    Path file = directory.resolve("whole");
+    try (NDManager scripts = TorchEngine.instance().newBaseManager();
+        TorchModel<float[][]> model =
+            TorchModel.of(() -> new ScriptSource(script).create(scripts), INPUT, SUM)) {
+      model.save(all(2, 2), List.of(), file);
+
+      try (Model<Tensor, Tensor> read = model.open(file)) {
+        assertThat(read.predict(List.of(Tensor.row(1, 2))).get(0).floats()).containsExactly(6);
+      }
+    }
+  }
 }
