@@ -121,12 +121,7 @@ final class BlockSource implements NetworkSource {
       throw new MalformedModelException("the file does not have the format of DJL");
     }
     for (PtSymbolBlock script : modules.keySet()) {
-      // The block still lists the parameters of its former module.
-      try (NDList read = JniUtils.moduleGetParams(script, (PtNDManager) manager)) {
-        if (!Arrays.equals(read.getShapes(), new NDList(arraysOf(script)).getShapes())) {
-          throw new MalformedModelException("a script in the file has other parameters");
-        }
-      }
+      replaceParameters(script, manager);
     }
     Set<NDArray> loaded = Collections.newSetFromMap(new IdentityHashMap<>());
     loaded.addAll(arraysOf(block));
@@ -134,6 +129,22 @@ final class BlockSource implements NetworkSource {
         .filter(array -> array.getManager() == manager && !loaded.contains(array))
         .forEach(NDArray::close);
     return block;
+  }
+
+  /** A script that was read still lists, and keeps in memory, its former parameters. */
+  private static void replaceParameters(PtSymbolBlock script, NDManager manager)
+      throws MalformedModelException {
+    NDList read = JniUtils.moduleGetParams(script, (PtNDManager) manager);
+    if (!Arrays.equals(read.getShapes(), new NDList(arraysOf(script)).getShapes())) {
+      throw new MalformedModelException("a script in the file has other parameters");
+    }
+    List<Parameter> parameters = script.getParameters().values();
+    for (int i = 0; i < parameters.size(); i++) {
+      Parameter parameter = parameters.get(i);
+      read.get(i).setRequiresGradient(parameter.getArray().hasGradient());
+      parameter.close();
+      parameter.setArray(read.get(i));
+    }
   }
 
   private static List<NDArray> arraysOf(Block block) {

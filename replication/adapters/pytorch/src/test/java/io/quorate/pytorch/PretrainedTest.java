@@ -295,4 +295,18 @@ class PretrainedTest {
       }
     }
   }
+
+  @Test
+  void a_script_that_was_read_lists_the_parameters_of_the_file() throws Exception {
+    Path file = directory.resolve("whole");
+    try (NDManager scripts = TorchEngine.instance().newBaseManager();
+        TorchModel<float[][]> model = withScriptOf(1, scripts)) {
+      model.save(all(2, 2), List.of(), file);
+      ScriptSource script = new ScriptSource(directory.resolve("1.pt"));
+
+      Block read = new BlockSource(() -> script.create(scripts), INPUT).read(scripts, file);
+
+      assertThat(read.getParameters().valueAt(0).getArray().toFloatArray()).containsExactly(2, 2);
+    }
+  }
 }
