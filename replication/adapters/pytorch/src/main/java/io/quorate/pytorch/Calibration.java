@@ -6,7 +6,7 @@ import ai.djl.nn.Block;
 import ai.djl.nn.Parameter;
 import ai.djl.nn.SymbolBlock;
 import java.util.List;
-import java.util.function.Consumer;
+import java.util.function.Function;
 
 /**
  * A statistic of batch normalisation, computed as its mean over fixed batches. It then depends on
@@ -41,9 +41,9 @@ final class Calibration {
    * Computes all statistics of a network.
    *
    * @param forward computes a batch in training mode
-   * @throws IllegalArgumentException if there are no batches, but the network has statistics
+   * @throws IllegalArgumentException if no batch has examples, but the network has statistics
    */
-  static <B> void run(Block network, List<B> batches, Consumer<B> forward) {
+  static <B> void run(Block network, List<B> batches, Function<B, TorchLoss> forward) {
     List<Calibration> all =
         network.getParameters().values().stream()
             .filter(Calibration::isStatistic)
@@ -51,19 +51,21 @@ final class Calibration {
             .toList();
     if (all.isEmpty() || network instanceof SymbolBlock) {
       // Scripts hide their statistics, so these remain moving averages.
-      batches.forEach(forward);
+      batches.forEach(forward::apply);
       return;
     }
-    if (batches.isEmpty()) {
-      throw new IllegalArgumentException(
-          "calibration must have at least one batch, since the network has batch normalisation");
-    }
+    double weight = 0;
     for (B batch : batches) {
       all.forEach(statistic -> statistic.fill(0));
-      forward.accept(batch);
+      weight += forward.apply(batch).weight();
       all.forEach(Calibration::prepareSecondPass);
-      forward.accept(batch);
+      forward.apply(batch);
       all.forEach(Calibration::add);
+    }
+    if (weight == 0 && all.stream().allMatch(statistic -> statistic.batches == 0)) {
+      throw new IllegalArgumentException(
+          "calibration must have at least one batch with examples, since the network has batch"
+              + " normalisation");
     }
     all.forEach(Calibration::finish);
   }

@@ -211,7 +211,7 @@ class PretrainedTest {
             TorchModel.of(
                 () -> BatchNorm.builder().optEpsilon(0).build(),
                 INPUT,
-                (network, rows, arrays) -> new TorchLoss(arrays.create(0f), 0));
+                (network, rows, arrays) -> new TorchLoss(arrays.create(0f), 1));
         Model<Tensor, Tensor> served = model.open(model.initial(1), List.<float[][]>of(ROW))) {
       assertThat(served.predict(List.of(Tensor.row(1, 2))).get(0).floats()).containsExactly(1, 2);
     }

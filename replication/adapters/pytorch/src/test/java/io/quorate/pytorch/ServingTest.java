@@ -250,6 +250,8 @@ class ServingTest {
               .containsExactly(new float[2], within(1e-4f));
         }
       }
+      assertThatThrownBy(() -> model.open(model.initial(0), List.<float[][]>of(skipped)))
+          .hasMessageContaining("at least one batch with examples");
     }
   }
 }
