@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CancellationException;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 
 /**
  * A PyTorch network that {@code TrainingWorker} can train. Thread-safe.
@@ -293,14 +294,17 @@ public final class TorchModel<B> implements AutoCloseable {
     Lane lane = lanes.create(0);
     try {
       lane.set(parameters);
+      List<B> batches = calibration.stream().filter(batch -> !isEmpty(batch)).toList();
+      // Each batch has its own seed, so that dropout does not always drop the same inputs.
       Calibration.run(
           lane.block(),
-          calibration.stream().filter(batch -> !isEmpty(batch)).toList(),
-          batch ->
+          IntStream.range(0, batches.size()).boxed().toList(),
+          index ->
               lane.compute(
                   true,
                   (network, arrays) ->
-                      randomness.compute(0, arrays, () -> objective.of(network, batch, arrays))));
+                      randomness.compute(
+                          index, arrays, () -> objective.of(network, batches.get(index), arrays))));
       return lane;
     } catch (RuntimeException | Error e) {
       lane.close();

@@ -11,12 +11,14 @@ import ai.djl.nn.Block;
 import ai.djl.nn.SequentialBlock;
 import ai.djl.nn.core.Linear;
 import ai.djl.nn.norm.BatchNorm;
+import ai.djl.nn.norm.Dropout;
 import io.quorate.resilience.serving.Batcher;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.Tensor;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
@@ -252,6 +254,26 @@ class ServingTest {
       }
       assertThatThrownBy(() -> model.open(model.initial(0), List.<float[][]>of(skipped)))
           .hasMessageContaining("at least one batch with examples");
+    }
+  }
+
+  @Test
+  void calibration_batches_draw_different_dropout_masks() {
+    float[][] batch = {{10, 10}, {10, 10}, {10, 10}};
+    try (TorchModel<float[][]> model =
+            TorchModel.of(
+                () ->
+                    new SequentialBlock()
+                        .add(Dropout.builder().build())
+                        .add(BatchNorm.builder().build()),
+                new Shape(3, 2),
+                (network, rows, arrays) ->
+                    new TorchLoss(network.apply(arrays.create(rows)).sum(), rows.length));
+        Model<Tensor, Tensor> served =
+            model.open(model.initial(0), Collections.nCopies(200, batch))) {
+      // One mask for three rows cannot drop half of them, so its mean is far from 10.
+      assertThat(served.predict(List.of(Tensor.row(10, 10))).get(0).floats())
+          .containsExactly(new float[2], within(0.15f));
     }
   }
 }
