@@ -47,6 +47,7 @@ final class Calibration {
     List<Calibration> all =
         network.getParameters().values().stream()
             .filter(Calibration::isStatistic)
+            .distinct()
             .map(parameter -> new Calibration(parameter.getArray()))
             .toList();
     if (all.isEmpty() || network instanceof SymbolBlock) {
@@ -90,7 +91,7 @@ final class Calibration {
                 + "; check its batches and the parameters for NaN and infinity");
       }
     }
-    fill(LARGE * (1 + Math.abs(fromZero[0])));
+    fill(Math.min(LARGE * (1 + Math.abs(fromZero[0])), Float.MAX_VALUE / 2));
   }
 
   private void add() {

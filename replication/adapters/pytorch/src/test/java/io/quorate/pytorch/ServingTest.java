@@ -8,6 +8,7 @@ import ai.djl.ndarray.NDArray;
 import ai.djl.ndarray.NDList;
 import ai.djl.ndarray.types.Shape;
 import ai.djl.nn.Block;
+import ai.djl.nn.ParallelBlock;
 import ai.djl.nn.SequentialBlock;
 import ai.djl.nn.core.Linear;
 import ai.djl.nn.norm.BatchNorm;
@@ -274,6 +275,30 @@ class ServingTest {
       // One mask for three rows cannot drop half of them, so its mean is far from 10.
       assertThat(served.predict(List.of(Tensor.row(10, 10))).get(0).floats())
           .containsExactly(new float[2], within(0.15f));
+    }
+  }
+
+  @Test
+  void a_shared_layer_and_huge_features_are_calibrated() {
+    Supplier<Block> network =
+        () -> {
+          Block shared = BatchNorm.builder().build();
+          return new ParallelBlock(outputs -> outputs.get(0), List.of(shared, shared));
+        };
+    try (TorchModel<float[][]> model =
+        TorchModel.of(
+            network,
+            new Shape(2, 1),
+            (applied, rows, arrays) ->
+                new TorchLoss(applied.apply(arrays.create(rows)).sum(), rows.length))) {
+      for (float unit : new float[] {1, 1e17f}) {
+        float[][] batch = {{unit}, {3 * unit}};
+        try (Model<Tensor, Tensor> served =
+            model.open(model.initial(0), List.<float[][]>of(batch))) {
+          assertThat(served.predict(List.of(Tensor.row(3 * unit))).get(0).floats()[0])
+              .isCloseTo((float) Math.sqrt(0.5), within(1e-3f));
+        }
+      }
     }
   }
 }
