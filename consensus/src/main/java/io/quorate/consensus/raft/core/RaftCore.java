@@ -292,7 +292,7 @@ public final class RaftCore {
     }
     if (message.term() > state.term) {
       if (message instanceof Vote m && !m.transfer() && leaderIsFresh()) {
-        if (m.lastIndex() == 0) {
+        if (m.lastIndex() == 0 && state.log.lastIndex() > 0) {
           // Without a denial, former members with new disks would found a second group.
           state.out.sendAfterState(from, new VoteReply(m.term(), false));
         }
