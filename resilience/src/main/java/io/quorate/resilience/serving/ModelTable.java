@@ -15,11 +15,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
+import java.util.Queue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -64,7 +64,7 @@ final class ModelTable<I, O> {
   private final Map<Key, ModelSlot<I, O>> failures = new LinkedHashMap<>();
 
   /** Models that have left {@link #slots} and are not closed yet. */
-  private final Set<ModelSlot<I, O>> leaving = ConcurrentHashMap.newKeySet();
+  private final Queue<ModelSlot<I, O>> leaving = new ConcurrentLinkedQueue<>();
 
   private final ModelMemory<ModelSlot<I, O>> memory;
 

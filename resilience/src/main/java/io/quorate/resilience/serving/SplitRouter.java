@@ -15,7 +15,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
@@ -57,7 +57,7 @@ public final class SplitRouter {
   private final Listener listener;
 
   /** The copies in flight, by version. */
-  private final Map<String, Bulkhead> copies = new ConcurrentHashMap<>();
+  private final Map<String, Bulkhead> copies = new ConcurrentSkipListMap<>();
 
   private final ReentrantLock lock = new ReentrantLock();
   // Guarded by the lock.
