@@ -3,7 +3,6 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.raft.Configuration;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.core.NodeId;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -30,7 +29,7 @@ public final class Contacts {
 
   private final Map<NodeId, Contact> heard = new TreeMap<>();
 
-  private final Set<NodeId> unreachable = new HashSet<>();
+  private final Set<NodeId> unreachable = new TreeSet<>();
 
   /**
    * Contacts of a node that has heard no other yet.
