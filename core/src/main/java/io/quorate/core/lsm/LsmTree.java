@@ -51,7 +51,7 @@ public final class LsmTree<V> implements AutoCloseable {
   }
 
   /**
-   * Opens the map with the content of {@code files}, which a {@link Flush} returned. Blocks.
+   * Opens the map with the content of {@code files}, which a flush has written. Blocks.
    *
    * @throws StorageException if a file is missing or damaged
    */
