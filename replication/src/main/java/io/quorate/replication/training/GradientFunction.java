@@ -24,8 +24,8 @@ public interface GradientFunction<B> {
    * @param context where in the training this is, and whether it is still wanted
    * @return the sums of the examples' losses and of their weights; {@link Loss#NONE} if there are
    *     no examples
-   * @throws Exception this work has failed and had no effect: the master hears which worker, step
-   *     and shard, and gives it away again, until it has failed {@link
+   * @throws Exception if this work has failed and had no effect. The master assigns it again, to
+   *     another worker if there is one, until it has failed {@link
    *     TrainingOptions.Limits#maxFailures} times. An {@link Error} counts as well
    */
   Loss compute(float[] parameters, B batch, float[] gradientSum, StepContext context)

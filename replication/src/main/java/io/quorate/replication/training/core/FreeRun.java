@@ -294,7 +294,7 @@ final class FreeRun extends Progress {
     Shard shard = shards[bad.shard()];
     shard.arrived = false;
     shard.doneClock = -1;
-    failed(bad.worker(), shard, bad.shard(), spoiled.problem());
+    failed(bad.worker(), bad.shard(), spoiled.problem(), spoiled.nowNanos());
     reduceNext();
   }
 
@@ -309,11 +309,17 @@ final class FreeRun extends Progress {
   void fail(NodeId worker, Work work, String reason, long nowNanos) {
     Shard shard = shards[work.shard()];
     shard.attempts.removeIf(a -> a.worker().equals(worker) && a.work().equals(work));
-    failed(worker, shard, work.shard(), reason);
+    failed(worker, work.shard(), reason, nowNanos);
   }
 
-  private void failed(NodeId worker, Shard shard, int index, String reason) {
-    effects.add(new MasterCore.FailedWork(worker, shard.clock, index, reason));
+  @Override
+  boolean hasFailures(int shard) {
+    return shards[shard].failures > 0;
+  }
+
+  private void failed(NodeId worker, int index, String reason, long nowNanos) {
+    Shard shard = shards[index];
+    report(new MasterCore.FailedWork(worker, shard.clock, index, reason), nowNanos);
     if (++shard.failures >= options.limits().maxFailures()) {
       abort("step " + shard.clock + ", shard " + index + " of worker " + worker + ": " + reason);
     }

@@ -194,8 +194,9 @@ final class LockStep extends Progress {
       return;
     }
     ShardResult bad = spoiled.result();
-    effects.add(
-        new MasterCore.FailedWork(bad.worker(), state.step(), bad.shard(), spoiled.problem()));
+    report(
+        new MasterCore.FailedWork(bad.worker(), state.step(), bad.shard(), spoiled.problem()),
+        spoiled.nowNanos());
     if (isOnceTooOften(bad.shard())) {
       abort(
           "step "
@@ -220,7 +221,7 @@ final class LockStep extends Progress {
 
   @Override
   void fail(NodeId worker, Work work, String reason, long nowNanos) {
-    effects.add(new MasterCore.FailedWork(worker, work.step(), work.shard(), reason));
+    report(new MasterCore.FailedWork(worker, work.step(), work.shard(), reason), nowNanos);
     board.fail(worker, work);
     if (isOnceTooOften(work.shard())) {
       abort(
@@ -235,6 +236,11 @@ final class LockStep extends Progress {
     } else if (options.codec().isStateful()) {
       rollBack(nowNanos);
     }
+  }
+
+  @Override
+  boolean hasFailures(int shard) {
+    return !failures.isEmpty();
   }
 
   private boolean isOnceTooOften(int shard) {

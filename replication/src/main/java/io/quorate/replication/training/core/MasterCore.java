@@ -203,6 +203,7 @@ public final class MasterCore {
       buffers.usedUp(used.results());
     } else if (input instanceof Reduced reduced) {
       progress.reduced(reduced, heardNanos.size());
+      progress.failing.reduced();
       handOut(reduced.nowNanos());
     } else if (input instanceof Spoiled spoiled) {
       progress.spoiled(spoiled);
@@ -361,9 +362,10 @@ public final class MasterCore {
 
   /** Gives work to those who wait for it, and lets those go who have waited long enough. */
   private void handOut(long nowNanos) {
+    progress.failing.retain(heardNanos.keySet());
+    progress.failing.readmit(progress::hasFailures, nowNanos);
     for (Place place : List.copyOf(parked.keySet())) {
-      Optional<TrainingMessage.Task> task =
-          progress.assign(place.worker(), place.lane(), heardNanos.size(), nowNanos);
+      Optional<TrainingMessage.Task> task = assign(place, nowNanos);
       boolean over = isOver();
       if (task.isPresent()) {
         effects.add(new Answer(parked.remove(place).id(), task.get()));
@@ -376,6 +378,18 @@ public final class MasterCore {
         effects.add(new Answer(parked.remove(place).id(), message));
       }
     }
+  }
+
+  private Optional<TrainingMessage.Task> assign(Place place, long nowNanos) {
+    FailingWorkers failing = progress.failing;
+    int workers = heardNanos.size();
+    if (!failing.admits(place.worker(), workers)) {
+      return Optional.empty();
+    }
+    Optional<TrainingMessage.Task> task =
+        progress.assign(place.worker(), place.lane(), failing.available(workers), nowNanos);
+    task.ifPresent(given -> failing.assigned(place.worker()));
+    return task;
   }
 
   private void fetch(Asked asked, TrainingMessage.Fetch fetch) {
@@ -411,6 +425,7 @@ public final class MasterCore {
           "result came in pieces that do not fit or has a bad checksum",
           asked.nowNanos());
     } else if (outcome == PartBuffer.Outcome.WHOLE) {
+      progress.failing.delivered(asked.from());
       progress.deliver(work, buffers.take(place), asked.nowNanos());
       handOut(asked.nowNanos());
     }

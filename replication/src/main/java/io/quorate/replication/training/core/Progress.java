@@ -22,6 +22,8 @@ abstract sealed class Progress permits LockStep, FreeRun {
   /** Effects that are to be carried out; the owner empties the list. */
   final List<MasterCore.Effect> effects;
 
+  final FailingWorkers failing;
+
   TrainingState state;
 
   /** Of the step under way. */
@@ -50,6 +52,7 @@ abstract sealed class Progress permits LockStep, FreeRun {
     this.modelEvery = modelEvery;
     this.shown = state;
     this.effects = effects;
+    this.failing = new FailingWorkers(options.limits().stepTimeout());
     this.tally = new StepTally(nowNanos);
   }
 
@@ -70,6 +73,12 @@ abstract sealed class Progress permits LockStep, FreeRun {
       over = true;
       effects.add(new MasterCore.Aborted(reason));
     }
+  }
+
+  /** Reports failed work, and suspends its worker. */
+  final void report(MasterCore.FailedWork failed, long nowNanos) {
+    effects.add(failed);
+    failing.failed(failed.worker(), failed.shard(), nowNanos);
   }
 
   /** The number of parameters. */
@@ -121,6 +130,9 @@ abstract sealed class Progress permits LockStep, FreeRun {
 
   /** {@code worker} could not do {@code work}. */
   abstract void fail(NodeId worker, Work work, String reason, long nowNanos);
+
+  /** Returns whether failures of {@code shard} still count against the job. */
+  abstract boolean hasFailures(int shard);
 
   /** {@code worker} is gone. */
   abstract void lose(NodeId worker, long nowNanos);
