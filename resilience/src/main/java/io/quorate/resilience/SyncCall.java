@@ -51,6 +51,7 @@ final class SyncCall {
     return attempts(p, timed, bounded, endNanos, picker, work, nowNanos);
   }
 
+  /** Keep this under 325 bytes of bytecode: beyond that, the JIT compiler does not inline it. */
   private static <T, R> R attempts(
       Pipeline p,
       boolean timed,
@@ -91,10 +92,7 @@ final class SyncCall {
       }
       if (!goesOn(p, bounded, endNanos, number, thrown, giveUps)) {
         p.countFailure(uncounted);
-        throw Failures.<RuntimeException>sneak(
-            thrown instanceof BrokenPart
-                ? thrown.getCause()
-                : lastWord(p, thrown, earlier, number));
+        throw Failures.<RuntimeException>sneak(lastWord(p, thrown, earlier, number));
       }
       earlier = with(earlier, thrown);
       if (picker != null) {
@@ -107,6 +105,9 @@ final class SyncCall {
 
   private static Throwable lastWord(
       Pipeline p, Throwable thrown, List<Throwable> earlier, int number) {
+    if (thrown instanceof BrokenPart) {
+      return thrown.getCause();
+    }
     boolean refused = Failures.unwrapped(thrown) instanceof RejectedException;
     int attempts = refused ? number - 1 : number;
     Throwable told = p.lastWord(thrown, earlier, attempts);
