@@ -22,18 +22,15 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -71,12 +68,7 @@ public final class KafkaBus implements MessageBus {
   private final Executor admin;
   private final Registration registration;
   private final Set<Reader> readers = ConcurrentHashMap.newKeySet();
-
-  /** Completions of users' futures, in order. */
-  private final Queue<Runnable> completions = new ConcurrentLinkedQueue<>();
-
-  /** True if a task to process the queue is scheduled. */
-  private final AtomicBoolean completing = new AtomicBoolean();
+  private final Completions completions;
 
   /** Numbers of the threads of subscriptions. */
   private final Numbers threads = new Numbers();
@@ -98,6 +90,7 @@ public final class KafkaBus implements MessageBus {
     this.names = BusNames.of(environment);
     this.name = names.take(options.name());
     this.admin = executor("admin");
+    this.completions = new Completions(environment.callbackExecutor(), executor("answers"));
     this.topics = new Topics(clients, options, this::nowNanos);
     this.groups = new Groups(clients, topics);
     this.outbox = new Outbox(this, options.maxPending());
@@ -182,47 +175,11 @@ public final class KafkaBus implements MessageBus {
    * Dependent actions do not run on Kafka's threads.
    */
   <T> void complete(CompletableFuture<T> future, T value, Throwable failure) {
-    if (future.getNumberOfDependents() == 0) {
-      completeHere(future, value, failure);
-      return;
-    }
-    completions.add(() -> completeHere(future, value, failure));
-    if (completing.compareAndSet(false, true)) {
-      try {
-        environment.callbackExecutor().execute(this::completeAll);
-      } catch (RejectedExecutionException e) {
-        // The environment has closed: complete the future here rather than never.
-        completeAll();
-      }
-    }
+    completions.complete(future, value, failure);
   }
 
-  /**
-   * Kafka confirms many messages at a time, and a separate task for each would cost more than the
-   * message.
-   */
-  private void completeAll() {
-    completing.set(false);
-    Runnable next = completions.poll();
-    if (next != null && !completions.isEmpty() && completing.compareAndSet(false, true)) {
-      try {
-        // Continues with the others on another thread if one of these blocks.
-        environment.callbackExecutor().execute(this::completeAll);
-      } catch (RejectedExecutionException e) {
-        log.debug("environment closed, remaining calls completed on the closing thread", e);
-      }
-    }
-    for (; next != null; next = completions.poll()) {
-      next.run();
-    }
-  }
-
-  private static <T> void completeHere(CompletableFuture<T> future, T value, Throwable failure) {
-    if (failure == null) {
-      future.complete(value);
-    } else {
-      future.completeExceptionally(Failures.cause(failure));
-    }
+  Completions completions() {
+    return completions;
   }
 
   /** Returns a user's future with the result of {@code inner}. */

@@ -84,6 +84,7 @@ final class Lane {
       }
     }
     outbox.sent(this, count);
+    bus.completions().gather();
   }
 
   private void pass(Waiting next) {
@@ -92,11 +93,12 @@ final class Lane {
         throw new RefusedException("bus is closed");
       }
       TopicOptions there = requireTopic();
+      long beganNanos = sentNanos;
       bus.clients()
           .producer()
           .send(
               toRecord(next.outgoing(), there),
-              (stored, failure) -> complete(next.future(), stored, failure));
+              (stored, failure) -> complete(next.future(), beganNanos, stored, failure));
     } catch (OperationException e) {
       bus.complete(next.future(), null, e);
     } catch (Throwable e) {
@@ -150,7 +152,10 @@ final class Lane {
   }
 
   private void complete(
-      CompletableFuture<Receipt> future, RecordMetadata stored, Exception failure) {
+      CompletableFuture<Receipt> future,
+      long beganNanos,
+      RecordMetadata stored,
+      Exception failure) {
     if (failure != null) {
       // The topic may be gone, or have other options by now.
       options = null;
@@ -158,6 +163,7 @@ final class Lane {
       return;
     }
     long now = bus.nowNanos();
+    bus.completions().answeredAfter(now - beganNanos);
     if (now - answeredNanos > STEP_NANOS) {
       answeredNanos = now;
     }

@@ -31,7 +31,7 @@ import org.apache.kafka.clients.producer.ProducerRecord;
  */
 public final class ThroughputComparison {
   private static final int ROUNDS = Integer.getInteger("rounds", 25);
-  private static final int WARM_UP = 2;
+  private static final int WARM_UP = 8;
   private static final int ROUND_BYTES = 32 << 20;
 
   /**
@@ -101,7 +101,7 @@ public final class ThroughputComparison {
     Semaphore free = new Semaphore(pending);
     for (int i = 0; i < messages; i++) {
       free.acquire();
-      bus.publish(topic, Message.of(payload).withKey("k" + i % 100))
+      bus.publish(topic, Message.wrap(payload).withKey("k" + i % 100))
           .whenComplete((stored, failure) -> free.release());
     }
     free.acquire(pending);
