@@ -45,8 +45,8 @@ final class Leases<H> {
     final AtomicLongArray generations;
     final long[] startNanos;
     final Object[] holders;
-    /** Held by callers that will certainly report the end: {@link #reap} leaves them alone. */
-    final boolean[] awaited;
+    /** The generations whose callers will certainly report the end: {@link #reap} skips them. */
+    final long[] awaited;
     /** The generations that {@link #reap} saw last time; accessed by the reaper alone. */
     final long[] seen;
 
@@ -56,7 +56,7 @@ final class Leases<H> {
       generations = new AtomicLongArray(size);
       startNanos = new long[size];
       holders = new Object[size];
-      awaited = new boolean[size];
+      awaited = new long[size];
       seen = new long[size];
     }
 
@@ -98,7 +98,6 @@ final class Leases<H> {
     }
     segment.holders[at] = holder;
     segment.startNanos[at] = nowNanos;
-    segment.awaited[at] = false;
     return claimed << SLOT_BITS | segment.firstSlot + at;
   }
 
@@ -131,18 +130,18 @@ final class Leases<H> {
     return segment == null ? 0 : segment.startNanos[indexIn(segment, token)];
   }
 
-  /** Marks a call whose caller waits for its end, however long. Ignores a call that has ended. */
+  /** Marks a call whose caller waits for its end, however long. Only for a call in flight. */
   void await(long token) {
     Segment segment = segmentOf(token);
-    if (segment != null && holds(segment, indexIn(segment, token), token)) {
-      segment.awaited[indexIn(segment, token)] = true;
+    if (segment != null) {
+      segment.awaited[indexIn(segment, token)] = generationOf(token);
     }
   }
 
   /** Marks a call as judged. Only for the holder of {@code token}, before anybody may release it. */
   void abandon(long token) {
     Segment segment = segmentOf(token);
-    segment.awaited[indexIn(segment, token)] = false;
+    segment.awaited[indexIn(segment, token)] = 0;
     segment.startNanos[indexIn(segment, token)] = ABANDONED;
   }
 
@@ -169,7 +168,7 @@ final class Leases<H> {
       for (int at = 0; at < segment.size(); at++) {
         long generation = segment.generations.get(at);
         boolean held = (generation & 1) != 0 && generation == segment.seen[at];
-        if (held && !segment.awaited[at]) {
+        if (held && segment.awaited[at] != generation) {
           long token = generation << SLOT_BITS | segment.firstSlot + at;
           H holder = holder(token);
           if (release(token)) {
