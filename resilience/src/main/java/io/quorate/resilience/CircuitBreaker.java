@@ -19,10 +19,10 @@ import org.slf4j.LoggerFactory;
  * <ul>
  *   <li>Each transition begins an epoch; a token of another epoch does nothing. What was sent
  *       before the circuit opened neither closes it nor opens it again.
- *   <li>When half-open, at most {@code probes} calls are sent within a lease. When the lease of a
+ *   <li>When half-open, at most {@code probes} calls are in flight. When the lease of a
  *       probe ends, another one is sent as well; both results count, however late they are.
  *       Settling a probe twice does nothing the second time. {@code probes} calls must succeed
- *       before the circuit closes; one that fails, or is slow, opens it again, for longer.
+ *       before the circuit closes; if most fail, or are slow, it opens again, for longer.
  *   <li>When closed, a window of results decides. A good result in a window of good results writes
  *       nothing, so healthy threads do not slow each other down. (Tokens of plain closed calls are
  *       alike, so here a failure reported twice is counted twice; {@link Guard} reports once.)
@@ -353,7 +353,7 @@ public final class CircuitBreaker implements Measured {
         CircuitBreakerOptions options = now.options;
         long holding =
             halfOpen.probes.take(
-                options.probes() - halfOpen.successes.get(),
+                options.probes(),
                 Ticks.of(nowNanos),
                 options.probeLease().toNanos() >>> 10,
                 clock);

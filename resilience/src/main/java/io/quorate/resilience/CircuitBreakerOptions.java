@@ -11,7 +11,7 @@ import java.util.Objects;
  * @param failurePercent share of failed calls at which it opens; above 0, at most 100
  * @param slow what counts as a slow call, and which share of them opens it
  * @param open how long it stays open
- * @param probes calls let through at once when half-open, all of which must succeed before it
+ * @param probes calls in flight when half-open, and the number of them that must succeed before it
  *     closes; 1 to 15
  * @param probeLease after which another probe is sent beside one that has not ended; at least a
  *     millisecond, at most a day
@@ -90,7 +90,7 @@ public record CircuitBreakerOptions(
   }
 
   /**
-   * The last 60 calls, at least 20 of them, half of them failed; open for 0.1 s doubling to 5 s,
+   * The last 60 calls, at least 20 of them, half of them failed; open for 0.1 s doubling to 2 s,
    * give or take 20 %, so that calls are back soon after any outage; 3 probes with leases of 5 s;
    * slowness does not count.
    */
@@ -100,7 +100,7 @@ public record CircuitBreakerOptions(
         20,
         50,
         new Slow(Duration.ZERO, 100),
-        new Open(Duration.ofMillis(100), Duration.ofSeconds(5), 0.2),
+        new Open(Duration.ofMillis(100), Duration.ofSeconds(2), 0.2),
         3,
         Duration.ofSeconds(5));
   }

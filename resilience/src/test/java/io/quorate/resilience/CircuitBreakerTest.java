@@ -144,8 +144,10 @@ class CircuitBreakerTest {
 
     assertThat(breaker.state()).isEqualTo(HALF_OPEN);
     long second = breaker.tryAcquire();
-    assertThat(second).isNotEqualTo(REFUSED);
-    assertThat(breaker.tryAcquire()).as("one success needed, one probe out").isEqualTo(REFUSED);
+    assertThat(breaker.tryAcquire()).as("the first probe has freed its slot").isNotEqualTo(REFUSED);
+    assertThat(breaker.tryAcquire()).as("two probes are in flight").isEqualTo(REFUSED);
+    breaker.success(second);
+    assertThat(breaker.state()).isEqualTo(CLOSED);
   }
 
   @Test

@@ -175,12 +175,7 @@ class SimulatedDayTest {
 
   /** Asserts that throughput has recovered 10 s after {@code nanos}, and stays so for an hour. */
   private void backAfter(String event, long nanos) {
-    backAfter(event, nanos, 0);
-  }
-
-  /** Allows {@code probesNanos} more for the first seconds: a breaker waits for its probes. */
-  private void backAfter(String event, long nanos, long probesNanos) {
-    long backNanos = nanos + 10 * SECOND + probesNanos;
+    long backNanos = nanos + 10 * SECOND;
     // Counted apart, since an hour would hide a recovery that takes half a minute longer.
     counts.add(new Count(event + ", at first", backNanos, backNanos + 10 * SECOND));
     counts.add(new Count(event, nanos + 10 * SECOND, nanos + HOUR));
@@ -204,7 +199,7 @@ class SimulatedDayTest {
 
     at(6 * HOUR, () -> servers.forEach(server -> server.isUp = false));
     at(6 * HOUR + 2 * MINUTE, () -> servers.forEach(server -> server.isUp = true));
-    backAfter("outage", 6 * HOUR + 2 * MINUTE, 2 * service.medianNanos);
+    backAfter("outage", 6 * HOUR + 2 * MINUTE);
 
     at(9 * HOUR, () -> servers.get(0).isUp = false);
     backAfter("loss of a replica", 9 * HOUR);
