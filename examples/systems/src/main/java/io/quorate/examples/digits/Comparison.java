@@ -31,8 +31,10 @@ final class Comparison implements Callable<Integer> {
   public Integer call() throws Exception {
     PrintWriter out = spec.commandLine().getOut();
     out.printf("%-24s %12s %12s%n", "median of " + rounds, "DJL alone", "this library");
-    compare(out, "train", List.of("s until 95 % are right", "CPU s until then"));
+    compare(
+        out, "train", List.of("s until 95 % are right", "CPU s until then", "steps until then"));
     compare(out, "serve", List.of("answers a second", "p50 in ms", "p99 in ms"));
+    compare(out, "http", List.of("over HTTP, a second", "p50 in ms", "p99 in ms"));
     return 0;
   }
 

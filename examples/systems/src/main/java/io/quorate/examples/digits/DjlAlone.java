@@ -22,13 +22,13 @@ final class DjlAlone {
 
   private DjlAlone() {}
 
-  /** Arguments: {@code train} or {@code serve}, and the data. */
+  /** Arguments: {@code train}, {@code serve} or {@code http}, and the data. */
   public static void main(String[] arguments) throws Exception {
     Digits all = DigitsJob.data(arguments.length > 1 ? arguments[1] : "");
     Digits training = DigitsJob.training(all);
     Digits unseen = all.part(training.size(), all.size());
-    if (arguments[0].equals("serve")) {
-      // Each caller has a predictor, so threads within an operation would only compete.
+    if (!arguments[0].equals("train")) {
+      // Each thread has a predictor, so threads within an operation would only compete.
       System.setProperty("ai.djl.pytorch.num_threads", "1");
     }
     try (Model model = Model.newInstance("digits", "PyTorch")) {
@@ -38,7 +38,10 @@ final class DjlAlone {
       } else {
         try (NDManager manager = Engine.getEngine("PyTorch").newBaseManager()) {
           model.getBlock().initialize(manager, ai.djl.ndarray.types.DataType.FLOAT32, shape(1));
-          Measured.serve(unseen, () -> predictor(model));
+          ThreadLocal<Predictor<float[], float[]>> predictors =
+              ThreadLocal.withInitial(() -> predictor(model));
+          Measured.serve(
+              arguments[0], unseen, pixels -> Measured.best(predictors.get().predict(pixels), 0));
         }
       }
     }
@@ -69,7 +72,7 @@ final class DjlAlone {
         cpuNanos += Measured.cpuNanos() - cpu;
         if ((step + 1) % Measured.STEPS_BETWEEN_TESTS == 0
             && accuracy(trainer, unseen) >= Measured.ACCURACY) {
-          Measured.printTraining(nanos, cpuNanos);
+          Measured.printTraining(step + 1, nanos, cpuNanos);
           return;
         }
       }
@@ -99,20 +102,18 @@ final class DjlAlone {
     }
   }
 
-  private static Measured.Predictor predictor(Model model) {
-    Predictor<float[], float[]> predictor =
-        model.newPredictor(
-            new NoBatchifyTranslator<>() {
-              @Override
-              public NDList processInput(TranslatorContext context, float[] image) {
-                return new NDList(context.getNDManager().create(image, shape(1)));
-              }
+  private static Predictor<float[], float[]> predictor(Model model) {
+    return model.newPredictor(
+        new NoBatchifyTranslator<>() {
+          @Override
+          public NDList processInput(TranslatorContext context, float[] image) {
+            return new NDList(context.getNDManager().create(image, shape(1)));
+          }
 
-              @Override
-              public float[] processOutput(TranslatorContext context, NDList scores) {
-                return scores.singletonOrThrow().toFloatArray();
-              }
-            });
-    return (digits, index) -> Measured.best(predictor.predict(digits.pixels().get(index)), 0);
+          @Override
+          public float[] processOutput(TranslatorContext context, NDList scores) {
+            return scores.singletonOrThrow().toFloatArray();
+          }
+        });
   }
 }

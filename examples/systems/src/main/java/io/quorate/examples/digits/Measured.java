@@ -24,12 +24,7 @@ final class Measured {
 
   /** Predicts the digit of one image, and waits for the answer. */
   interface Predictor {
-    int digit(Digits digits, int index) throws Exception;
-  }
-
-  /** Creates the predictor of one caller. */
-  interface Predictors {
-    Predictor create();
+    int digit(float[] pixels) throws Exception;
   }
 
   private Measured() {}
@@ -40,18 +35,32 @@ final class Measured {
         .getProcessCpuTime();
   }
 
-  static void printTraining(long nanos, long cpuNanos) {
-    System.out.println(nanos / 1e9 + " " + cpuNanos / 1e9);
+  static void printTraining(long steps, long nanos, long cpuNanos) {
+    System.out.println(nanos / 1e9 + " " + cpuNanos / 1e9 + " " + steps);
   }
 
-  /** Prints answers a second, p50 and p99 in milliseconds, with 32 callers that never pause. */
-  static void serve(Digits digits, Predictors predictors) throws Exception {
+  /**
+   * Prints answers a second, p50 and p99 in milliseconds, with 32 callers that never pause.
+   *
+   * @param task {@code http} if requests pass through a web server; otherwise they are direct calls
+   */
+  static void serve(String task, Digits digits, Predictor predictor) throws Exception {
+    if (task.equals("http")) {
+      try (WebServer server = new WebServer(predictor, CALLERS)) {
+        measure(digits, server::request);
+      }
+    } else {
+      measure(digits, predictor);
+    }
+  }
+
+  private static void measure(Digits digits, Predictor predictor) throws Exception {
     ExecutorService threads = Executors.newFixedThreadPool(CALLERS);
     long start = System.nanoTime();
     List<Future<long[]>> callers = new ArrayList<>();
     for (int caller = 0; caller < CALLERS; caller++) {
       int first = caller;
-      callers.add(threads.submit(() -> call(digits, first, predictors.create(), start)));
+      callers.add(threads.submit(() -> call(digits, first, predictor, start)));
     }
     long[] all = {};
     for (Future<long[]> caller : callers) {
@@ -79,7 +88,7 @@ final class Measured {
       if (before - start > WARM_UP + MEASURED) {
         return Arrays.copyOf(times, count);
       }
-      predictor.digit(digits, i % digits.size());
+      predictor.digit(digits.pixels().get(i % digits.size()));
       if (before - start > WARM_UP) {
         times[count++] = System.nanoTime() - before;
       }

@@ -21,11 +21,11 @@ import java.util.concurrent.TimeUnit;
 /** A contestant of {@link Comparison}: a master and a worker in one process, and a model server. */
 final class WithLibrary {
   /** The parameters after some steps, and the time that they took. */
-  private record Snapshot(float[] parameters, long nanos, long cpuNanos) {}
+  private record Snapshot(float[] parameters, long steps, long nanos, long cpuNanos) {}
 
   private WithLibrary() {}
 
-  /** Arguments: {@code train} or {@code serve}, and the data. */
+  /** Arguments: {@code train}, {@code serve} or {@code http}, and the data. */
   public static void main(String[] arguments) throws Exception {
     Digits all = DigitsJob.data(arguments.length > 1 ? arguments[1] : "");
     Digits training = DigitsJob.training(all);
@@ -35,7 +35,7 @@ final class WithLibrary {
       if (arguments[0].equals("train")) {
         judge(model, train(model, training), calibration, unseen);
       } else {
-        serve(model, calibration, unseen);
+        serve(arguments[0], model, calibration, unseen);
       }
     }
   }
@@ -51,7 +51,9 @@ final class WithLibrary {
             @Override
             public void onModel(TrainingModel newest) {
               long nanos = System.nanoTime() - start;
-              snapshots.add(new Snapshot(newest.parameters(), nanos, Measured.cpuNanos() - cpu));
+              snapshots.add(
+                  new Snapshot(
+                      newest.parameters(), newest.step(), nanos, Measured.cpuNanos() - cpu));
             }
           };
       TrainingMaster master =
@@ -85,7 +87,7 @@ final class WithLibrary {
       try (Model<Tensor, Tensor> trained = model.open(snapshot.parameters, calibration)) {
         float[] scores = trained.predict(List.of(images)).get(0).floats();
         if (Measured.accuracy(unseen, scores) >= Measured.ACCURACY) {
-          Measured.printTraining(snapshot.nanos, snapshot.cpuNanos);
+          Measured.printTraining(snapshot.steps, snapshot.nanos, snapshot.cpuNanos);
           return;
         }
       }
@@ -93,7 +95,8 @@ final class WithLibrary {
     throw new IllegalStateException("not accurate after " + Measured.STEPS + " steps");
   }
 
-  private static void serve(TorchModel<Digits> model, List<Digits> calibration, Digits unseen)
+  private static void serve(
+      String task, TorchModel<Digits> model, List<Digits> calibration, Digits unseen)
       throws Exception {
     float[] parameters = model.initial(42);
     try (ModelServer<Tensor, Tensor> server =
@@ -102,19 +105,13 @@ final class WithLibrary {
             ServingOptions.memory(100_000_000))) {
       server.load("digits", "v1").get();
       Measured.serve(
+          task,
           unseen,
-          () ->
-              (digits, index) -> {
-                Tensor scores =
-                    server
-                        .predict(
-                            "digits",
-                            "v1",
-                            digits.image(index),
-                            Deadline.after(Duration.ofSeconds(5)))
-                        .get();
-                return Measured.best(scores.floats(), 0);
-              });
+          pixels -> {
+            Tensor image = Tensor.of(pixels, 1, 1, Digits.SIDE, Digits.SIDE);
+            Deadline deadline = Deadline.after(Duration.ofSeconds(5));
+            return Measured.best(server.predict("digits", "v1", image, deadline).get().floats(), 0);
+          });
     }
   }
 }
