@@ -43,6 +43,14 @@ public interface OwnMachine<C, R> extends StateMachine<C, R> {
   }
 
   /**
+   * Returns the bytes that the leader of the log {@code logId} appends for the encoded {@code
+   * command}: the same array, unless the command was meant for another log. Thread-safe.
+   */
+  default byte[] forLog(byte[] command, long logId) {
+    return command;
+  }
+
+  /**
    * Returns whether reading the state may wait for the disk. Then only the {@link #executor} reads.
    */
   default boolean readsBlock() {

@@ -48,7 +48,8 @@ interface Access extends AutoCloseable {
 
   /**
    * The identity of the log with the newest commands; see {@link
-   * io.quorate.consensus.raft.Applied#logId}.
+   * io.quorate.consensus.raft.Applied#logId}. {@link StoreCommand#ANY_LOG} if the members run an
+   * earlier release.
    */
   CompletableFuture<Long> logId();
 

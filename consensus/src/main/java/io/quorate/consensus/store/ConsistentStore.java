@@ -266,7 +266,7 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
    * WatchOptions#from(long)} should remember the identity too, see {@link WatchOptions#inLog}.
    */
   public CompletableFuture<Long> logId() {
-    return Reply.of(environment(), access.logId());
+    return Reply.of(environment(), access.logId().thenApply(id -> Math.max(0, id)));
   }
 
   /**
@@ -315,12 +315,9 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
    */
   public CompletableFuture<Kept> keep(K key, V value, Duration ttl) {
     Change change = kept(key, value, ttl);
-    long givenNanos = environment().clock().monotonicNanos();
-    CompletableFuture<Keeping> written =
-        Keeping.write(access, single(List.of(), change))
-            .thenCompose(
-                result ->
-                    Keeping.begin(access, List.of(change), result.version(), givenNanos));
+    CompletableFuture<Kept> written =
+        Keeping.write(access, List.of(), List.of(change))
+            .thenApply(attempt -> attempt.taken().orElseThrow());
     Claim<Kept> claim = new Claim<>(environment());
     written.whenComplete(
         (kept, error) -> {
@@ -356,15 +353,7 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
 
   private CompletableFuture<Taking.Attempt<Kept>> keepIfAbsent(Change change) {
     Condition absent = new Condition(change.key(), Condition.Kind.ABSENT, 0);
-    long givenNanos = environment().clock().monotonicNanos();
-    return Keeping.write(access, single(List.of(absent), change))
-        .thenCompose(
-            result ->
-                result.held()
-                    ? Keeping.begin(access, List.of(change), result.version(), givenNanos)
-                        .thenApply(kept -> new Taking.Attempt<Kept>(Optional.of(kept), 0))
-                    : CompletableFuture.completedFuture(
-                        new Taking.Attempt<>(Optional.empty(), result.version())));
+    return Keeping.write(access, List.of(absent), List.of(change));
   }
 
   /**

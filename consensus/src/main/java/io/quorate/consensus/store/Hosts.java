@@ -6,6 +6,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.NoServiceException;
 import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -46,7 +47,10 @@ final class Hosts {
     return group;
   }
 
-  /** Sends a request; tries each member once while they refuse. */
+  /**
+   * Sends a request; tries each member once while they refuse. If all do, and one runs an earlier
+   * release, fails with a {@link NoServiceException}.
+   */
   CompletableFuture<byte[]> request(byte[] payload, Duration timeout) {
     return request(new Call(payload, timeout, host -> {}));
   }
@@ -68,7 +72,7 @@ final class Hosts {
       pending.add(answer);
       attempts = members.get().size();
     }
-    request(call, attempts, answer);
+    request(call, attempts, null, answer);
     return answer;
   }
 
@@ -76,7 +80,11 @@ final class Hosts {
     return new RaftStoppedException("the store's client is closed", null);
   }
 
-  private void request(Call call, int attempts, CompletableFuture<byte[]> answer) {
+  /**
+   * {@code noService} is the refusal of a member with an earlier release; null if there was none.
+   */
+  private void request(
+      Call call, int attempts, Throwable noService, CompletableFuture<byte[]> answer) {
     NodeId host = host();
     CompletableFuture<byte[]> request =
         service.endpoint().request(host, call.payload(), call.timeout());
@@ -88,10 +96,14 @@ final class Hosts {
             return;
           }
           leave(host);
-          if (attempts > 1 && Failures.cause(error) instanceof RefusedException) {
-            request(call, attempts - 1, answer);
+          Throwable cause = Failures.cause(error);
+          Throwable earlier = cause instanceof NoServiceException ? cause : noService;
+          if (!(cause instanceof RefusedException)) {
+            answer.completeExceptionally(cause);
+          } else if (attempts > 1) {
+            request(call, attempts - 1, earlier, answer);
           } else {
-            answer.completeExceptionally(Failures.cause(error));
+            answer.completeExceptionally(earlier != null ? earlier : cause);
           }
         });
     answer.whenComplete(

@@ -6,14 +6,12 @@ import io.quorate.consensus.replica.Ends;
 import io.quorate.consensus.replica.Releasable;
 import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -39,9 +37,6 @@ final class Keeping implements Kept, Releasable {
   /** The size of the keys that one command deletes when a store closes. */
   private static final int MAX_KEY_BYTES = 4 << 10;
 
-  /** The result of a command that was not submitted, since the group was created again. */
-  private static final StoreResult OTHER_LOG = new StoreResult(false, 0, 0);
-
   private final Access access;
   private final EventLoop loop;
 
@@ -50,7 +45,10 @@ final class Keeping implements Kept, Releasable {
 
   private final long ttlNanos;
   private final long firstVersion;
+
+  /** The log with the values: in another one, their versions may belong to other values. */
   private final long logId;
+
   private final Reply<Void> lost;
 
   /** Completes after the end, when no command is pending any more. */
@@ -63,9 +61,6 @@ final class Keeping implements Kept, Releasable {
 
   /** True if a renewal may have had an effect that is not known here. */
   private boolean uncertain;
-
-  /** True if the group was created again: another value may have the same version by now. */
-  private volatile boolean inFormerLog;
 
   private volatile long keptUntilNanos;
   private EventLoop.Timer renewal = () -> {};
@@ -85,27 +80,53 @@ final class Keeping implements Kept, Releasable {
     this.keptUntilNanos = keptUntil(givenNanos);
   }
 
-  /** Writes values to be kept; fails if the store is closing, and would not delete them. */
-  static CompletableFuture<StoreResult> write(Access access, StoreCommand command) {
-    return access.kept().isEnded()
-        ? CompletableFuture.failedFuture(new RaftStoppedException("store is closed", null))
-        : access.submit(command, Function.identity());
-  }
-
-  /** Keeps the values written with {@code version} by a command submitted at {@code givenNanos}. */
-  static CompletableFuture<Keeping> begin(
-      Access access, List<Change> changes, long version, long givenNanos) {
+  /**
+   * Writes values and keeps them, if {@code conditions} hold. Fails if the store is closing, and
+   * would not delete them.
+   */
+  static CompletableFuture<Taking.Attempt<Kept>> write(
+      Access access, List<Condition> conditions, List<Change> changes) {
     return access
         .logId()
-        .handle(
-            (logId, error) -> {
-              if (error == null) {
-                return new Keeping(access, changes, version, logId, givenNanos).begin();
+        .thenCompose(
+            logId -> write(access, new StoreCommand(conditions, changes, List.of(), logId)));
+  }
+
+  private static CompletableFuture<Taking.Attempt<Kept>> write(
+      Access access, StoreCommand command) {
+    if (access.kept().isEnded()) {
+      return CompletableFuture.failedFuture(new RaftStoppedException("store is closed", null));
+    }
+    long givenNanos = access.environment().clock().monotonicNanos();
+    return access
+        .submit(command, Function.identity())
+        .thenCompose(
+            result -> {
+              if (!result.held()) {
+                return notWritten(access, command, result.version());
               }
-              Keeping unknown = new Keeping(access, changes, version, 0, givenNanos);
-              unknown.onLoop(() -> unknown.end(true));
-              throw new CompletionException(Failures.cause(error));
+              Keeping kept =
+                  new Keeping(
+                      access, command.changes(), result.version(), command.logId(), givenNanos);
+              return CompletableFuture.completedFuture(
+                  new Taking.Attempt<>(Optional.of(kept.begin()), result.version()));
             });
+  }
+
+  /** Repeats {@code command} if it has failed only because it named another log. */
+  private static CompletableFuture<Taking.Attempt<Kept>> notWritten(
+      Access access, StoreCommand command, long index) {
+    return access
+        .logId()
+        .thenCompose(
+            logId ->
+                logId == command.logId() && !command.conditions().isEmpty()
+                    ? CompletableFuture.completedFuture(
+                        new Taking.Attempt<>(Optional.empty(), index))
+                    : write(
+                        access,
+                        new StoreCommand(
+                            command.conditions(), command.changes(), List.of(), logId)));
   }
 
   private Keeping begin() {
@@ -125,7 +146,7 @@ final class Keeping implements Kept, Releasable {
 
   @Override
   public long fencingToken() {
-    return logId * TOKENS_PER_LOG_ID + firstVersion;
+    return Math.max(0, logId) * TOKENS_PER_LOG_ID + firstVersion;
   }
 
   @Override
@@ -187,7 +208,7 @@ final class Keeping implements Kept, Releasable {
     List<Keeping> together = new ArrayList<>();
     int bytes = 0;
     for (Keeping each : values) {
-      if (each.pending > 0 || each.uncertain || each.inFormerLog) {
+      if (each.pending > 0 || each.uncertain || each.logId != values.get(0).logId) {
         // Its version is in doubt, which would spoil the command for the others.
         each.end(true);
       } else if (each.stop()) {
@@ -218,7 +239,7 @@ final class Keeping implements Kept, Releasable {
     Keeping first = values.get(0);
     first
         .access
-        .submit(new StoreCommand(unchanged, deletions, List.of()), StoreResult::held)
+        .submit(new StoreCommand(unchanged, deletions, List.of(), first.logId), StoreResult::held)
         .whenComplete(
             (held, error) ->
                 first.onLoop(
@@ -239,36 +260,14 @@ final class Keeping implements Kept, Releasable {
     }
     long givenNanos = nowNanos();
     pending++;
-    checkLog()
-        .thenCompose(checked -> submitIfUnchanged(changes))
+    submitIfUnchanged(changes)
         .whenComplete((result, error) -> onLoop(() -> answered(givenNanos, result, error)));
   }
 
-  /**
-   * Asks whether the group was created again. Completes after a tenth of the time to live at the
-   * latest, so that a member that does not answer costs no lock.
-   */
-  private CompletableFuture<Void> checkLog() {
-    CompletableFuture<Void> checked = new CompletableFuture<>();
-    EventLoop.Timer limit = later(ttlNanos / SPARE_PART, () -> checked.complete(null));
-    access
-        .logId()
-        .whenComplete(
-            (present, error) -> {
-              if (error == null && present != 0 && present != logId) {
-                inFormerLog = true;
-              }
-              limit.cancel();
-              checked.complete(null);
-            });
-    return checked;
-  }
-
-  /** Submits {@code then} on condition that the values still have their version. */
+  /** Submits {@code then} on condition that the values still have their version, in their log. */
   private CompletableFuture<StoreResult> submitIfUnchanged(List<Change> then) {
-    return inFormerLog
-        ? CompletableFuture.completedFuture(OTHER_LOG)
-        : access.submit(new StoreCommand(unchanged(), then, List.of()), Function.identity());
+    return access.submit(
+        new StoreCommand(unchanged(), then, List.of(), logId), Function.identity());
   }
 
   private List<Condition> unchanged() {
@@ -288,7 +287,7 @@ final class Keeping implements Kept, Releasable {
       goOn(ttlNanos / ATTEMPTS_PER_TTL);
     } else if (result.held()) {
       renewed(givenNanos, result.version());
-    } else if (uncertain && result != OTHER_LOG) {
+    } else if (uncertain) {
       lookAgain();
     } else {
       end(false);

@@ -8,6 +8,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.codec.ByteReader;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -103,20 +104,26 @@ final class RemoteAccess implements Access {
 
   @Override
   public CompletableFuture<Long> logId() {
-    byte[] request = StoreService.header(StoreService.LOG, hosts.group()).toByteArray();
-    return hosts
-        .request(request, LOG_TIMEOUT)
-        .thenApply(bytes -> new ByteReader(bytes).varint())
-        .exceptionallyCompose(
-            error ->
-                Failures.cause(error) instanceof RefusedException
-                    ? releasedLogId()
-                    : CompletableFuture.failedFuture(Failures.cause(error)));
+    return askLogId().exceptionallyCompose(error -> logIdOnceLed());
   }
 
-  /** Members of an earlier release, which created the group, support only other queries. */
-  private CompletableFuture<Long> releasedLogId() {
-    return client.ask(Question.time(), Read.LINEARIZABLE).thenApply(answer -> 0L);
+  /** Waits for a leader, or fails with the reason why there is none; then asks again. */
+  private CompletableFuture<Long> logIdOnceLed() {
+    return client
+        .ask(Question.time(), Read.LINEARIZABLE)
+        .thenCompose(answer -> askLogId().exceptionallyCompose(RemoteAccess::unknownLogId));
+  }
+
+  private static CompletableFuture<Long> unknownLogId(Throwable error) {
+    Throwable cause = Failures.cause(error);
+    return cause instanceof NoServiceException
+        ? CompletableFuture.completedFuture(StoreCommand.ANY_LOG)
+        : CompletableFuture.failedFuture(new RefusedException(cause.getMessage(), cause));
+  }
+
+  private CompletableFuture<Long> askLogId() {
+    byte[] request = StoreService.header(StoreService.LOG, hosts.group()).toByteArray();
+    return hosts.request(request, LOG_TIMEOUT).thenApply(bytes -> new ByteReader(bytes).varint());
   }
 
   @Override

@@ -44,8 +44,8 @@ public final class SharedCounter {
 
   private record Addition(long amount, Reply<Long> sum) {}
 
-  /** A value of the counter; the version is 0 if there is none. */
-  private record Value(long version, long sum) {}
+  /** A value of the counter in the log {@code logId}; the version is 0 if there is none. */
+  private record Value(long logId, long version, long sum) {}
 
   /** The end of a batch, with a failure or null. */
   private record End(Throwable failure) implements Registration {
@@ -70,7 +70,7 @@ public final class SharedCounter {
 
   /** The sum of all additions. */
   public CompletableFuture<Long> get() {
-    return access.get(key, Read.LINEARIZABLE, record -> value(record).sum());
+    return access.get(key, Read.LINEARIZABLE, SharedCounter::sum);
   }
 
   /**
@@ -142,7 +142,10 @@ public final class SharedCounter {
     CompletableFuture<Value> before =
         last != null
             ? CompletableFuture.completedFuture(last)
-            : access.get(key, Read.LINEARIZABLE, SharedCounter::value);
+            : access
+                .logId()
+                .thenCompose(
+                    logId -> access.get(key, Read.LINEARIZABLE, record -> value(logId, record)));
     return before.thenCompose(value -> write(batch, value));
   }
 
@@ -164,7 +167,9 @@ public final class SharedCounter {
             : new Condition(key, Condition.Kind.VERSION, before.version);
     Change change = new Change(key, ByteBuffer.allocate(Long.BYTES).putLong(after).array(), 0);
     return access
-        .submit(new StoreCommand(List.of(unchanged), List.of(change), List.of()), result -> result)
+        .submit(
+            new StoreCommand(List.of(unchanged), List.of(change), List.of(), before.logId),
+            result -> result)
         .handle(
             (result, error) -> {
               if (error != null) {
@@ -175,7 +180,7 @@ public final class SharedCounter {
                 last = null;
                 return new Taking.Attempt<End>(Optional.empty(), result.version());
               }
-              last = new Value(result.version(), after);
+              last = new Value(before.logId, result.version(), after);
               settle(batch, sums);
               return new Taking.Attempt<>(Optional.of(new End(null)), result.version());
             });
@@ -201,9 +206,11 @@ public final class SharedCounter {
     }
   }
 
-  private static Value value(Record record) {
-    return record == null
-        ? new Value(0, 0)
-        : new Value(record.version(), ByteBuffer.wrap(record.value()).getLong());
+  private static Value value(long logId, Record record) {
+    return new Value(logId, record == null ? 0 : record.version(), sum(record));
+  }
+
+  private static long sum(Record record) {
+    return record == null ? 0 : ByteBuffer.wrap(record.value()).getLong();
   }
 }

@@ -126,14 +126,7 @@ public final class SharedSemaphore {
         keys.stream().map(key -> new Condition(key, Condition.Kind.ABSENT, 0)).toList();
     byte[] value = store.encodeValue(owner);
     List<Change> changes = keys.stream().map(key -> new Change(key, value, ttlMillis)).toList();
-    long givenNanos = access.environment().clock().monotonicNanos();
-    return Keeping.write(access, new StoreCommand(absent, changes, List.of()))
-        .thenCompose(
-            result ->
-                result.held()
-                    ? Keeping.begin(access, changes, result.version(), givenNanos)
-                        .thenApply(kept -> new Taking.Attempt<Kept>(Optional.of(kept), 0))
-                    : notTaken(result.version()));
+    return Keeping.write(access, absent, changes);
   }
 
   private static CompletableFuture<Taking.Attempt<Kept>> notTaken(long index) {

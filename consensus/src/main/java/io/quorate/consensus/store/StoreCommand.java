@@ -7,14 +7,25 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** If all conditions hold, then the first changes, else the second; all at one index. */
-record StoreCommand(List<Condition> conditions, List<Change> changes, List<Change> otherwise) {
+/**
+ * If all conditions hold, then the first changes, else the second; all at one index.
+ *
+ * @param logId the log to which the versions belong, or {@link #ANY_LOG}. The leader checks it
+ *     before it appends the command, since replicas of earlier releases ignore it
+ */
+record StoreCommand(
+    List<Condition> conditions, List<Change> changes, List<Change> otherwise, long logId) {
+  static final long ANY_LOG = -1;
+
   private static final int VERSION = 1;
   private static final int PUT = 0;
   private static final int PUT_FOR_A_TIME = 1;
   private static final int DELETE = 2;
 
-  /** A version byte, then each list behind its count: a kind, the key, and what the kind needs. */
+  /**
+   * A version byte, then each list behind its count: a kind, the key, and what the kind needs. A
+   * command for one log ends with the identity of the log plus 1, as a varint.
+   */
   static final Codec<StoreCommand> CODEC =
       new Codec<>() {
         @Override
@@ -28,14 +39,43 @@ record StoreCommand(List<Condition> conditions, List<Change> changes, List<Chang
           }
           writeChanges(out, command.changes);
           writeChanges(out, command.otherwise);
+          if (command.logId != ANY_LOG) {
+            out.varint(command.logId + 1);
+          }
         }
 
         @Override
         public StoreCommand read(ByteReader in) {
           in.expectVersion(VERSION, "store command");
-          return new StoreCommand(readConditions(in), readChanges(in), readChanges(in));
+          return new StoreCommand(
+              readConditions(in),
+              readChanges(in),
+              readChanges(in),
+              in.remaining() == 0 ? ANY_LOG : in.varint() - 1);
         }
       };
+
+  /** Changes nothing, and its condition never holds: no value has the version 0. */
+  private static final byte[] VOID =
+      CODEC.encode(
+          new StoreCommand(
+              List.of(new Condition(new byte[0], Condition.Kind.VERSION, 0)),
+              List.of(),
+              List.of()));
+
+  StoreCommand(List<Condition> conditions, List<Change> changes, List<Change> otherwise) {
+    this(conditions, changes, otherwise, ANY_LOG);
+  }
+
+  /** Returns the encoded {@code command}, or one that does not hold if it is for another log. */
+  static byte[] forLog(byte[] command, long logId) {
+    // Most commands need no decoding: they end with an empty list, and an identity never with 0.
+    if (command[command.length - 1] == 0) {
+      return command;
+    }
+    long wanted = CODEC.decode(command).logId;
+    return wanted == ANY_LOG || wanted == logId ? command : VOID;
+  }
 
   /**
    * Returns whether this command deletes values only, or renews a value that has a time to live,

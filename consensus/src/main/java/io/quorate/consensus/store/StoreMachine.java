@@ -171,6 +171,11 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
   }
 
   @Override
+  public byte[] forLog(byte[] command, long leadersLogId) {
+    return StoreCommand.forLog(command, leadersLogId);
+  }
+
+  @Override
   public byte[] answer(byte[] question) {
     return Question.answer(this, question);
   }

@@ -155,6 +155,16 @@ final class StoreMember {
     return node.status().logId();
   }
 
+  /** Answers with the identity of the log; without a leader, this node may know a former one. */
+  void logId(Request request) {
+    RaftStatus status = node.status();
+    if (status.leader().isEmpty()) {
+      request.refuse("no leader is known here");
+    } else {
+      request.respond(new ByteWriter().varint(status.logId()).toByteArray());
+    }
+  }
+
   /** Declines a turn that the caller does not use. Thread-safe. */
   void decline(Turn turn, boolean mayPassOn) {
     onLoop(

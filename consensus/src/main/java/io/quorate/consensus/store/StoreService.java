@@ -108,7 +108,7 @@ final class StoreService {
         long fromIndex = in.varint();
         member.changes(request, knownLog, fromIndex, Question.filter(in));
       } else if (kind == LOG) {
-        request.respond(new ByteWriter().varint(member.logId()).toByteArray());
+        member.logId(request);
       } else if (kind == DECLINED || kind == DECLINED_PASSED_ON) {
         member.decline(Turn.read(in), kind == DECLINED);
         request.respond(new byte[0]);

@@ -68,7 +68,9 @@ final class ViewAccess implements Access {
             .map(c -> new Condition(full(c.key()), c.kind(), c.version()))
             .toList();
     return store.submit(
-        new StoreCommand(conditions, full(command.changes()), full(command.otherwise())), answer);
+        new StoreCommand(
+            conditions, full(command.changes()), full(command.otherwise()), command.logId()),
+        answer);
   }
 
   private List<Change> full(List<Change> changes) {

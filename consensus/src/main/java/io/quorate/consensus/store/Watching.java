@@ -46,7 +46,8 @@ final class Watching implements StoreWatch {
         .thenCombine(
             access.logId(),
             (index, logId) ->
-                fromIndex > index + 1 || knownLog.isPresent() && knownLog.getAsLong() != logId
+                fromIndex > index + 1
+                        || knownLog.isPresent() && knownLog.getAsLong() != Math.max(0, logId)
                     ? 0
                     : fromIndex)
         .whenComplete(this::begin);

@@ -43,8 +43,8 @@ class CoordinationMutantTest {
             mutant(
                 "permits are taken without a condition",
                 "store.SharedSemaphore",
-                "new StoreCommand(absent, changes,",
-                "new StoreCommand(List.of(), changes,"),
+                "Keeping.write(access, absent, changes)",
+                "Keeping.write(access, List.of(), changes)"),
             "no_more_permits_are_held_than_there_are_and_every_process_gets_some_after_the_storm",
             "parts held"),
         new Bug(

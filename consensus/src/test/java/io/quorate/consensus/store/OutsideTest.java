@@ -396,6 +396,26 @@ class OutsideTest {
     assertThat(told).containsExactly("v");
   }
 
+  @Test
+  void a_member_with_a_new_disk_that_is_cut_off_does_not_lower_fencing_tokens() {
+    startMembers();
+    long token = 0;
+    await(members.get(0).service().ready());
+    simulation.run(Duration.ofSeconds(1));
+    members.get(2).stop();
+    members.get(2).wipe();
+    simulation.network().block(id("a"), id("c"));
+    simulation.network().block(id("b"), id("c"));
+    members.get(2).restart();
+
+    for (int i = 0; i < 6; i++) {
+      ConsistentStore<String, String> guest = guest("g" + i).service();
+      Kept kept = await(guest.keep("k", "v", Duration.ofSeconds(60)));
+      assertThat(kept.fencingToken()).isGreaterThan(token);
+      token = kept.fencingToken();
+    }
+  }
+
   private static DistributedLock lock(ConsistentStore<String, String> store, String owner) {
     return new DistributedLock(store, "job", owner, Duration.ofSeconds(2));
   }

@@ -16,6 +16,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A cluster that is created again with empty disks and restored from its backup. */
 class RestoredClusterTest {
@@ -155,6 +157,43 @@ class RestoredClusterTest {
 
     assertThat(held.isHeld()).isTrue();
     assertThat(before.isHeld()).isFalse();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void a_release_from_the_former_log_does_not_delete_the_lock_of_a_new_holder(boolean closeStore) {
+    Duration ttl = Duration.ofSeconds(60);
+    DistributedLock.Held before =
+        await(new DistributedLock(guest, "job", "x", ttl).acquire(LIMIT)).orElseThrow();
+    server.stop();
+    server.wipe();
+    server.restart();
+    DistributedLock lock = new DistributedLock(server.service(), "job", "y", ttl);
+    DistributedLock.Held held = await(lock.acquire(LIMIT)).orElseThrow();
+    assertThat(held.fencingToken() % 1_000).isEqualTo(before.fencingToken() % 1_000);
+    simulation.run(Duration.ofSeconds(2));
+
+    if (closeStore) {
+      guest.close();
+    } else {
+      before.close();
+    }
+    simulation.run(Duration.ofSeconds(5));
+
+    assertThat(await(lock.owner())).contains("y");
+  }
+
+  @Test
+  void a_counter_does_not_continue_from_its_value_in_the_former_log() {
+    SharedCounter former = SharedCounter.of(guest.view("n/", Codec.STRING, Codec.LONG), "visits");
+    await(former.add(5));
+    server.stop();
+    server.wipe();
+    server.restart();
+    await(
+        SharedCounter.of(server.service().view("n/", Codec.STRING, Codec.LONG), "visits").add(100));
+
+    assertThat(await(former.add(1))).isEqualTo(101);
   }
 
   private long token(ConsistentStore<String, String> store) {

@@ -31,6 +31,19 @@ class StoreServiceTest {
   }
 
   @Test
+  void a_command_for_one_log_ends_with_its_identity_and_is_replaced_in_another() {
+    List<Change> deletion = List.of(new Change(bytes("a"), null, 0));
+    byte[] anywhere = StoreCommand.CODEC.encode(new StoreCommand(List.of(), deletion, List.of()));
+    byte[] bound = StoreCommand.CODEC.encode(new StoreCommand(List.of(), deletion, List.of(), 299));
+
+    assertThat(hex(anywhere)).isEqualTo("01" + "00" + "01020161" + "00");
+    assertThat(hex(bound)).isEqualTo(hex(anywhere) + "ac02");
+    assertThat(StoreCommand.forLog(anywhere, 7)).isSameAs(anywhere);
+    assertThat(StoreCommand.forLog(bound, 299)).isSameAs(bound);
+    assertThat(hex(StoreCommand.forLog(bound, 7))).isEqualTo("01" + "01020000" + "00" + "00");
+  }
+
+  @Test
   void a_question_for_changes_has_these_bytes() {
     assertThat(hex(Question.watch(9, -1, 300, KEY)))
         .isEqualTo("01050000000000000009" + "00" + "ac02" + "01046c6f636b");

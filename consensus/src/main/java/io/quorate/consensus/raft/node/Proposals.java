@@ -4,8 +4,10 @@ import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.Input;
 import io.quorate.consensus.raft.core.Proposal;
+import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.RefusedException;
+import java.util.ArrayList;
 import java.util.List;
 
 /**
@@ -71,7 +73,27 @@ final class Proposals<C, R> {
 
   private void append(List<Proposal> batch, List<? extends Completion<R>> completions) {
     proposing = completions;
-    driver.step(new Input.Propose(batch, driver.nowNanos()));
+    driver.step(new Input.Propose(forThisLog(batch), driver.nowNanos()));
+  }
+
+  /** Replaces the commands that were meant for another log. */
+  private List<Proposal> forThisLog(List<Proposal> batch) {
+    if (!(driver.machine() instanceof OwnMachine<C, R> machine)) {
+      return batch;
+    }
+    long logId = driver.logId();
+    List<Proposal> checked = batch;
+    for (int i = 0; i < batch.size(); i++) {
+      Proposal each = batch.get(i);
+      byte[] payload =
+          each.kind() == Entry.COMMAND ? machine.forLog(each.payload(), logId) : each.payload();
+      if (payload != each.payload()) {
+        checked = checked == batch ? new ArrayList<>(batch) : checked;
+        checked.set(
+            i, Proposal.command(each.session(), each.sequence(), each.lowestPending(), payload));
+      }
+    }
+    return checked;
   }
 
   /** The core has appended the proposed batch. */

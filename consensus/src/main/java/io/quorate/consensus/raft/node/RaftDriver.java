@@ -9,6 +9,7 @@ import io.quorate.consensus.raft.StateMachine;
 import io.quorate.consensus.raft.core.Effect;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.Input;
+import io.quorate.consensus.raft.core.LogIds;
 import io.quorate.consensus.raft.core.LogView;
 import io.quorate.consensus.raft.core.Member;
 import io.quorate.consensus.raft.core.MemberView;
@@ -444,6 +445,11 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
       board.meters().close();
       started.completeExceptionally(failure);
     }
+  }
+
+  /** The identity of the log to which this node would append. */
+  long logId() {
+    return LogIds.of(core.term());
   }
 
   LogView log() {
