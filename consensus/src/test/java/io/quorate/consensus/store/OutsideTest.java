@@ -408,12 +408,34 @@ class OutsideTest {
     simulation.network().block(id("b"), id("c"));
     members.get(2).restart();
 
-    for (int i = 0; i < 6; i++) {
+    for (int i = 0; i < 20; i++) {
       ConsistentStore<String, String> guest = guest("g" + i).service();
       Kept kept = await(guest.keep("k", "v", Duration.ofSeconds(60)));
       assertThat(kept.fencingToken()).isGreaterThan(token);
       token = kept.fencingToken();
     }
+  }
+
+  @Test
+  void local_reads_from_outside_leave_a_removed_member_that_still_runs() {
+    startMembers();
+    await(members.get(0).service().put("k", "old"));
+    simulation.run(Duration.ofSeconds(1));
+    ConsistentStore<String, String> guest =
+        simulation
+            .node(
+                id("g"),
+                environment ->
+                    ConsistentStore.remote(
+                        environment, "kv", List.of(id("a")), Codec.STRING, Codec.STRING))
+            .service();
+    assertThat(await(guest.get("k", Read.LOCAL)).orElseThrow().value()).isEqualTo("old");
+
+    replace(0);
+    await(members.get(1).service().put("k", "new"));
+    simulation.run(Duration.ofSeconds(5));
+
+    assertThat(await(guest.get("k", Read.LOCAL)).orElseThrow().value()).isEqualTo("new");
   }
 
   private static DistributedLock lock(ConsistentStore<String, String> store, String owner) {

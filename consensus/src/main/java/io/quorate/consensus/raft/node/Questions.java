@@ -68,6 +68,11 @@ public final class Questions {
   /** Passes a question to the state machine of {@code driver}, and sends the answer. */
   static <C, R> void answer(RaftDriver<C, R> driver, Request request, ByteReader in) {
     Read mode = readMode(in);
+    if (mode instanceof Read.AtLeast && driver.isOutside()) {
+      // The state of this node does not advance, so the client has to find a member.
+      request.refuse(driver.whyNoLeader());
+      return;
+    }
     byte[] question = in.bytes(in.remaining());
     Environment environment = driver.environment();
     Reply<RaftClient.Answer> reply = new Reply<>(environment);

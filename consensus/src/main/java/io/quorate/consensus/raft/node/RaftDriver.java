@@ -506,6 +506,13 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     return core != null && (contacts.isStranger(core.log().configuration()) || removal.isCertain());
   }
 
+  /** Returns whether this node gets no entries, since it was removed or has not been added. */
+  boolean isOutside() {
+    return core != null
+        && core.leader().isEmpty()
+        && (isStranger() || core.log().configuration().voters().isEmpty());
+  }
+
   /** A node that this group relied on while it rested has fallen silent, or was restarted. */
   void leaderSilent() {
     step(new Input.Wake(true, nowNanos()));

@@ -12,8 +12,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Finds out whether this node was removed from its group. The leader sends no more entries to a
- * removed node, so its log still names it as a member. The answer only explains failures. Owned by
- * the group's loop.
+ * removed node, so its log still names it as a member. The answer explains failures, and sends
+ * clients to other nodes. Owned by the group's loop.
  */
 final class Removal {
   private static final Duration TIMEOUT = Duration.ofSeconds(1);
