@@ -43,6 +43,7 @@ import java.util.function.UnaryOperator;
  */
 public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoCloseable {
   private static final long CHANGE_RETRY_NANOS = 20_000_000;
+  private static final List<Refusal> PASSING = List.of(Refusal.NOT_READY, Refusal.NO_MAJORITY);
 
   private final NodeHost host;
   private final RaftDriver<C, R> driver;
@@ -137,7 +138,8 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
 
   /**
    * Changes who takes part, through a joint configuration; on the leader only. Succeeds when the
-   * change is committed. New voters should be learners first, until they have caught up.
+   * change is committed. New voters should be learners first, until they have caught up. Refused
+   * unless a majority of the new voters answers.
    *
    * @param expectedIndex {@link RaftStatus#configurationIndex} that the change was made up from, so
    *     that of two changes made up at a time one is refused; -1 for any
@@ -157,7 +159,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
             reply -> change(expectedIndex, new Electorate(target).settled(), deadlineNanos, reply));
   }
 
-  /** Asks again while the leader is new, or has not yet heard a learner that is to vote. */
+  /** Asks again while the leader is new, or has not heard enough of the new voters. */
   private void change(
       long expectedIndex,
       Electorate target,
@@ -167,7 +169,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
         expectedIndex,
         target,
         refusal -> {
-          if (refusal.equals(Optional.of(Refusal.NOT_READY))
+          if (refusal.filter(PASSING::contains).isPresent()
               && driver.nowNanos() - deadlineNanos < 0) {
             driver
                 .loop()
@@ -391,6 +393,9 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
       case NOT_LEADER -> "this node does not lead; call this on the leader";
       case CHANGE_UNDER_WAY -> "another change of members is in progress";
       case NOT_READY -> "the leader is new, or a new voter has not answered as a learner yet";
+      case NO_MAJORITY ->
+          "too many of the new voters do not answer, or have new directories and have not caught"
+              + " up; start or remove those nodes first";
       case STALE_CONFIGURATION -> "the members have changed in the meantime";
       default -> refusal.toString();
     };

@@ -170,6 +170,43 @@ class GrowingGroupTest {
   }
 
   @Test
+  void a_removal_right_after_the_loss_of_another_disk_waits_for_that_voter() {
+    try (CounterCluster cluster = new CounterCluster(Simulation.seeded(8), 3, OPTIONS)) {
+      cluster.add(0, 1);
+      int leader = cluster.nodes.indexOf(cluster.awaitLeader());
+      SimNode<?> emptied = cluster.nodes.get((leader + 1) % 3);
+      NodeId leaving = cluster.nodes.get((leader + 2) % 3).id();
+      emptied.crash();
+      emptied.wipe();
+      cluster.simulation.run(Duration.ofMillis(100));
+
+      CompletableFuture<Void> removed = cluster.counter(leader).removeMember(leaving, PATIENCE);
+      cluster.simulation.run(Duration.ofSeconds(1));
+      emptied.restart();
+      await(cluster, removed);
+
+      assertThat(voters(cluster, leader)).hasSize(2);
+      assertThat(cluster.add(leader, 1)).isEqualTo(2);
+    }
+  }
+
+  @Test
+  void a_removal_on_the_leader_is_refused_if_the_remaining_voters_have_no_majority() {
+    try (CounterCluster cluster = new CounterCluster(Simulation.seeded(8), 3, OPTIONS)) {
+      cluster.add(0, 1);
+      int leader = cluster.nodes.indexOf(cluster.awaitLeader());
+      cluster.nodes.get((leader + 1) % 3).crash();
+      cluster.simulation.run(Duration.ofSeconds(10));
+      NodeId leaving = cluster.nodes.get((leader + 2) % 3).id();
+
+      assertThatThrownBy(() -> await(cluster, cluster.counter(leader).remove(leaving)))
+          .hasRootCauseInstanceOf(RefusedException.class)
+          .hasStackTraceContaining("too many of the new voters do not answer");
+      assertThat(cluster.add(leader, 1)).isEqualTo(2);
+    }
+  }
+
+  @Test
   void a_transfer_or_change_that_is_refused_names_the_reason() {
     try (CounterCluster cluster = new CounterCluster(Simulation.seeded(8), 3, OPTIONS)) {
       cluster.add(0, 1);

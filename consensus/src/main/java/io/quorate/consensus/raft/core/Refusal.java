@@ -9,5 +9,6 @@ public enum Refusal {
   NOT_READY,
   STALE_CONFIGURATION,
   NO_VOTERS,
+  NO_MAJORITY,
   UNKNOWN
 }

@@ -48,6 +48,12 @@ public final class Contacts {
     contact.birth = birth;
   }
 
+  /** Returns whether a message from {@code node} has arrived after {@code nanos}. */
+  boolean heardAfter(NodeId node, long nanos) {
+    Contact contact = heard.get(node);
+    return contact != null && contact.nanos - nanos > 0;
+  }
+
   private boolean isSilent(NodeId node, long nowNanos) {
     Contact contact = heard.get(node);
     return contact == null || nowNanos - contact.nanos > silenceNanos;

@@ -2,9 +2,11 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.Input;
+import io.quorate.consensus.raft.core.MemberView;
 import io.quorate.consensus.raft.core.Refusal;
 import io.quorate.core.NodeId;
 import java.util.Optional;
+import java.util.SortedSet;
 import java.util.function.Consumer;
 
 /**
@@ -12,7 +14,14 @@ import java.util.function.Consumer;
  * each. Owned by the group's loop.
  */
 public final class LeaderCalls {
+  private static final long CHECK_NANOS = 5_000_000;
+
+  /** The election time-outs for which a change waits for answers of the new voters. */
+  private static final int PATIENCE_TIMEOUTS = 2;
+
   private final RaftDriver<?, ?> driver;
+  private final Contacts contacts;
+  private final long patienceNanos;
 
   /** Null unless a change is in progress. */
   private Consumer<Optional<Refusal>> changing;
@@ -20,8 +29,10 @@ public final class LeaderCalls {
   /** Null unless a transfer is in progress. */
   private Consumer<Boolean> transferring;
 
-  LeaderCalls(RaftDriver<?, ?> driver) {
+  LeaderCalls(RaftDriver<?, ?> driver, Contacts contacts, long electionTimeoutNanos) {
     this.driver = driver;
+    this.contacts = contacts;
+    this.patienceNanos = PATIENCE_TIMEOUTS * electionTimeoutNanos;
   }
 
   /** Changes the members; calls {@code ended} with the refusal, if there is one. */
@@ -31,7 +42,49 @@ public final class LeaderCalls {
       return;
     }
     changing = ended;
-    driver.step(new Input.Change(expectedIndex, target, driver.nowNanos()));
+    driver.endRest();
+    changeOnceAnswered(expectedIndex, target, driver.nowNanos());
+  }
+
+  /**
+   * Begins the change when a majority of the new voters has answered since it was requested. A
+   * change cannot be taken back, and a voter with a new directory gets no vote during one: without
+   * that majority, the group would have no leader any more.
+   */
+  private void changeOnceAnswered(long expectedIndex, Electorate target, long sinceNanos) {
+    if (changing == null) {
+      return;
+    }
+    if (!driver.leads() || !lacksMajority(expectedIndex, target, sinceNanos)) {
+      driver.step(new Input.Change(expectedIndex, target, driver.nowNanos()));
+    } else if (driver.nowNanos() - sinceNanos >= patienceNanos) {
+      changeEnded(Optional.of(Refusal.NO_MAJORITY));
+    } else {
+      driver.endRest();
+      driver
+          .loop()
+          .schedule(CHECK_NANOS, () -> changeOnceAnswered(expectedIndex, target, sinceNanos));
+    }
+  }
+
+  private boolean lacksMajority(long expectedIndex, Electorate target, long sinceNanos) {
+    MemberView now = driver.view();
+    SortedSet<NodeId> voters = now.members().voters();
+    boolean refusedByCore =
+        now.changing()
+            || expectedIndex >= 0 && expectedIndex != now.index()
+            || target.voters().isEmpty()
+            || !now.members().members().containsAll(target.voters());
+    if (refusedByCore || voters.equals(target.voters())) {
+      return false;
+    }
+    NodeId self = driver.environment().self();
+    long answering =
+        target.voters().stream()
+            .filter(node -> node.equals(self) || contacts.heardAfter(node, sinceNanos))
+            .filter(node -> !voters.contains(node) || now.ready().contains(node))
+            .count();
+    return 2 * answering <= target.voters().size();
   }
 
   /** Transfers the leadership; calls {@code ended} with true if that has succeeded. */

@@ -69,7 +69,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   private final GroupMemory.Part memory;
   private final FullDisks fullDisks;
   private final Proposals<C, R> proposals;
-  private final LeaderCalls calls = new LeaderCalls(this);
+  private final LeaderCalls calls;
   private final Rest rest;
   private RaftCore core;
   private long lastHeardNanos;
@@ -103,6 +103,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     this.contacts =
         new Contacts(environment.self(), group.name(), 4 * options.electionTimeout().toNanos());
     this.removal = new Removal(this);
+    this.calls = new LeaderCalls(this, contacts, options.electionTimeout().toNanos());
     this.sender = new Sender(host, group.id(), contacts);
     this.rest = new Rest(this, host);
     this.relay = new Relay<>(this, host, group);
