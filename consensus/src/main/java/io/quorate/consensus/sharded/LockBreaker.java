@@ -144,10 +144,15 @@ final class LockBreaker {
   /** Aborts a transaction; returns false if it had ended before. */
   CompletableFuture<Boolean> abort(int home, byte[] transaction) {
     byte[] aborted = Verdict.CODEC.encode(Verdict.ABORTED);
+    byte[] key = StoredKey.transaction(transaction);
     return stores
         .apply(home)
-        .putIfAbsent(StoredKey.transaction(transaction), aborted, MEMORY)
-        .thenApply(Optional::isPresent);
+        .transaction()
+        .evenIfFull()
+        .ifAbsent(key)
+        .put(key, aborted, MEMORY)
+        .commit()
+        .thenApply(Transaction.Outcome::held);
   }
 
   /**
@@ -180,7 +185,8 @@ final class LockBreaker {
    */
   CompletableFuture<Void> end(
       int shard, long version, SortedMap<byte[], Optional<Write>> keys, boolean committed) {
-    Transaction<byte[], byte[]> transaction = stores.apply(shard).transaction();
+    // The values are in the locks already, so they need no further space.
+    Transaction<byte[], byte[]> transaction = stores.apply(shard).transaction().evenIfFull();
     keys.forEach(
         (key, write) -> {
           transaction.ifVersion(StoredKey.lock(key), version).delete(StoredKey.lock(key));

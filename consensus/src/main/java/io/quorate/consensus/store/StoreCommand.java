@@ -12,9 +12,10 @@ import java.util.List;
  *
  * @param logId the log to which the versions belong, or {@link #ANY_LOG}. The leader checks it
  *     before it appends the command, since replicas of earlier releases ignore it
+ * @param evenIfFull see {@link Transaction#evenIfFull}
  */
 record StoreCommand(
-    List<Condition> conditions, List<Change> changes, List<Change> otherwise, long logId) {
+    List<Condition> conditions, List<Change> changes, List<Change> otherwise, long logId, boolean evenIfFull) {
   static final long ANY_LOG = -1;
 
   private static final int VERSION = 1;
@@ -24,7 +25,8 @@ record StoreCommand(
 
   /**
    * A version byte, then each list behind its count: a kind, the key, and what the kind needs. A
-   * command for one log ends with the identity of the log plus 1, as a varint.
+   * varint follows unless it is 0, and earlier releases ignore it: the identity of the log plus 1,
+   * times 2, plus 1 for {@link #evenIfFull}.
    */
   static final Codec<StoreCommand> CODEC =
       new Codec<>() {
@@ -39,19 +41,20 @@ record StoreCommand(
           }
           writeChanges(out, command.changes);
           writeChanges(out, command.otherwise);
-          if (command.logId != ANY_LOG) {
-            out.varint(command.logId + 1);
+          long extras = (command.logId + 1) << 1 | (command.evenIfFull ? 1 : 0);
+          if (extras != 0) {
+            out.varint(extras);
           }
         }
 
         @Override
         public StoreCommand read(ByteReader in) {
           in.expectVersion(VERSION, "store command");
-          return new StoreCommand(
-              readConditions(in),
-              readChanges(in),
-              readChanges(in),
-              in.remaining() == 0 ? ANY_LOG : in.varint() - 1);
+          List<Condition> conditions = readConditions(in);
+          List<Change> changes = readChanges(in);
+          List<Change> otherwise = readChanges(in);
+          long extras = in.remaining() == 0 ? 0 : in.varint();
+          return new StoreCommand(conditions, changes, otherwise, (extras >>> 1) - 1, (extras & 1) == 1);
         }
       };
 
@@ -64,12 +67,16 @@ record StoreCommand(
               List.of()));
 
   StoreCommand(List<Condition> conditions, List<Change> changes, List<Change> otherwise) {
-    this(conditions, changes, otherwise, ANY_LOG);
+    this(conditions, changes, otherwise, ANY_LOG, false);
+  }
+
+  StoreCommand(List<Condition> conditions, List<Change> changes, List<Change> otherwise, long logId) {
+    this(conditions, changes, otherwise, logId, false);
   }
 
   /** Returns the encoded {@code command}, or one that does not hold if it is for another log. */
   static byte[] forLog(byte[] command, long logId) {
-    // Most commands need no decoding: they end with an empty list, and an identity never with 0.
+    // Most commands need no decoding: they end with an empty list, and the varint never with 0.
     if (command[command.length - 1] == 0) {
       return command;
     }
@@ -82,6 +89,9 @@ record StoreCommand(
    * such as a lock. Those must not be lost when there is no room for anything else.
    */
   boolean frees() {
+    if (evenIfFull) {
+      return true;
+    }
     return otherwise.stream().allMatch(change -> change.value() == null)
         && changes.stream().allMatch(change -> change.value() == null || renews(change));
   }

@@ -15,6 +15,7 @@ public final class Transaction<K, V> {
   private final List<Change> changes = new ArrayList<>();
   private final List<Change> otherwise = new ArrayList<>();
   private List<Change> current = changes;
+  private boolean evenIfFull;
 
   Transaction(ConsistentStore<K, V> store) {
     this.store = store;
@@ -63,12 +64,22 @@ public final class Transaction<K, V> {
     return this;
   }
 
+  /**
+   * Lets this transaction run while memory or disks are full, as deletions do. Use this only to
+   * complete work that the store has already accepted, such as moving a value to another key: the
+   * writes take from the small reserve that deletions need. Leaders of earlier releases ignore it.
+   */
+  public Transaction<K, V> evenIfFull() {
+    evenIfFull = true;
+    return this;
+  }
+
   public CompletableFuture<Outcome> commit() {
     return store
         .access()
         .submit(
             new StoreCommand(
-                List.copyOf(conditions), List.copyOf(changes), List.copyOf(otherwise)),
+                List.copyOf(conditions), List.copyOf(changes), List.copyOf(otherwise), StoreCommand.ANY_LOG, evenIfFull),
             result -> new Outcome(result.held(), result.version()));
   }
 }

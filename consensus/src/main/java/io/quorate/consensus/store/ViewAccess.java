@@ -69,7 +69,11 @@ final class ViewAccess implements Access {
             .toList();
     return store.submit(
         new StoreCommand(
-            conditions, full(command.changes()), full(command.otherwise()), command.logId()),
+            conditions,
+            full(command.changes()),
+            full(command.otherwise()),
+            command.logId(),
+            command.evenIfFull()),
         answer);
   }
 

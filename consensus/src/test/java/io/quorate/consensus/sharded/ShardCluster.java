@@ -3,6 +3,7 @@ package io.quorate.consensus.sharded;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.Environment;
+import io.quorate.core.MemoryBudget;
 import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
@@ -36,6 +37,7 @@ final class ShardCluster implements AutoCloseable {
   }
 
   private ShardedStore<String, Long> open(Environment environment) {
+    MemoryBudget.limit(environment, 1L << 30);
     List<NodeId> three = ids.subList(0, 3);
     Raft raft = Raft.open(environment);
     ConsistentStore<String, byte[]> agreed =

@@ -13,6 +13,7 @@ import io.quorate.consensus.store.WatchOptions;
 import io.quorate.core.Clock;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
+import io.quorate.core.MemoryBudget;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
@@ -347,6 +348,34 @@ class TransactionsTest {
 
       assertThat(ada).isIn(0, 100).isEqualTo(bob);
       assertThat(now() - before).isLessThan(200);
+    }
+  }
+
+  @Test
+  void transactions_of_dead_callers_end_while_the_memory_is_full() {
+    SimNetwork network = cluster.simulation.network();
+    network.options(network.options().withLatency(Duration.ofMillis(1), Duration.ZERO));
+    for (int i = 0; i < 12; i++) {
+      fill(100);
+      SimNode<ShardedStore<String, Long>> client = cluster.client("client-" + i);
+      cluster.await(transfer(client.service(), "ada", "bob", 0));
+      cluster.simulation.run(Duration.ofSeconds(1));
+      transfer(client.service(), "ada", "bob", 1);
+      cluster.simulation.run(Duration.ofMillis(4 + 2 * i));
+      client.crash();
+      List<MemoryBudget.Account> others = new ArrayList<>();
+      for (SimNode<?> node : cluster.nodes) {
+        MemoryBudget budget = MemoryBudget.of(node.environment());
+        MemoryBudget.Account other = budget.account("other data");
+        other.add(budget.limitBytes());
+        others.add(other);
+      }
+
+      assertThat(balance(0, "ada") + balance(1, "bob")).isEqualTo(200);
+      assertThat(cluster.await(cluster.store(2).delete("ada"))).isPresent();
+      assertThat(cluster.await(cluster.store(2).delete("bob"))).isPresent();
+      assertThatThrownBy(() -> fill(100)).hasMessageContaining("no memory");
+      others.forEach(MemoryBudget.Account::close);
     }
   }
 
