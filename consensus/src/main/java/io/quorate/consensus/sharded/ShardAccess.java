@@ -90,6 +90,21 @@ final class ShardAccess {
             });
   }
 
+  /** Returns the next page of stored keys, without locks of transactions that had ended. */
+  CompletableFuture<Scan<byte[], byte[]>> pageAfter(int shard, byte[] stored) {
+    return stores
+        .apply(shard)
+        .scanAfter(stored, Read.LINEARIZABLE)
+        .thenCompose(
+            page ->
+                areOpen(shard, page)
+                    .thenCompose(
+                        open ->
+                            open
+                                ? CompletableFuture.completedFuture(page)
+                                : pageAfter(shard, stored)));
+  }
+
   /** Returns whether no transaction with a lock in {@code page} had ended at that moment. */
   private CompletableFuture<Boolean> areOpen(int shard, Scan<byte[], byte[]> page) {
     SortedMap<Long, SortedMap<byte[], ShardLock>> byVersion = new TreeMap<>();

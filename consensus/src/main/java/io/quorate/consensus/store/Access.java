@@ -69,8 +69,13 @@ interface Access extends AutoCloseable {
    * The keys of {@code [from, to)}, at most {@code limit}.
    *
    * @param to null for no end
+   * @param onePage whether to stop at about {@link Question#MAX_PAGE_BYTES}
    */
-  record Range(byte[] from, byte[] to, int limit) {}
+  record Range(byte[] from, byte[] to, int limit, boolean onePage) {
+    Range(byte[] from, byte[] to, int limit) {
+      this(from, to, limit, false);
+    }
+  }
 
   /** The records of a range at one moment. */
   record Stretch(long index, List<Found> found) {}

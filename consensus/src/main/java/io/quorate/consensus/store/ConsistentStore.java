@@ -21,6 +21,7 @@ import java.io.OutputStream;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
@@ -40,6 +41,7 @@ import java.util.function.Function;
 public final class ConsistentStore<K, V> implements AutoCloseable {
   private static final long WATCH_BYTES = 8L << 20;
   private static final int MIN_KEPT_MILLIS = 30;
+  private static final int PAGE_ITEMS = 1_000;
 
   private final Access access;
   private final Codec<K> keys;
@@ -206,6 +208,17 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
   /** All items, at most {@code limit}. */
   public CompletableFuture<Scan<K, V>> scanAll(int limit, Read mode) {
     return scan(StoreMachine.lowest(), null, limit, mode);
+  }
+
+  /**
+   * A page of the items whose keys follow {@code key}: at most 1,000 items and about 1 MiB, but at
+   * least one item unless there is none. To read more data than fits into memory, begin with {@link
+   * #scanAll} for one item, and continue with the last key of each page until a page is empty.
+   */
+  public CompletableFuture<Scan<K, V>> scanAfter(K key, Read mode) {
+    byte[] last = encode(key);
+    byte[] from = Arrays.copyOf(last, last.length + 1);
+    return access.scan(new Access.Range(from, null, PAGE_ITEMS, true), mode, this::scan);
   }
 
   /** Begins a transaction: compare, then or else. */

@@ -89,7 +89,7 @@ final class Listing {
       records.put(found.key(), found.record());
     }
     boolean ended = page.isWhole() && page.found().size() < limit;
-    if (ended || records.size() >= range.limit()) {
+    if (ended || range.onePage() || records.size() >= range.limit()) {
       return CompletableFuture.completedFuture(result());
     }
     byte[] last = page.found().get(page.found().size() - 1).key();

@@ -141,12 +141,15 @@ final class LocalAccess implements Access {
 
   private static Stretch read(long index, Visiting records, Range range) {
     List<Found> found = new ArrayList<>();
+    long[] bytes = {0};
     records.visit(
         range.from(),
         range.to(),
         (key, record) -> {
           found.add(new Found(key, record));
-          return found.size() < range.limit();
+          bytes[0] += key.length + record.value().length;
+          return found.size() < range.limit()
+              && !(range.onePage() && bytes[0] >= Question.MAX_PAGE_BYTES);
         });
     return new Stretch(index, found);
   }

@@ -92,7 +92,7 @@ final class ViewAccess implements Access {
   public <T> CompletableFuture<T> scan(Range range, Read mode, Function<Stretch, T> answer) {
     byte[] to = range.to() == null ? endOf(prefix) : full(range.to());
     return store.scan(
-        new Range(full(range.from()), to, range.limit()),
+        new Range(full(range.from()), to, range.limit(), range.onePage()),
         mode,
         stretch -> answer.apply(new Stretch(stretch.index(), bare(stretch.found()))));
   }

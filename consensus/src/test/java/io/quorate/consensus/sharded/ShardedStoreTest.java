@@ -197,16 +197,17 @@ class ShardedStoreTest {
   }
 
   @Test
-  void large_values_are_visited_a_few_at_a_time() {
+  void large_values_are_visited_a_few_at_a_time_even_after_small_ones() {
     form(1);
     String large = "k".repeat(100_000);
+    IntStream.range(0, 20).forEach(i -> await(store(0).put("one/!" + i, 1L)));
     IntStream.range(0, 100).forEach(i -> await(store(0).put("one/" + i + large, 1L)));
     Map<Long, Integer> pages = new TreeMap<>();
 
     await(store(2).forEach(item -> pages.merge(simulation.nowNanos(), 1, Integer::sum)));
 
-    assertThat(pages.values().stream().mapToInt(Integer::intValue).sum()).isEqualTo(100);
-    assertThat(pages.values()).allMatch(items -> items <= 16);
+    assertThat(pages.values().stream().mapToInt(Integer::intValue).sum()).isEqualTo(120);
+    assertThat(pages.values()).allMatch(items -> items <= 20 + 11);
   }
 
   @Test
