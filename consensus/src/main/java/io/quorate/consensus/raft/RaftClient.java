@@ -5,10 +5,10 @@ import io.quorate.consensus.raft.node.Client;
 import io.quorate.consensus.raft.node.ClientService;
 import io.quorate.consensus.raft.node.Completion;
 import io.quorate.consensus.raft.node.Forwarding;
-import io.quorate.consensus.raft.node.MemberRequest;
 import io.quorate.consensus.raft.node.NodeHost;
 import io.quorate.consensus.raft.node.Pending;
 import io.quorate.consensus.raft.node.Questions;
+import io.quorate.consensus.raft.node.Roster;
 import io.quorate.consensus.raft.node.SessionNumbers;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
@@ -31,6 +31,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedSet;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
@@ -45,9 +46,10 @@ import java.util.function.Consumer;
  * CompletableFuture<Long> sum = counter.submit(5L);
  * }</pre>
  *
- * <p>The client uses one member at a time, and the next one if that does not answer; a command is
- * still applied only once. This node's transport must know the addresses of the members. Futures
- * complete and fail as those of {@link RaftNode} do. Thread-safe.
+ * <p>The client sends commands to the leader if it can reach it. For other requests it uses one
+ * member at a time, and the next one if that does not answer; a command is still applied only once.
+ * This node's transport must know the addresses of the members. Futures complete and fail as those
+ * of {@link RaftNode} do. Thread-safe.
  *
  * @param <C> the type of commands
  * @param <R> the type of results
@@ -83,7 +85,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
    */
   public record Answer(long index, byte[] bytes) {}
 
-  private record Query(byte[] payload, Read mode, long deadlineNanos, long patienceNanos) {}
+  private record Query(byte[] body, Read mode, long deadlineNanos, long patienceNanos) {}
 
   private RaftClient(
       Environment environment,
@@ -119,7 +121,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
           loop.schedule(
               IDLE_LEARN_NANOS,
               () -> {
-                guest.answered(guest.host(), false);
+                guest.refresh(guest.host(), false);
                 learnLater();
               });
     }
@@ -175,9 +177,8 @@ public final class RaftClient<C, R> implements AutoCloseable {
 
   /** Calls {@link StateMachine#answer} with {@code question} on a member. */
   public CompletableFuture<Answer> ask(byte[] question, Read mode) {
-    ByteWriter out = ClientService.header(ClientService.QUESTION, groupId);
+    ByteWriter out = new ByteWriter();
     Questions.write(out, mode, question);
-    byte[] payload = out.toByteArray();
     long deadlineNanos = guest.nowNanos() + options.operationTimeout().toNanos();
     // A member that waits for an index may take long; one that must confirm its leadership may
     // fail.
@@ -186,7 +187,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
                 ? options.operationTimeout()
                 : options.electionTimeout().multipliedBy(4))
             .toNanos();
-    Query query = new Query(payload, mode, deadlineNanos, patienceNanos);
+    Query query = new Query(out.toByteArray(), mode, deadlineNanos, patienceNanos);
     return questions.begin(reply -> ask(query, reply));
   }
 
@@ -205,9 +206,10 @@ public final class RaftClient<C, R> implements AutoCloseable {
       return;
     }
     NodeId host = guest.host();
+    byte[] payload = guest.header(ClientService.QUESTION, host).bytes(query.body()).toByteArray();
     service
         .endpoint()
-        .request(host, query.payload(), Duration.ofNanos(Math.min(leftNanos, patienceNanos)))
+        .request(host, payload, Duration.ofNanos(Math.min(leftNanos, patienceNanos)))
         .whenComplete(
             (answer, error) -> {
               if (error != null) {
@@ -263,6 +265,18 @@ public final class RaftClient<C, R> implements AutoCloseable {
     /** The member for the scheduled query of members; null if none is scheduled. */
     private NodeId informant;
 
+    /** The members that announce changes, so that this client need not poll them. */
+    private final Set<NodeId> announcing = new TreeSet<>();
+
+    /** The digest of the latest {@link Roster}. */
+    private int digest;
+
+    /** The member that has named itself as the leader and has not failed since; null if none. */
+    private NodeId leader;
+
+    /** True once this client has sent a command. */
+    private boolean writes;
+
     private final long tickNanos = options.electionTimeout().toNanos() / TICKS_PER_TIMEOUT;
     private int at;
     private String failure = "";
@@ -279,14 +293,25 @@ public final class RaftClient<C, R> implements AutoCloseable {
       return members.get(at);
     }
 
+    ByteWriter header(int kind, NodeId host) {
+      return announcing.contains(host)
+          ? ClientService.header(kind, groupId, digest)
+          : ClientService.header(kind, groupId);
+    }
+
     /**
-     * After an answer, sometimes queries the members, since they may be replaced.
+     * After an answer, queries the members unless {@code host} announces their replacement.
      *
      * @param current whether the answer shows that {@code host} is in contact with a leader
      */
     void answered(NodeId host, boolean current) {
-      long now = nowNanos();
-      if (!learned || now - learnedNanos >= LEARN_NANOS) {
+      if (!learned || !announcing.contains(host)) {
+        refresh(host, current);
+      }
+    }
+
+    void refresh(NodeId host, boolean current) {
+      if (!learned || nowNanos() - learnedNanos >= LEARN_NANOS) {
         askMembers(host, current, error -> failed(host, error));
       }
     }
@@ -309,21 +334,53 @@ public final class RaftClient<C, R> implements AutoCloseable {
     private void askMembers(NodeId host, boolean current, Consumer<Throwable> failed) {
       learned = true;
       learnedNanos = nowNanos();
-      service
-          .endpoint()
-          .request(
-              host,
-              ClientService.header(ClientService.HOSTS, groupId).toByteArray(),
-              options.operationTimeout())
-          .thenApply(MemberRequest::readIds)
+      rosterOf(host)
           .whenComplete(
-              (voters, error) -> {
+              (roster, error) -> {
                 if (error != null) {
                   failed.accept(error);
-                } else if (!voters.isEmpty()) {
-                  learn(voters, current);
+                  return;
+                }
+                learn(host, roster, current);
+                if (writes) {
+                  roster.leader().filter(named -> !named.equals(leader)).ifPresent(this::approach);
                 }
               });
+    }
+
+    /** Commands go to {@code named} only after it has answered: it may be unreachable from here. */
+    private void approach(NodeId named) {
+      rosterOf(named)
+          .whenComplete(
+              (roster, error) -> {
+                if (error == null) {
+                  learn(named, roster, true);
+                }
+              });
+    }
+
+    private CompletableFuture<Roster> rosterOf(NodeId member) {
+      byte[] request = ClientService.header(ClientService.HOSTS, groupId).toByteArray();
+      return service
+          .endpoint()
+          .request(member, request, options.operationTimeout())
+          .thenApply(Roster::read);
+    }
+
+    private void learn(NodeId member, Roster roster, boolean current) {
+      if (roster.leader().equals(Optional.of(member))) {
+        leader = member;
+      } else if (member.equals(leader)) {
+        leader = null;
+      }
+      if (roster.announces()) {
+        announcing.add(member);
+        digest = roster.digest();
+      }
+      if (!roster.voters().isEmpty()) {
+        learn(roster.voters(), current && (roster.leader().isPresent() || !roster.announces()));
+      }
+      announcing.retainAll(members);
     }
 
     private void learn(SortedSet<NodeId> voters, boolean current) {
@@ -342,6 +399,11 @@ public final class RaftClient<C, R> implements AutoCloseable {
     /** Continues with the next member, if {@code host} is still the present one. */
     void failed(NodeId host, Throwable error) {
       failure = NodeHost.operationFailure(error).getMessage();
+      // The member may have been restarted with an earlier release.
+      announcing.remove(host);
+      if (host.equals(leader)) {
+        leader = null;
+      }
       if (host.equals(host())) {
         at = (at + 1) % members.size();
       }
@@ -373,7 +435,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
 
     @Override
     public Optional<NodeId> leader() {
-      return Optional.of(host());
+      return Optional.of(leader != null ? leader : host());
     }
 
     @Override
@@ -406,7 +468,12 @@ public final class RaftClient<C, R> implements AutoCloseable {
 
     @Override
     public void send(NodeId host, List<Proposal> batch, List<? extends Completion<R>> completions) {
-      ByteWriter out = ClientService.header(ClientService.COMMANDS, groupId);
+      if (!writes) {
+        // The next answer starts the search for the leader.
+        writes = true;
+        learned = false;
+      }
+      ByteWriter out = header(ClientService.COMMANDS, host);
       Forwarding.writeBatch(out, batch);
       service
           .endpoint()

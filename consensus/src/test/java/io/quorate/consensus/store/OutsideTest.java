@@ -10,6 +10,7 @@ import io.quorate.consensus.raft.Role;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimNetwork;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -169,6 +170,64 @@ class OutsideTest {
   }
 
   @Test
+  void a_writer_outside_sends_only_its_commands_and_only_to_the_present_leader() {
+    startMembers();
+    ConsistentStore<String, String> guest = guest("guest").service();
+    await(guest.ready());
+    SimNetwork network = simulation.network();
+    network.options(network.options().withLatency(Duration.ofMillis(20), Duration.ZERO));
+    int[] received = {0};
+    simulation.trace(line -> received[0] += line.endsWith(" NETWORK guest") ? 1 : 0);
+    for (NodeId leader : MEMBERS) {
+      lead(leader);
+      putSlowly(guest, 2);
+      received[0] = 0;
+
+      for (int i = 0; i < 5; i++) {
+        // Enough for two round trips, but not for three.
+        simulation.await(guest.put("k", "v"), Duration.ofMillis(110));
+        simulation.run(Duration.ofSeconds(1));
+      }
+
+      assertThat(received[0]).as("answers, and the query every 30 s").isBetween(5, 6);
+    }
+  }
+
+  @Test
+  void a_writer_outside_that_cannot_reach_the_leader_is_not_delayed() {
+    startMembers();
+    ConsistentStore<String, String> guest = guest("guest").service();
+    await(guest.ready());
+    for (NodeId leader : MEMBERS) {
+      lead(leader);
+      simulation.network().block(id("guest"), leader);
+      putSlowly(guest, 2);
+
+      for (int i = 0; i < 70; i++) {
+        simulation.await(guest.put("k", "v"), Duration.ofMillis(100));
+        simulation.run(Duration.ofSeconds(1));
+      }
+      simulation.network().unblock(id("guest"), leader);
+    }
+  }
+
+  private void lead(NodeId leader) {
+    for (SimNode<ConsistentStore<String, String>> member : members) {
+      if (member.service().node().status().role() == Role.LEADER && !member.id().equals(leader)) {
+        await(member.service().node().transferTo(leader));
+      }
+    }
+    simulation.run(Duration.ofSeconds(1));
+  }
+
+  private void putSlowly(ConsistentStore<String, String> store, int puts) {
+    for (int i = 0; i < puts; i++) {
+      await(store.put("k", "v"));
+      simulation.run(Duration.ofSeconds(1));
+    }
+  }
+
+  @Test
   void a_new_process_outside_finds_the_group_through_a_removed_member_that_still_runs() {
     startMembers();
     for (int i = 0; i < 3; i++) {
@@ -221,6 +280,30 @@ class OutsideTest {
     assertThat(keys(await(guest.scanAll(1, Read.LINEARIZABLE)))).containsExactly("a");
     assertThat(keys(await(guest.scan("k1", "k4", 9, Read.LINEARIZABLE))))
         .containsExactly("k1", "k2", "k3");
+  }
+
+  @Test
+  void pages_are_limited_in_bytes_on_members_and_outside_and_in_views() {
+    startMembers();
+    ConsistentStore<String, String> member = members.get(0).service();
+    for (int i = 10; i < 50; i++) {
+      await(member.put("v/" + i, i < 30 ? "small" : "x".repeat(300_000)));
+    }
+    await(member.put("w", "outside the view"));
+
+    for (ConsistentStore<String, String> store : List.of(member, guest("g").service())) {
+      ConsistentStore<String, String> view = store.view("v/", Codec.STRING, Codec.STRING);
+      List<String> keys = new ArrayList<>(List.of("10"));
+      List<Scan.Item<String, String>> page;
+      do {
+        page = await(view.scanAfter(keys.get(keys.size() - 1), Read.LINEARIZABLE)).items();
+        page.forEach(item -> keys.add(item.key()));
+        assertThat(page.stream().mapToInt(item -> item.value().length()).sum())
+            .isLessThan(1_300_000);
+      } while (!page.isEmpty());
+
+      assertThat(keys).hasSize(40).isSorted().doesNotHaveDuplicates();
+    }
   }
 
   @Test

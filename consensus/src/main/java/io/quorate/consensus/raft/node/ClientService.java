@@ -22,16 +22,20 @@ import java.util.function.Consumer;
  *
  * <pre>
  * bytes  field
- * 1      version, 1
+ * 1      version, 1 or 2
  * 1      kind of request: 1 commands, 2 a question, 3 members, 4 nodes to ask, 5 a part of a file,
  *        6 a full disk
  * 8      id of the group
+ * 4      only in version 2: the digest of the client's {@link Roster}
  * rest   1: as in {@link Forwarding}; 2: see {@link Questions}; 3: see {@link MemberRequest};
- *        4: nothing, answered with the count of voters, then the voters; 5: see {@link PartCopies};
+ *        4: nothing, answered with a {@link Roster}; 5: see {@link PartCopies};
  *        6: nothing, see {@link FullDisks}
  * </pre>
  *
  * <p>An answer has the same kind as its request. Released nodes have no such service.
+ *
+ * <p>If the digest is not that of the member's own roster, the member also sends a one-way message
+ * of version 1 and kind 4, and the client asks again. So clients need not poll for changes.
  */
 public final class ClientService {
   static final String SERVICE = "raft-clients";
@@ -42,9 +46,11 @@ public final class ClientService {
   static final int FILE = 5;
   static final int FULL = 6;
   private static final int VERSION = 1;
+  private static final int VERSION_WITH_DIGEST = 2;
 
   private record Follower(long group, Consumer<NodeId> listener) {}
 
+  private final NodeId self;
   private final Endpoint endpoint;
   private final List<Follower> followers = new CopyOnWriteArrayList<>();
 
@@ -52,12 +58,18 @@ public final class ClientService {
   private volatile NodeHost host;
 
   private ClientService(Environment environment, EventLoop loop) {
+    this.self = environment.self();
     this.endpoint =
         LoopbackEndpoint.open(
             environment,
             SERVICE,
             loop,
             new Handler() {
+              @Override
+              public void onMessage(NodeId from, byte[] payload) {
+                announced(from, new ByteReader(payload));
+              }
+
               @Override
               public void onRequest(Request request) {
                 requested(request);
@@ -82,6 +94,11 @@ public final class ClientService {
     return new ByteWriter().int8(VERSION).int8(kind).int64(id);
   }
 
+  /** As above, for a member that {@linkplain Roster#announces announces} changes. */
+  public static ByteWriter header(int kind, long id, int digest) {
+    return new ByteWriter().int8(VERSION_WITH_DIGEST).int8(kind).int64(id).int32(digest);
+  }
+
   /** Passes each member of {@code group} that is reported to {@link #heard} to {@code listener}. */
   public Registration follow(long group, Consumer<NodeId> listener) {
     Follower follower = new Follower(group, listener);
@@ -89,7 +106,7 @@ public final class ClientService {
     return () -> followers.remove(follower);
   }
 
-  /** Reports that {@code member}, which has a leader, has answered a request to another service. */
+  /** Reports that {@code member} is reachable, and may know of changes to the group. */
   public void heard(long group, NodeId member) {
     for (Follower follower : followers) {
       if (follower.group() == group) {
@@ -110,17 +127,41 @@ public final class ClientService {
     }
   }
 
+  private void announce(NodeId client, long group) {
+    if (client.equals(self)) {
+      heard(group, self);
+    } else {
+      endpoint.send(client, header(HOSTS, group).toByteArray());
+    }
+  }
+
+  private void announced(NodeId member, ByteReader in) {
+    if (in.remaining() >= 2 + Long.BYTES && in.uint8() == VERSION && in.uint8() == HOSTS) {
+      heard(in.int64(), member);
+    }
+  }
+
+  private static byte[] roster(RaftDriver<?, ?> driver) {
+    return MemberRequest.ids(driver.board().status());
+  }
+
   private void requested(Request request) {
     NodeHost raft = host;
     try {
       ByteReader in = new ByteReader(request.payload());
       int version = in.uint8();
-      if (version != VERSION) {
+      if (version != VERSION && version != VERSION_WITH_DIGEST) {
         request.refuse("version " + version + " is not known here");
         return;
       }
       int kind = in.uint8();
-      RaftDriver<?, ?> driver = raft == null ? null : raft.driver(in.int64());
+      long group = in.int64();
+      RaftDriver<?, ?> driver = raft == null ? null : raft.driver(group);
+      if (driver != null
+          && version == VERSION_WITH_DIGEST
+          && in.int32() != Roster.digestOf(roster(driver))) {
+        announce(request.from(), group);
+      }
       if (driver == null) {
         request.refuse("no such group here");
       } else if (kind == COMMANDS) {
@@ -130,7 +171,7 @@ public final class ClientService {
       } else if (kind == MEMBERS) {
         MemberRequest.answer(driver, request, in);
       } else if (kind == HOSTS) {
-        request.respond(MemberRequest.ids(driver.board().status().configuration()));
+        request.respond(roster(driver));
       } else if (kind == FILE) {
         driver.snapshots().sendPart(request, in);
       } else if (kind == FULL) {

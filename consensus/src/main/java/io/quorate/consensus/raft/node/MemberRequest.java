@@ -1,6 +1,6 @@
 package io.quorate.consensus.raft.node;
 
-import io.quorate.consensus.raft.Configuration;
+import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.MemberView;
 import io.quorate.core.NodeId;
@@ -132,11 +132,12 @@ public record MemberRequest(Optional<Change> change) {
     return new Answer(result, new MemberView(index, changing, members, readIds(in)));
   }
 
-  /** Encodes the voters, then the learners, each preceded by their count. */
-  static byte[] ids(Configuration members) {
+  /** Encodes the voters, the learners and the leader, each preceded by their count. */
+  static byte[] ids(RaftStatus status) {
     ByteWriter out = new ByteWriter();
-    writeIds(out, members.voters());
-    writeIds(out, members.learners());
+    writeIds(out, status.configuration().voters());
+    writeIds(out, status.configuration().learners());
+    writeIds(out, status.leader().stream().toList());
     return out.toByteArray();
   }
 
@@ -144,6 +145,19 @@ public record MemberRequest(Optional<Change> change) {
   static Optional<SortedSet<NodeId>> readLearners(byte[] payload) {
     ByteReader in = new ByteReader(payload);
     readIds(in);
+    return in.remaining() == 0 ? Optional.empty() : Optional.of(readIds(in));
+  }
+
+  /**
+   * Decodes the leader of {@link #ids}: a set of one node or none; empty if an earlier release has
+   * left it out.
+   */
+  static Optional<SortedSet<NodeId>> readLeader(byte[] payload) {
+    ByteReader in = new ByteReader(payload);
+    readIds(in);
+    if (in.remaining() > 0) {
+      readIds(in);
+    }
     return in.remaining() == 0 ? Optional.empty() : Optional.of(readIds(in));
   }
 
