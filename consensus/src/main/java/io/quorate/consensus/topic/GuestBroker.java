@@ -13,6 +13,7 @@ import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
 import io.quorate.core.pubsub.host.BrokerService;
 import io.quorate.core.pubsub.host.RemoteBroker;
+import io.quorate.core.pubsub.host.WallTimes;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -78,14 +79,20 @@ final class GuestBroker implements Broker {
     if (byMember) {
       return members.submit(command);
     }
-    if (command instanceof BrokerCommand.Subscribe wish && wish.credits() > 1) {
-      return meanBytes(wish.pattern())
-          .thenCompose(bytes -> outbound.submit(credits.fit(wish, bytes)));
+    if (command instanceof BrokerCommand.Subscribe wish) {
+      return wish.credits() == 1
+          ? subscribe(wish)
+          : meanBytes(wish.pattern()).thenCompose(bytes -> subscribe(credits.fit(wish, bytes)));
     }
     return command instanceof BrokerCommand.Create create
         ? outbound.requireRoom(
             this, create.topic(), create.options(), () -> outbound.submit(command))
         : outbound.submit(command);
+  }
+
+  /** Only members can convert a point in time to log time. */
+  private CompletableFuture<List<Outcome>> subscribe(BrokerCommand.Subscribe wish) {
+    return WallTimes.startsInTime(wish) ? members.submit(wish) : outbound.submit(wish);
   }
 
   /** The mean size of the messages; 0 if the member does not answer at once. */

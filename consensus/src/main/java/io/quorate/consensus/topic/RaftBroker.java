@@ -9,6 +9,7 @@ import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
 import io.quorate.core.pubsub.host.Admission;
 import io.quorate.core.pubsub.host.BrokerService;
+import io.quorate.core.pubsub.host.WallTimes;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -69,9 +70,11 @@ final class RaftBroker implements Broker {
           change.options(),
           () -> releases.requireAll(command).thenCompose(known -> submitNow(command)));
     }
-    if (command instanceof BrokerCommand.Subscribe wish && wish.credits() > 1) {
-      return node.read(machine -> machine.core().meanMessageBytes(wish.pattern()), Read.LOCAL)
-          .thenCompose(bytes -> submitNow(credits.fit(wish, bytes)));
+    if (command instanceof BrokerCommand.Subscribe wish) {
+      return WallTimes.startsInTime(wish)
+          ? node.read(machine -> machine.locate(wish), Read.LINEARIZABLE)
+              .thenCompose(this::subscribe)
+          : subscribe(wish);
     }
     if (command instanceof BrokerCommand.Schedule) {
       return admission.admit(command, () -> schedule(command));
@@ -79,6 +82,13 @@ final class RaftBroker implements Broker {
     return Releases.isNew(command)
         ? releases.requireAll(command).thenCompose(known -> submitNow(command))
         : admission.admit(command, () -> submitNow(command));
+  }
+
+  private CompletableFuture<List<Outcome>> subscribe(BrokerCommand.Subscribe wish) {
+    return wish.credits() == 1
+        ? submitNow(wish)
+        : node.read(machine -> machine.core().meanMessageBytes(wish.pattern()), Read.LOCAL)
+            .thenCompose(bytes -> submitNow(credits.fit(wish, bytes)));
   }
 
   /** The first message for later needs members that know it, and the time. */

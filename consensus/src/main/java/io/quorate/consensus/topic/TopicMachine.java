@@ -5,6 +5,7 @@ import io.quorate.consensus.raft.Frozen;
 import io.quorate.consensus.replica.OwnFrozen;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.consensus.replica.Replica;
+import io.quorate.core.Clock;
 import io.quorate.core.Faults;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.MemoryShares;
@@ -15,10 +16,11 @@ import io.quorate.core.lsm.RunFile;
 import io.quorate.core.lsm.RunFolder;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerCore;
-import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.BrokerSnapshot;
 import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.host.HistoryFiles;
+import io.quorate.core.pubsub.host.WallTimes;
+import io.quorate.core.pubsub.host.WallTimesFile;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -59,7 +61,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   private BrokerCore core = new BrokerCore();
   private Streams streams = new Streams();
   private Replica<TopicCommand, TopicResult> replica;
-  private LogTimes times;
+  private WallTimes times;
   private Registration heapShare = () -> {};
 
   /** The files with older messages; null if all are in the heap. */
@@ -106,7 +108,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   @Override
   public void joined(Replica<TopicCommand, TopicResult> newReplica) {
     replica = newReplica;
-    times = new LogTimes(replica.environment().clock());
+    times = openTimes();
     budget = MemoryBudget.of(replica.environment());
     messages = budget.account("messages of topics");
     unwritten = budget.account("messages for which the disk has no room");
@@ -130,6 +132,23 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
                       ? SMALL_HEAP_BYTES
                       : Math.min(share.bytes(), budget.limitBytes() / PARTS_OF_BUDGET));
     }
+  }
+
+  private WallTimes openTimes() {
+    Clock clock = replica.environment().clock();
+    if (executor.isEmpty() || replica.files().isEmpty()) {
+      return new WallTimes(clock, observed -> {});
+    }
+    WallTimesFile file =
+        new WallTimesFile(replica.files().get(), replica.directory() + "/times", replica.writer());
+    WallTimes opened = new WallTimes(clock, file::write);
+    executor.get().execute(() -> opened.restore(file.read()));
+    return opened;
+  }
+
+  /** See {@link WallTimes#locate}. */
+  BrokerCommand.Subscribe locate(BrokerCommand.Subscribe wish) {
+    return times.locate(wish, core);
   }
 
   @Override
@@ -201,13 +220,6 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
     return core.nextDeadlineMillis();
   }
 
-  /** Subscribers see wall time: log time means nothing to them. */
-  private BrokerEffect withWallTime(BrokerEffect effect) {
-    return times != null && effect instanceof BrokerEffect.Deliver deliver
-        ? deliver.withTimestamp(times.wallMillis(deliver.timestampMillis()))
-        : effect;
-  }
-
   private void countMessages() {
     if (messages != null) {
       boolean diskIsFull = history != null && history.isFailing();
@@ -217,11 +229,12 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   }
 
   private List<Outcome> step(Applied at, BrokerCommand command) {
-    BrokerCore.Step step = core.step(at.timeMillis(), command);
-    if (times != null) {
-      times.applied(at.timeMillis());
+    // The first commands of a leader may share their time with the last message before an outage.
+    if (times != null && (at.timeMillis() > core.nowMillis() || !command.messages().isEmpty())) {
+      times.applied(at.term(), at.timeMillis());
     }
-    listeners.tell(step.effects(), this::withWallTime);
+    BrokerCore.Step step = core.step(at.timeMillis(), command);
+    listeners.tell(step.effects(), times == null ? effect -> effect : times::withWallTime);
     if (Releases.mayGoBackAfter(command)) {
       afterNews.run();
     }
@@ -232,6 +245,9 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   public Frozen freeze() {
     ByteWriter table = new ByteWriter();
     streams.write(table);
+    if (times != null) {
+      times.store();
+    }
     if (history == null) {
       BrokerSnapshot broker = core.freeze();
       return out -> {

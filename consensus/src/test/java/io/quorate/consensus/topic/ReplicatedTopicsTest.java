@@ -38,6 +38,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests specific to topics on Raft: failover, snapshots, leaving, nodes outside the group. */
 class ReplicatedTopicsTest {
@@ -462,5 +464,51 @@ class ReplicatedTopicsTest {
     nodes.get(former).restart();
 
     simulation.runUntil(() -> !received.isEmpty(), Duration.ofSeconds(15));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void a_replay_counts_the_time_during_which_the_cluster_was_down(boolean snapshots) {
+    start(RaftOptions.defaults());
+    await(topics(0).create("t", TopicOptions.of(TopicKind.DURABLE)));
+    publish(topics(0), 0, 1);
+    simulation.run(Duration.ofMinutes(2));
+    publish(topics(0), 1, 2);
+    long evening = nodes.get(0).clock().wallMillis();
+    simulation.run(Duration.ofSeconds(1));
+    for (int i = 0; snapshots && i < 3; i++) {
+      await(topics(i).node().snapshot());
+    }
+    nodes.forEach(SimNode::crash);
+    simulation.run(Duration.ofHours(8));
+    nodes.forEach(SimNode::restart);
+    publish(topics(0), 2, 3);
+    MessageBus outside =
+        simulation
+            .node(
+                NodeId.of("outside"),
+                environment -> {
+                  connect(environment);
+                  return ReplicatedTopics.remote(environment, "topics", ids);
+                })
+            .service();
+
+    int groups = 0;
+    for (MessageBus bus : List.of(topics(1), outside)) {
+      StartPosition hour = new StartPosition.Since(Duration.ofHours(1));
+      StartPosition night = new StartPosition.Since(Duration.ofHours(8).plusMinutes(1));
+      String group = "g" + groups++;
+      await(bus.createGroup("t", group, night));
+      Inbox morning = new Inbox();
+      Inbox member = new Inbox();
+      await(bus.subscribe("t", SubscribeOptions.defaults().withStart(hour), morning));
+      await(bus.subscribe("t", SubscribeOptions.group(group), member));
+      simulation.run(Duration.ofSeconds(1));
+
+      assertThat(morning.texts()).containsExactly("2");
+      assertThat(member.texts()).containsExactly("1", "2");
+      assertThat(member.deliveries.get(0).timestampMillis())
+          .isBetween(evening - 1_000, evening + 1_000);
+    }
   }
 }

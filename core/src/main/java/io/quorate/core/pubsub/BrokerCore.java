@@ -134,6 +134,17 @@ public final class BrokerCore {
     return machine.meanMessageBytes(pattern);
   }
 
+  /**
+   * Returns {@code wish} with the positions of the messages stored from {@code fromMillis} on, by
+   * the broker's time. A subscription that exists keeps its start, so that the command can be
+   * repeated. Changes nothing.
+   *
+   * @param fromMillis empty to keep the start of {@code wish}
+   */
+  public BrokerCommand.Subscribe startingAt(BrokerCommand.Subscribe wish, OptionalLong fromMillis) {
+    return machine.startingAt(wish, fromMillis);
+  }
+
   /** The sessions that are open, sorted. */
   public List<String> sessions() {
     return machine.sessions();

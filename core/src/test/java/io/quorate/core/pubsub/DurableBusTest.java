@@ -150,6 +150,32 @@ class DurableBusTest extends SimulatedBusConformance {
         .isBetween(soon.toEpochMilli(), soon.plusSeconds(1).toEpochMilli());
   }
 
+  @Test
+  void a_replay_counts_the_time_during_which_the_broker_was_down() {
+    await(bus(0).create("t", TopicOptions.of(TopicKind.DURABLE).withPartitions(1)));
+    publishUntilStored("two days ago");
+    restartHostAfterJump(Duration.ofDays(1));
+    publishUntilStored("yesterday");
+    long yesterday = host.clock().wallMillis();
+    restartHostAfterJump(Duration.ofDays(1));
+    publishUntilStored("today");
+
+    Inbox hours = since(Duration.ofHours(3));
+    Inbox days = since(Duration.ofHours(25));
+
+    assertThat(hours.texts()).containsExactly("today");
+    assertThat(days.texts()).containsExactly("yesterday", "today");
+    assertThat(days.deliveries.get(0).timestampMillis()).isCloseTo(yesterday, within(1_000L));
+  }
+
+  private Inbox since(Duration age) {
+    Inbox inbox = new Inbox();
+    SubscribeOptions options = SubscribeOptions.defaults().withStart(new StartPosition.Since(age));
+    await(bus(1).subscribe("t", options, inbox));
+    sim.run(Duration.ofSeconds(1));
+    return inbox;
+  }
+
   private void publishUntilStored(String text) {
     publishUntilStored(Message.of(text).withKey("key"));
   }

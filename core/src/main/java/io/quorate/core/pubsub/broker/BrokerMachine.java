@@ -124,6 +124,31 @@ public final class BrokerMachine {
         .orElse(0);
   }
 
+  public BrokerCommand.Subscribe startingAt(BrokerCommand.Subscribe wish, OptionalLong fromMillis) {
+    BrokerSession session = sessions.get(wish.session());
+    BrokerSubscription known =
+        session == null ? null : session.subscriptions.get(wish.subscription());
+    if (known != null) {
+      return withStart(wish, known.wish.start());
+    }
+    if (fromMillis.isEmpty()) {
+      return wish;
+    }
+    SortedMap<String, StartPosition.Place> places = new TreeMap<>();
+    for (Topic topic : PatternIndex.matching(turn.topics, wish.pattern())) {
+      if (wish.group().map(Group::namedKey).filter(topic.groups::containsKey).isEmpty()) {
+        places.put(topic.name, topic.placeAt(fromMillis.getAsLong()));
+      }
+    }
+    return places.isEmpty() ? wish : withStart(wish, new StartPosition.Resume(places));
+  }
+
+  private static BrokerCommand.Subscribe withStart(
+      BrokerCommand.Subscribe wish, StartPosition start) {
+    return new BrokerCommand.Subscribe(
+        wish.session(), wish.subscription(), wish.pattern(), wish.group(), start, wish.credits());
+  }
+
   public List<String> sessions() {
     return List.copyOf(sessions.keySet());
   }

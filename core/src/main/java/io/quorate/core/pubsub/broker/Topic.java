@@ -150,6 +150,16 @@ final class Topic {
     throw new AssertionError("unhandled start " + start);
   }
 
+  /** The position of the messages that were stored at {@code millis} or later. */
+  StartPosition.Place placeAt(long millis) {
+    SortedMap<Integer, StartPosition.Spot> spots = new TreeMap<>();
+    for (Partition each : partitions) {
+      long next = each.log.since(millis);
+      spots.put(spots.size(), new StartPosition.Spot(next, next));
+    }
+    return new StartPosition.Place(epoch, spots);
+  }
+
   TopicStatus status() {
     List<TopicStatus.Stored> stored = new ArrayList<>();
     for (Partition each : partitions) {

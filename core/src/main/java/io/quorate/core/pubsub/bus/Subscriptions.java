@@ -17,7 +17,6 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -162,22 +161,23 @@ final class Subscriptions {
       TopicPattern topic,
       SubscribeOptions member,
       Reply<Void> future) {
-    CompletableFuture<List<Outcome>> begun =
-        bus.submit(BusSubscription.subscribe(session, number, topic, member, member.start()));
-    Reply<Void> left = bus.newReply();
-    bus.settler().unsubscribe(session, number, left);
-    left.whenComplete(
-        (done, problem) ->
-            begun.whenComplete(
-                (outcomes, failure) -> {
-                  if (failure != null) {
-                    future.settle(null, BrokerBus.problem(failure));
-                  } else if (outcomes.get(0) instanceof Outcome.Refused refused) {
-                    future.settle(null, refused.refusal().toException());
-                  } else {
-                    future.settle(null, null);
-                  }
-                }));
+    bus.submit(BusSubscription.subscribe(session, number, topic, member, member.start()))
+        .whenComplete(
+            (outcomes, failure) -> {
+              // Not earlier: a broker may look up the start before it submits the subscription.
+              Reply<Void> left = bus.newReply();
+              bus.settler().unsubscribe(session, number, left);
+              left.whenComplete(
+                  (done, problem) -> {
+                    if (failure != null) {
+                      future.settle(null, BrokerBus.problem(failure));
+                    } else if (outcomes.get(0) instanceof Outcome.Refused refused) {
+                      future.settle(null, refused.refusal().toException());
+                    } else {
+                      future.settle(null, null);
+                    }
+                  });
+            });
   }
 
   private Executor threadFor(long number) {

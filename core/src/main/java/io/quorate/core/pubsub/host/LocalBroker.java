@@ -27,6 +27,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -58,6 +59,9 @@ public final class LocalBroker implements Broker {
   /** The most that the time of the journal advances while no broker is running. */
   private static final long MAX_PAUSE_MILLIS = TimeUnit.HOURS.toMillis(1);
 
+  /** The start of the file names of {@link WallTimesFile}, and the executor for these files. */
+  private static final String TIMES = "broker-times";
+
   /** Commands that are journalled together. */
   private static final int MAX_BATCH = 1_024;
 
@@ -84,8 +88,11 @@ public final class LocalBroker implements Broker {
   private final long startMonotonicNanos;
   private final long startMillis;
 
-  /** Wall time minus the broker's time at the start. */
-  private final long startOffsetMillis;
+  /** Null if there is no journal, and therefore no earlier start. Owned by the loop. */
+  private final WallTimes times;
+
+  /** The number of this start in {@link #times}. */
+  private final long term;
 
   private final GroupLags lags;
   private final Registration waitingGauge;
@@ -111,7 +118,8 @@ public final class LocalBroker implements Broker {
   /** Results of some commands, held until the commands are durable. */
   private record Held(List<Waiting> commands, List<BrokerCore.Step> steps) {}
 
-  private LocalBroker(Environment environment, String name, BrokerCore core, Journal journal) {
+  private LocalBroker(
+      Environment environment, String name, BrokerCore core, Journal journal, WallTimes times) {
     this.environment = environment;
     this.core = core;
     this.journal = journal;
@@ -120,7 +128,8 @@ public final class LocalBroker implements Broker {
     this.startMonotonicNanos = environment.clock().monotonicNanos();
     long wallMillis = environment.clock().wallMillis();
     this.startMillis = startMillis(core.nowMillis(), wallMillis);
-    this.startOffsetMillis = wallMillis - startMillis;
+    this.times = times;
+    this.term = times == null ? 0 : times.continueAfter(core.nowMillis());
     Metrics metrics = environment.metrics();
     metrics.describe("broker_waiting_commands", "Commands waiting for the broker.");
     metrics.gauge("broker_waiting_commands", waiting::get, "broker", name);
@@ -238,7 +247,7 @@ public final class LocalBroker implements Broker {
 
   /** A broker that keeps nothing. */
   public static Broker inMemory(Environment environment, String name) {
-    return new LocalBroker(environment, name, new BrokerCore(), Journal.NONE);
+    return new LocalBroker(environment, name, new BrokerCore(), Journal.NONE, null);
   }
 
   /** A broker on what {@code wal} holds. */
@@ -246,9 +255,16 @@ public final class LocalBroker implements Broker {
       Environment environment, String name, WriteAheadLog wal, long logId, long snapshotBytes) {
     CompletableFuture<Broker> opened = new CompletableFuture<>();
     EventLoop loop = environment.eventLoop("broker-" + name);
+    Executor files = environment.blockingExecutor(TIMES);
+    WallTimesFile file =
+        new WallTimesFile(environment.storage(), TIMES + "-" + name + "-" + logId, files);
+    WallTimes times = new WallTimes(environment.clock(), file::write);
+    CompletableFuture<Void> read =
+        CompletableFuture.runAsync(() -> times.restore(file.read()), files);
     loop.execute(
         () ->
-            WalJournal.recover(environment, name, wal, logId, snapshotBytes)
+            read.thenComposeAsync(
+                    done -> WalJournal.recover(environment, name, wal, logId, snapshotBytes), loop)
                 .whenComplete(
                     (recovered, failure) -> {
                       if (failure != null) {
@@ -256,7 +272,8 @@ public final class LocalBroker implements Broker {
                         return;
                       }
                       LocalBroker broker =
-                          new LocalBroker(environment, name, recovered.core(), recovered.journal());
+                          new LocalBroker(
+                              environment, name, recovered.core(), recovered.journal(), times);
                       // Clients of the recovered sessions have missed messages meanwhile, and will
                       // connect again.
                       recovered
@@ -287,8 +304,19 @@ public final class LocalBroker implements Broker {
     if (!batch.isEmpty()) {
       long now = nowMillis();
       takeLeave(now);
+      if (times != null && !closed) {
+        times.applied(term, now);
+        batch = batch.stream().map(this::located).toList();
+      }
       carryOut(now, batch);
     }
+  }
+
+  private Waiting located(Waiting waiting) {
+    return WallTimes.startsInTime(waiting.command())
+        ? new Waiting(
+            times.locate((BrokerCommand.Subscribe) waiting.command(), core), waiting.future())
+        : waiting;
   }
 
   /** Ends the sessions that would be lost by now, before they are. */
@@ -405,19 +433,12 @@ public final class LocalBroker implements Broker {
       }
       Listener listener = listeners.get(session);
       if (listener != null) {
-        listener.heard(effects.subList(from, to).stream().map(this::withWallTime).toList());
+        List<BrokerEffect> own = effects.subList(from, to);
+        listener.heard(
+            times == null ? List.copyOf(own) : own.stream().map(times::withWallTime).toList());
       }
       from = to;
     }
-  }
-
-  /** Messages of an earlier start keep their time: that start had another offset. */
-  private BrokerEffect withWallTime(BrokerEffect effect) {
-    return startOffsetMillis != 0
-            && effect instanceof BrokerEffect.Deliver deliver
-            && deliver.timestampMillis() >= startMillis
-        ? deliver.withTimestamp(deliver.timestampMillis() + startOffsetMillis)
-        : effect;
   }
 
   private void scheduleTick() {
