@@ -7,7 +7,9 @@ import io.quorate.consensus.store.Kept;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.Metrics;
 import io.quorate.core.Registration;
+import io.quorate.core.Text;
 import io.quorate.core.callback.Failures;
 import java.time.Duration;
 import java.time.Instant;
@@ -41,6 +43,9 @@ final class DailyJob implements Registration {
 
   private static final Duration RETAKE_PAUSE = Duration.ofMillis(100);
 
+  private static final String RUNS = "daily_job_runs_total";
+  private static final String OVERRUNS = "daily_job_overruns_total";
+
   private final Environment environment;
   private final EventLoop loop;
   private final ConsistentStore<String, String> ended;
@@ -49,6 +54,9 @@ final class DailyJob implements Registration {
   private final LocalTime time;
   private final ZoneId zone;
   private final Consumer<? super DailyRun> job;
+  private final Metrics.Counter completed;
+  private final Metrics.Counter failures;
+  private final Metrics.Counter overruns;
 
   /** The last day and time that needs no run, as far as this process knows; initially null. */
   private LocalDateTime settled;
@@ -61,6 +69,9 @@ final class DailyJob implements Registration {
 
   /** True if the last attempt to reach the group failed, so that this is logged once. */
   private boolean failing;
+
+  /** The number of runs that have started on this process. */
+  private long runs;
 
   private boolean closed;
 
@@ -79,6 +90,12 @@ final class DailyJob implements Registration {
     this.time = time;
     this.zone = zone;
     this.job = job;
+    Metrics metrics = environment.metrics();
+    metrics.describe(RUNS, "Runs of a daily job that have ended on this process.");
+    metrics.describe(OVERRUNS, "Runs of a daily job that had not ended when the next was due.");
+    this.completed = metrics.counter(RUNS, "job", name, "result", "completed");
+    this.failures = metrics.counter(RUNS, "job", name, "result", "failed");
+    this.overruns = metrics.counter(OVERRUNS, "job", name);
   }
 
   DailyJob begin() {
@@ -100,15 +117,22 @@ final class DailyJob implements Registration {
     return Instant.ofEpochMilli(environment.clock().wallMillis()).atZone(zone);
   }
 
+  /** The day of the last run that is due at {@code now}. */
+  private LocalDate lastDue(ZonedDateTime now) {
+    LocalDate day = now.toLocalDate();
+    // A change of the clocks may move yesterday's run past midnight.
+    while (dueOn(day).isAfter(now)) {
+      day = day.minusDays(1);
+    }
+    return day;
+  }
+
   private void look() {
     if (closed) {
       return;
     }
     ZonedDateTime now = now();
-    LocalDate day = now.toLocalDate();
-    if (dueOn(day).isAfter(now)) {
-      day = day.minusDays(1);
-    }
+    LocalDate day = lastDue(now);
     LocalDateTime due = LocalDateTime.of(day, time);
     joined = joined == null ? due : joined;
     if (due.equals(settled)) {
@@ -201,18 +225,35 @@ final class DailyJob implements Registration {
     failing = false;
     hold(held);
     log.info("daily job started job={} due={}", name, run.due());
+    watch(++runs, dueOn(lastDue(now()).plusDays(1)));
     environment
-        .blockingExecutor("daily-" + name)
+        .blockingExecutor("daily-" + Text.nameOfPath(name))
         .execute(
             () -> {
               try {
                 job.accept(run);
+                completed.increment();
               } catch (Throwable e) {
                 // The job has failed: the next run is tomorrow's.
                 log.error("daily job failed job={} due={}", name, run.due(), e);
+                failures.increment();
               }
               onLoop(() -> end(due));
             });
+  }
+
+  /** Reports a run that has not ended when the next one is due: no process starts that one. */
+  private void watch(long run, ZonedDateTime next) {
+    if (running == null || run != runs) {
+      return;
+    }
+    if (now().isBefore(next)) {
+      later(LONGEST_PAUSE, () -> watch(run, next));
+    } else {
+      log.warn(
+          "daily job still running, the next run waits until it ends job={} next={}", name, next);
+      overruns.increment();
+    }
   }
 
   /** Keeps {@code held} until the run has ended. */

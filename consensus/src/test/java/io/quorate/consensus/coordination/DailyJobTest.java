@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.raft.Raft;
 import io.quorate.core.Environment;
+import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
+import java.io.IOException;
 import java.time.Duration;
 import java.time.LocalDateTime;
 import java.time.LocalTime;
@@ -260,5 +262,55 @@ class DailyJobTest {
     simulation.run(Duration.ofMinutes(3));
 
     assertThat(runs).hasSize(1);
+  }
+
+  @Test
+  void a_job_may_have_the_longest_name() {
+    setClocks("2026-12-21T02:58");
+    nodes.get(0).service().daily("n".repeat(64), time, BERLIN, job);
+    simulation.run(Duration.ofMinutes(3));
+
+    assertThat(runs).containsExactly("2026-12-21T03:00");
+  }
+
+  @Test
+  void a_run_that_a_missing_hour_moves_past_midnight_is_not_early() {
+    // In Nuuk, 23:00 of 28 March is followed by midnight: 2:00 in Berlin, or 3:00 in summer time.
+    setClocks("2026-03-29T01:58");
+    nodes.get(0).service().daily("reindex", LocalTime.of(23, 30), ZoneId.of("America/Nuuk"), job);
+    pass("2026-03-29T01:59");
+    assertThat(runs).isEmpty();
+
+    pass("2026-03-29T03:25");
+    assertThat(runs).containsExactly("2026-03-29T00:30");
+  }
+
+  private String metrics() throws IOException {
+    StringBuilder out = new StringBuilder();
+    ((MetricsRegistry) running.metrics()).writePrometheus(out);
+    return out.toString();
+  }
+
+  @Test
+  void a_run_that_fails_is_counted() throws IOException {
+    job =
+        run -> {
+          throw new IllegalStateException("the database is down");
+        };
+    startAt("2026-12-21T02:55");
+    pass("2026-12-21T02:58");
+
+    assertThat(metrics()).contains("daily_job_runs_total{job=\"reindex\",result=\"failed\"} 1");
+  }
+
+  @Test
+  void a_run_that_hangs_until_the_next_one_is_due_is_reported_once() throws IOException {
+    job = run -> simulation.takeTime(Duration.ofDays(3));
+    startAt("2026-12-21T02:55");
+    pass("2026-12-21T02:58");
+    assertThat(metrics()).contains("daily_job_overruns_total{job=\"reindex\"} 0");
+
+    pass("2026-12-22T02:58");
+    assertThat(metrics()).contains("daily_job_overruns_total{job=\"reindex\"} 1");
   }
 }
