@@ -19,13 +19,12 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.LocalTime;
 import java.time.ZoneId;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
@@ -62,8 +61,8 @@ public final class Coordination implements AutoCloseable {
         }
       };
 
-  /** The limits that may still be open. Guarded by itself. */
-  private final List<SharedLimit> limits = new ArrayList<>();
+  /** The limits that may still be open, by their prefix and permits. Guarded by itself. */
+  private final Map<String, SharedLimit> limits = new TreeMap<>();
 
   private final NodeList nodes;
 
@@ -158,21 +157,25 @@ public final class Coordination implements AutoCloseable {
 
   /**
    * Joins the limit called {@code name}: all processes together use at most {@code permits} permits
-   * in any {@code period}. Open one for each process and name, and close it when it is no longer
-   * needed.
+   * in any {@code period}. Calls with the same arguments return the same object, which stays open
+   * until it has been closed once for each call.
    *
    * @param permits if processes name different numbers, as during a rolling update, the number of
    *     the process that started last applies to all
-   * @param period 100 ms to a year, the same for all processes
+   * @param period 100 ms to a year; limits with different periods are independent, even if they
+   *     have the same name
    */
   public SharedLimit limit(String name, long permits, Duration period) {
-    String prefix = "limit/" + Text.requireName("limit", name) + "/";
-    SharedLimit limit = SharedLimit.open(view(prefix, Codec.STRING, Codec.LONG), permits, period);
+    String prefix = "limit/" + Text.requireName("limit", name) + "/" + period + "/";
     synchronized (limits) {
-      limits.removeIf(SharedLimit::isClosed);
-      limits.add(limit);
+      SharedLimit limit = limits.get(prefix + permits);
+      if (limit == null || !limit.addUser()) {
+        limit = SharedLimit.open(view(prefix, Codec.STRING, Codec.LONG), permits, period);
+        limits.values().removeIf(SharedLimit::isClosed);
+        limits.put(prefix + permits, limit);
+      }
+      return limit;
     }
-    return limit;
   }
 
   /**
@@ -181,7 +184,9 @@ public final class Coordination implements AutoCloseable {
    * <p>If a run was missed because no process was up, it happens once, as soon as a process is up.
    * A new job first runs at its next time, and so does a job whose {@code time} has changed. If a
    * process dies during the run, or is cut off from the others for ten seconds, another one repeats
-   * it. A run that throws has ended, and is logged.
+   * it. A run that throws has ended; it is logged and counted in {@code daily_job_runs_total}. A
+   * run that has not ended when the next is due delays that one, and is logged and counted in
+   * {@code daily_job_overruns_total}.
    *
    * <p>The clock that is furthest ahead starts the run: one that is a day ahead takes tomorrow's
    * run early.
@@ -226,10 +231,10 @@ public final class Coordination implements AutoCloseable {
     nodes.close();
     CompletableFuture<Void> returned;
     synchronized (limits) {
-      limits.removeIf(SharedLimit::isClosed);
+      limits.values().removeIf(SharedLimit::isClosed);
       returned =
           CompletableFuture.allOf(
-              limits.stream().map(SharedLimit::end).toArray(CompletableFuture<?>[]::new));
+              limits.values().stream().map(SharedLimit::end).toArray(CompletableFuture<?>[]::new));
     }
     Handover.await(all.environment(), returned);
     if (Waits.areAllowed(all.environment())) {

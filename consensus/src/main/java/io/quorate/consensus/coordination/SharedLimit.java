@@ -37,7 +37,9 @@ import org.slf4j.LoggerFactory;
  * the others an equal part. No period of the given length, whenever it begins, has more permits
  * than the limit, if no clock is wrong by more than three percent. A process that is disconnected
  * from the group uses up its reservation, and then refuses. The reservation of a process that is
- * killed counts as used for a period, since it may have been used.
+ * killed counts as used for a period, since it may have been used. Time during which the group has
+ * no leader does not count towards a period: after an outage, used permits return later by its
+ * length.
  *
  * <p>If processes name different limits, as during a rolling update, the limit of the process that
  * started last applies to all. A lower limit is observed after a period.
@@ -103,6 +105,9 @@ public final class SharedLimit implements Registration {
 
   /** The permits of the first waiting caller, which {@link #tryAcquire} must leave. */
   private volatile long awaited;
+
+  /** The calls of {@link Coordination#limit} for this limit, minus those of {@link #close}. */
+  private final AtomicLong users = new AtomicLong(1);
 
   private volatile boolean closed;
   private volatile Registration environmentEnd = () -> {};
@@ -531,10 +536,20 @@ public final class SharedLimit implements Registration {
     return process + names++;
   }
 
-  /** Returns the unused permits, and refuses waiting callers. */
+  /** Counts one more caller that will close this limit; false if the limit is closed. */
+  boolean addUser() {
+    return !closed && users.getAndUpdate(count -> count > 0 ? count + 1 : 0) > 0;
+  }
+
+  /**
+   * Returns the unused permits, and refuses waiting callers. If {@link Coordination#limit} has
+   * returned this limit several times, only the last of as many calls has this effect.
+   */
   @Override
   public void close() {
-    end();
+    if (users.decrementAndGet() == 0) {
+      end();
+    }
   }
 
   boolean isClosed() {

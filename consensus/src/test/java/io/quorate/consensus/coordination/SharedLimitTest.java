@@ -351,4 +351,53 @@ class SharedLimitTest {
     SharedLimit other = nodes.get(0).service().limit("calls", 100, hour);
     assertThat(simulation.await(other.acquire(99, Duration.ofSeconds(3)), hour)).isTrue();
   }
+
+  /** The permits that a greedy caller gets within ten seconds. */
+  private int useForTenSeconds(SharedLimit limit) {
+    int used = 0;
+    for (int i = 0; i < 500; i++) {
+      while (limit.tryAcquire()) {
+        used++;
+      }
+      simulation.run(Duration.ofMillis(20));
+    }
+    return used;
+  }
+
+  @Test
+  void a_limit_with_another_period_is_another_limit() {
+    SharedLimit daily = nodes.get(0).service().limit("calls", 10_000, Duration.ofDays(1));
+    assertThat(simulation.await(daily.acquire(500, SECOND), SECOND)).isTrue();
+    SharedLimit quick = nodes.get(0).service().limit("calls", 10, SECOND);
+    assertThat(useForTenSeconds(quick)).isBetween(80, 110);
+
+    nodes.get(1).service().limit("calls", 10_000, Duration.ofDays(1));
+    assertThat(useForTenSeconds(quick)).isBetween(80, 110);
+  }
+
+  @Test
+  void a_limit_can_be_looked_up_for_each_request() {
+    Coordination shared = nodes.get(3).service();
+    int granted = 0;
+    for (int i = 0; i < 100; i++) {
+      granted += shared.limit("calls", 1_000, Duration.ofMinutes(1)).tryAcquire() ? 1 : 0;
+      simulation.run(Duration.ofMillis(100));
+    }
+
+    assertThat(granted).isGreaterThanOrEqualTo(99);
+  }
+
+  @Test
+  void a_limit_stays_open_until_each_of_its_users_has_closed_it() {
+    SharedLimit first = nodes.get(0).service().limit("calls", 100, SECOND);
+    SharedLimit second = nodes.get(0).service().limit("calls", 100, SECOND);
+
+    first.close();
+    assertThat(simulation.await(second.acquire(1, SECOND), SECOND)).isTrue();
+    second.close();
+    SharedLimit third = nodes.get(0).service().limit("calls", 100, SECOND);
+
+    assertThat(simulation.await(second.acquire(1, SECOND), SECOND)).isFalse();
+    assertThat(simulation.await(third.acquire(1, SECOND), SECOND)).isTrue();
+  }
 }
