@@ -38,16 +38,15 @@ final class GuestBroker implements Broker {
   private final RemoteBroker members;
   private final FittingCredits credits;
 
-  GuestBroker(Environment environment, String name, Collection<NodeId> members) {
+  /** Creates the broker for a bus whose calls end within {@code timeout}. */
+  GuestBroker(Environment environment, String name, Collection<NodeId> members, Duration timeout) {
+    RaftOptions options = RaftOptions.defaults().withElectionTimeout(ELECTION_TIMEOUT);
+    if (timeout.dividedBy(2).compareTo(options.operationTimeout()) < 0) {
+      options = options.withOperationTimeout(timeout.dividedBy(2));
+    }
     this.loop = environment.eventLoop("topics");
     this.group =
-        RaftClient.open(
-            environment,
-            name,
-            members,
-            TopicCommand.CODEC,
-            TopicResult.CODEC,
-            RaftOptions.defaults().withElectionTimeout(ELECTION_TIMEOUT));
+        RaftClient.open(environment, name, members, TopicCommand.CODEC, TopicResult.CODEC, options);
     this.outbound =
         Outbound.of(
             environment,
@@ -69,6 +68,11 @@ final class GuestBroker implements Broker {
 
   @Override
   public CompletableFuture<List<Outcome>> submit(BrokerCommand command) {
+    return submit(command, Outbound.NO_DEADLINE);
+  }
+
+  @Override
+  public CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration patience) {
     // The member must know the receiver of the session's messages before the group has the session.
     // Members also check which commands the releases of all others support.
     boolean byMember =
@@ -77,22 +81,26 @@ final class GuestBroker implements Broker {
             || command instanceof BrokerCommand.Change
             || command instanceof BrokerCommand.Delete;
     if (byMember) {
-      return members.submit(command);
+      return members.submit(command, patience);
     }
     if (command instanceof BrokerCommand.Subscribe wish) {
       return wish.credits() == 1
-          ? subscribe(wish)
-          : meanBytes(wish.pattern()).thenCompose(bytes -> subscribe(credits.fit(wish, bytes)));
+          ? subscribe(wish, patience)
+          : meanBytes(wish.pattern())
+              .thenCompose(bytes -> subscribe(credits.fit(wish, bytes), patience));
     }
     return command instanceof BrokerCommand.Create create
         ? outbound.requireRoom(
-            this, create.topic(), create.options(), () -> outbound.submit(command))
-        : outbound.submit(command);
+            this, create.topic(), create.options(), () -> outbound.submit(command, patience))
+        : outbound.submit(command, patience);
   }
 
   /** Only members can convert a point in time to log time. */
-  private CompletableFuture<List<Outcome>> subscribe(BrokerCommand.Subscribe wish) {
-    return WallTimes.startsInTime(wish) ? members.submit(wish) : outbound.submit(wish);
+  private CompletableFuture<List<Outcome>> subscribe(
+      BrokerCommand.Subscribe wish, Duration patience) {
+    return WallTimes.startsInTime(wish)
+        ? members.submit(wish, patience)
+        : outbound.submit(wish, patience);
   }
 
   /** The mean size of the messages; 0 if the member does not answer at once. */

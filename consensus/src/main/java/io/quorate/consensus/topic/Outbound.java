@@ -15,6 +15,7 @@ import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.host.Admission;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -35,6 +36,9 @@ import java.util.function.Supplier;
  * batches are under way becomes the next batch. See {@link Streams} for how the order is kept.
  */
 final class Outbound {
+  /** The patience of a caller without a deadline. */
+  static final Duration NO_DEADLINE = Duration.ofNanos(Long.MAX_VALUE);
+
   private static final int OVERHEAD_BYTES = 16;
 
   /** Maximum overhead of a command that carries a single message. */
@@ -163,13 +167,9 @@ final class Outbound {
         log);
   }
 
-  CompletableFuture<List<Outcome>> submit(BrokerCommand command) {
-    return submit(command, Long.MAX_VALUE);
-  }
-
-  /** Submits {@code command} for a caller that waits for {@code patienceNanos}. */
-  CompletableFuture<List<Outcome>> submit(BrokerCommand command, long patienceNanos) {
-    return submit(BrokerCommand.CODEC.encode(command), patienceNanos);
+  /** Submits {@code command} for a caller that waits for up to {@code patience}. */
+  CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration patience) {
+    return submit(BrokerCommand.CODEC.encode(command), patience.toNanos());
   }
 
   CompletableFuture<List<Outcome>> submit(byte[] command, long patienceNanos) {

@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 /** A node's door to the replicated broker: commands go to the leader, effects come from here. */
 final class RaftBroker implements Broker {
@@ -51,50 +52,49 @@ final class RaftBroker implements Broker {
   }
 
   @Override
-  public CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration patience) {
-    return command instanceof BrokerCommand.Publish
-        ? admission.admit(command, () -> submitNow(command, patience.toNanos()))
-        : submit(command);
+  public CompletableFuture<List<Outcome>> submit(BrokerCommand command) {
+    return submit(command, Outbound.NO_DEADLINE);
   }
 
   @Override
-  public CompletableFuture<List<Outcome>> submit(BrokerCommand command) {
+  public CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration patience) {
+    Supplier<CompletableFuture<List<Outcome>>> submission = () -> submitNow(command, patience);
     if (command instanceof BrokerCommand.Create create) {
-      return outbound.requireRoom(
-          this, create.topic(), create.options(), () -> submitNow(command));
+      return outbound.requireRoom(this, create.topic(), create.options(), submission);
     }
     if (command instanceof BrokerCommand.Change change) {
       return outbound.requireRoom(
           this,
           change.topic(),
           change.options(),
-          () -> releases.requireAll(command).thenCompose(known -> submitNow(command)));
+          () -> releases.requireAll(command).thenCompose(known -> submission.get()));
     }
     if (command instanceof BrokerCommand.Subscribe wish) {
       return WallTimes.startsInTime(wish)
           ? node.read(machine -> machine.locate(wish), Read.LINEARIZABLE)
-              .thenCompose(this::subscribe)
-          : subscribe(wish);
+              .thenCompose(located -> subscribe(located, patience))
+          : subscribe(wish, patience);
     }
     if (command instanceof BrokerCommand.Schedule) {
-      return admission.admit(command, () -> schedule(command));
+      return admission.admit(command, () -> schedule(command, patience));
     }
     return Releases.isNew(command)
-        ? releases.requireAll(command).thenCompose(known -> submitNow(command))
-        : admission.admit(command, () -> submitNow(command));
+        ? releases.requireAll(command).thenCompose(known -> submission.get())
+        : admission.admit(command, submission);
   }
 
-  private CompletableFuture<List<Outcome>> subscribe(BrokerCommand.Subscribe wish) {
+  private CompletableFuture<List<Outcome>> subscribe(
+      BrokerCommand.Subscribe wish, Duration patience) {
     return wish.credits() == 1
-        ? submitNow(wish)
+        ? submitNow(wish, patience)
         : node.read(machine -> machine.core().meanMessageBytes(wish.pattern()), Read.LOCAL)
-            .thenCompose(bytes -> submitNow(credits.fit(wish, bytes)));
+            .thenCompose(bytes -> submitNow(credits.fit(wish, bytes), patience));
   }
 
   /** The first message for later needs members that know it, and the time. */
-  private CompletableFuture<List<Outcome>> schedule(BrokerCommand command) {
+  private CompletableFuture<List<Outcome>> schedule(BrokerCommand command, Duration patience) {
     if (knowsTime) {
-      return submitNow(command);
+      return submitNow(command, patience);
     }
     return node.read(machine -> machine.core().level(), Read.LOCAL)
         .thenCompose(
@@ -105,16 +105,16 @@ final class RaftBroker implements Broker {
         .thenCompose(
             told -> {
               knowsTime = true;
-              return submitNow(command);
+              return submitNow(command, patience);
             });
   }
 
   CompletableFuture<List<Outcome>> submitNow(BrokerCommand command) {
-    return submitNow(command, Long.MAX_VALUE);
+    return submitNow(command, Outbound.NO_DEADLINE);
   }
 
-  private CompletableFuture<List<Outcome>> submitNow(BrokerCommand command, long patienceNanos) {
-    CompletableFuture<List<Outcome>> future = outbound.submit(command, patienceNanos);
+  private CompletableFuture<List<Outcome>> submitNow(BrokerCommand command, Duration patience) {
+    CompletableFuture<List<Outcome>> future = outbound.submit(command, patience);
     future.whenComplete(
         (outcomes, error) -> {
           if (error != null) {

@@ -14,6 +14,7 @@ import io.quorate.core.transport.Request;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
@@ -114,29 +115,28 @@ final class Releases implements AutoCloseable {
     return null;
   }
 
-  /** The wall clocks of this node and of the members that answer at once. */
+  /** The present wall clocks of this node and of the members that answer at once. */
   CompletableFuture<List<Long>> clocks() {
-    List<CompletableFuture<Long>> answers = new ArrayList<>();
+    List<CompletableFuture<OptionalLong>> leads = new ArrayList<>();
     for (NodeId member : others()) {
-      answers.add(
-          endpoint
-              .request(member, new byte[0], CLOCK_PATIENCE)
-              .handle(
-                  (answer, failure) ->
-                      failure == null && answer.length > Long.BYTES
-                          ? new ByteReader(answer, 1, Long.BYTES).int64()
-                          : -1L));
+      leads.add(endpoint.request(member, new byte[0], CLOCK_PATIENCE).handle(this::leadMillis));
     }
-    return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
+    return CompletableFuture.allOf(leads.toArray(CompletableFuture[]::new))
         .thenApply(
             all -> {
-              List<Long> clocks = new ArrayList<>(List.of(clock.wallMillis()));
-              answers.stream()
-                  .map(CompletableFuture::join)
-                  .filter(c -> c >= 0)
-                  .forEach(clocks::add);
+              // Early answers have aged while a silent member was awaited.
+              long ownMillis = clock.wallMillis();
+              List<Long> clocks = new ArrayList<>(List.of(ownMillis));
+              leads.forEach(lead -> lead.join().ifPresent(ahead -> clocks.add(ownMillis + ahead)));
               return clocks;
             });
+  }
+
+  /** The least time by which the clock in an answer is ahead of this node's clock. */
+  private OptionalLong leadMillis(byte[] answer, Throwable failure) {
+    return failure == null && answer.length > Long.BYTES
+        ? OptionalLong.of(new ByteReader(answer, 1, Long.BYTES).int64() - clock.wallMillis())
+        : OptionalLong.empty();
   }
 
   @Override

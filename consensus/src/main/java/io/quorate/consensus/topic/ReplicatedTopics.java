@@ -127,13 +127,12 @@ public final class ReplicatedTopics extends TopicsBus {
         GroupLags.INTERVAL_NANOS,
         broker,
         () ->
-            node.read(each -> each.core().topics(GroupLags.ALL), Read.LOCAL)
-                .thenAccept(
-                    topics -> {
-                      if (!broker.isClosed()) {
-                        lags.tell(topics);
-                      }
-                    }));
+            node.read(
+                each -> {
+                  lags.tell(each.core());
+                  return lags;
+                },
+                Read.LOCAL));
     repeat(environment, FREE_DISK_NANOS, broker, () -> freeDisk(node));
     return new ReplicatedTopics(environment, node, broker, busOptions);
   }
@@ -156,7 +155,7 @@ public final class ReplicatedTopics extends TopicsBus {
   /** As {@link #remote(Environment, String, Collection)}, with options. */
   public static MessageBus remote(
       Environment environment, String name, Collection<NodeId> members, BusOptions options) {
-    Broker broker = new GuestBroker(environment, name, members);
+    Broker broker = new GuestBroker(environment, name, members, options.timeout());
     return new TopicsBus(environment, MessageBus.on(environment, broker, options), broker);
   }
 
@@ -174,7 +173,7 @@ public final class ReplicatedTopics extends TopicsBus {
       Environment environment,
       long pauseNanos,
       RaftBroker broker,
-      Supplier<CompletableFuture<Void>> task) {
+      Supplier<CompletableFuture<?>> task) {
     Runnable once =
         () -> {
           if (!broker.hasEnded()) {

@@ -35,6 +35,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -483,15 +484,7 @@ class ReplicatedTopicsTest {
     simulation.run(Duration.ofHours(8));
     nodes.forEach(SimNode::restart);
     publish(topics(0), 2, 3);
-    MessageBus outside =
-        simulation
-            .node(
-                NodeId.of("outside"),
-                environment -> {
-                  connect(environment);
-                  return ReplicatedTopics.remote(environment, "topics", ids);
-                })
-            .service();
+    MessageBus outside = outside(ReplicatedTopics.busDefaults());
 
     int groups = 0;
     for (MessageBus bus : List.of(topics(1), outside)) {
@@ -510,5 +503,65 @@ class ReplicatedTopicsTest {
       assertThat(member.deliveries.get(0).timestampMillis())
           .isBetween(evening - 1_000, evening + 1_000);
     }
+  }
+
+  @Test
+  void a_silent_member_delays_no_message_for_later() {
+    start(RaftOptions.defaults());
+    await(topics(0).create("t", TopicOptions.of(TopicKind.DURABLE)));
+    int former = leader();
+    int other = (former + 1) % 3;
+    Inbox inbox = new Inbox();
+    await(topics(other).subscribe("t", SubscribeOptions.group("g"), inbox));
+    Instant soon = Instant.ofEpochMilli(nodes.get(other).clock().wallMillis()).plusSeconds(20);
+    await(topics(other).publish("t", Message.of("later").withDeliverAt(soon)));
+
+    nodes.get(former).pause(LIMIT);
+    simulation.runUntil(() -> !inbox.deliveries.isEmpty(), LIMIT);
+
+    assertThat(nodes.get(other).clock().wallMillis() - soon.toEpochMilli()).isBetween(0L, 250L);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void each_call_ends_within_a_short_time_out_of_its_bus(boolean isOutside) {
+    start(RaftOptions.defaults());
+    BusOptions options =
+        ReplicatedTopics.busDefaults().withName("hasty").withTimeout(Duration.ofSeconds(2));
+    MessageBus bus = isOutside ? outside(options) : topics(0).bus(options);
+    TopicOptions durable = TopicOptions.of(TopicKind.DURABLE);
+    Message later = Message.of("later").withDeliverAt(Instant.ofEpochSecond(4_000_000_000L));
+    leader();
+    await(bus.create("t", durable));
+    await(bus.publish("t", later));
+    nodes.get(1).crash();
+    nodes.get(2).crash();
+    simulation.run(Duration.ofSeconds(2));
+
+    List<Supplier<CompletableFuture<?>>> calls =
+        List.of(
+            () -> bus.publish("t", Message.of("now")),
+            () -> bus.publish("t", later),
+            () -> bus.create("u", durable),
+            () -> bus.topics("**"),
+            () -> bus.subscribe("t", SubscribeOptions.defaults(), new Inbox()),
+            () -> bus.dropGroup("t", "g"),
+            () -> bus.delete("t"));
+    for (Supplier<CompletableFuture<?>> call : calls) {
+      CompletableFuture<?> result = call.get();
+      simulation.run(Duration.ofMillis(2_200));
+      assertThat(result).as("call " + calls.indexOf(call)).isCompletedExceptionally();
+    }
+  }
+
+  private MessageBus outside(BusOptions options) {
+    return simulation
+        .node(
+            NodeId.of("outside"),
+            environment -> {
+              connect(environment);
+              return ReplicatedTopics.remote(environment, "topics", ids, options);
+            })
+        .service();
   }
 }

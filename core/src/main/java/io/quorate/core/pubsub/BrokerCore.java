@@ -6,6 +6,7 @@ import java.io.InputStream;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.SortedMap;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
@@ -124,6 +125,11 @@ public final class BrokerCore {
   /** The status of the topics that match {@code pattern}, by name. */
   public List<TopicStatus> topics(TopicPattern pattern) {
     return machine.topics(pattern);
+  }
+
+  /** The number of messages for later that still wait, for each topic that has had some. */
+  public SortedMap<String, Long> scheduledMessages() {
+    return machine.scheduledMessages();
   }
 
   /**

@@ -198,13 +198,13 @@ public final class Message {
    * <p>Before the first such message is published, all members of {@link Broker replicated} topics
    * must run a release that knows this method; later they cannot go back to an older one.
    *
-   * @param time up to the year 9999
+   * @param time up to the year 9999; rounded up to a millisecond
    */
   public Message withDeliverAt(Instant time) {
     if (time.isAfter(LAST_TIME)) {
       throw new IllegalArgumentException("time must be before the year 10000, was " + time);
     }
-    long millis = time.isBefore(Instant.EPOCH) ? 1 : Math.max(1, time.toEpochMilli());
+    long millis = time.isAfter(Instant.EPOCH) ? time.plusNanos(999_999).toEpochMilli() : 1;
     return new Message(key, headers, payload, producer, millis);
   }
 

@@ -168,4 +168,28 @@ class MessagesForLaterTest {
 
     assertThat(heard()).contains("other");
   }
+
+  @Test
+  void a_full_partition_delays_no_message_without_a_key() {
+    begin(TOPIC.withPartitions(2).withRetention(Retention.defaults().withMaxMessages(10)));
+    for (int i = 0; i < 10; i++) {
+      schedule("stuck", 2_000);
+    }
+    for (int i = 0; i < 10; i++) {
+      schedule(Message.of("other"), 3_000);
+    }
+
+    bench.pass(3_000);
+
+    assertThat(heard()).filteredOn("other"::equals).hasSize(10);
+  }
+
+  @Test
+  void a_time_between_two_milliseconds_is_rounded_up() {
+    Instant time = Instant.ofEpochMilli(5_000);
+
+    assertThat(Message.of("x").withDeliverAt(time).deliverAt()).contains(time);
+    assertThat(Message.of("x").withDeliverAt(time.plusNanos(1)).deliverAt())
+        .contains(time.plusMillis(1));
+  }
 }

@@ -116,6 +116,14 @@ public final class BrokerMachine {
     return PatternIndex.matching(turn.topics, pattern).stream().map(Topic::status).toList();
   }
 
+  public SortedMap<String, Long> scheduledMessages() {
+    SortedMap<String, Long> counts = new TreeMap<>();
+    turn.topics.values().stream()
+        .filter(topic -> topic.waiting != null)
+        .forEach(topic -> counts.put(topic.name, topic.waiting.count()));
+    return counts;
+  }
+
   public long meanMessageBytes(TopicPattern pattern) {
     return PatternIndex.matching(turn.topics, pattern).stream()
         .flatMap(topic -> topic.partitions.stream())

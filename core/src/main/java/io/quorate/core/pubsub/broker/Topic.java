@@ -222,11 +222,11 @@ final class Topic {
 
   /** Appends {@code message} to its partition; null if that is full. */
   private Receipt put(Message message, ReplyTo replyTo) {
-    int index = partitionOf(message);
-    Partition partition = partitions.get(index);
-    if (!makeRoom(partition.log, index, message)) {
+    int index = partitionWithRoom(message);
+    if (index < 0) {
       return null;
     }
+    Partition partition = partitions.get(index);
     if (Entry.keyOf(message).isEmpty()) {
       roundRobin = (index + 1) % partitions.size();
     }
@@ -236,6 +236,22 @@ final class Topic {
     turn.agenda.update(partition);
     groups.values().forEach(group -> turn.markDirty(group.cursors.get(index)));
     return receipt;
+  }
+
+  /**
+   * Makes room for {@code message}; returns the partition, or -1 if there is no room. A message
+   * without a key skips full partitions, except at level 1, where older releases must agree.
+   */
+  private int partitionWithRoom(Message message) {
+    int first = partitionOf(message);
+    int choices = turn.level > 1 && Entry.keyOf(message).isEmpty() ? partitions.size() : 1;
+    for (int i = 0; i < choices; i++) {
+      int index = (first + i) % partitions.size();
+      if (makeRoom(partitions.get(index).log, index, message)) {
+        return index;
+      }
+    }
+    return -1;
   }
 
   /**

@@ -68,6 +68,11 @@ final class Waiting extends Timed {
     return next;
   }
 
+  /** The number of messages. */
+  long count() {
+    return queues.values().stream().mapToLong(DueQueue::size).sum();
+  }
+
   long retryAtMillis() {
     return retryAtMillis;
   }
@@ -138,7 +143,7 @@ final class Waiting extends Timed {
       }
       moved++;
       queue.poll();
-      remove(shelf, index);
+      remove(shelf, index, entry.sequence());
       if (queue.isEmpty()) {
         queues.remove(queueOf(entry));
       } else if (queue.isDue(wallMillis)) {
@@ -164,13 +169,13 @@ final class Waiting extends Timed {
     return low;
   }
 
-  private void remove(Shelf shelf, int index) {
+  private void remove(Shelf shelf, int index, long number) {
     memory.changedIndex(-INDEX_BYTES);
     shelf.gone.set(index);
     int left = shelf.left();
     if (left == 0) {
       memory.forget(shelf.chunk);
-      shelves.values().remove(shelf);
+      shelves.remove(shelves.floorKey(number));
     } else if (left <= shelf.chunk.count() / 4) {
       shrink(shelf);
     }

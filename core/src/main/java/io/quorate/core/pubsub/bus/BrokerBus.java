@@ -34,6 +34,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -302,8 +303,7 @@ public final class BrokerBus implements MessageBus {
    */
   private CompletableFuture<Void> since02(BrokerCommand command, String topic) {
     Reply<Void> future = newReply();
-    broker
-        .topics(TopicPattern.of(topic))
+    statusOf(TopicPattern.of(topic))
         .whenComplete(
             (topics, unable) -> {
               if (unable != null) {
@@ -328,7 +328,26 @@ public final class BrokerBus implements MessageBus {
 
   @Override
   public CompletableFuture<List<TopicStatus>> topics(String pattern) {
-    return Reply.of(environment, broker.topics(TopicPattern.of(pattern)));
+    return Reply.of(environment, statusOf(TopicPattern.of(pattern)));
+  }
+
+  /** Asks the broker, whose own time-out may be longer than that of this bus. */
+  private CompletableFuture<List<TopicStatus>> statusOf(TopicPattern pattern) {
+    CompletableFuture<List<TopicStatus>> status = broker.topics(pattern).copy();
+    Runnable expire =
+        () ->
+            status.completeExceptionally(
+                new RefusedException(
+                    "the broker has not listed its topics within " + options.timeout()));
+    // A little later, so that a broker with the same time-out can name the reason.
+    long nanos = Math.max(timeoutNanos(), timeoutNanos() + timeoutNanos() / 100);
+    try {
+      EventLoop.Timer timer = loop.schedule(nanos, expire);
+      status.whenComplete((topics, failure) -> timer.cancel());
+    } catch (RejectedExecutionException e) {
+      status.completeExceptionally(new RefusedException("the environment is closed", e));
+    }
+    return status;
   }
 
   @Override
@@ -336,8 +355,7 @@ public final class BrokerBus implements MessageBus {
     TopicPattern one = TopicPattern.of(TopicPattern.requireTopic(topic));
     SubscribeOptions member = SubscribeOptions.group(group).withStart(start).withCredits(1);
     Reply<Void> future = newReply();
-    broker
-        .topics(one)
+    statusOf(one)
         .whenComplete(
             (topics, failure) -> {
               boolean known =

@@ -2,84 +2,86 @@ package io.quorate.core.pubsub.host;
 
 import io.quorate.core.Metrics;
 import io.quorate.core.Registration;
+import io.quorate.core.pubsub.BrokerCore;
+import io.quorate.core.pubsub.GroupStatus;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
 import java.util.List;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Reports the number of unsettled messages of each group as the gauge {@code topic_group_lag}, by
- * broker, topic and group. Thread-safe.
+ * Reports the backlog of a broker's topics as gauges: {@code topic_group_lag} for each group, and
+ * {@code topic_scheduled_messages} for each topic that has had messages for later. Thread-safe.
  */
 public final class GroupLags implements Registration {
   /** The interval at which the owner of a broker should report. */
   public static final long INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-  /** The topics to report. */
-  public static final TopicPattern ALL = TopicPattern.of("**");
-
-  private static final String NAME = "topic_group_lag";
+  private static final TopicPattern ALL = TopicPattern.of("**");
+  private static final String LAG = "topic_group_lag";
+  private static final String SCHEDULED = "topic_scheduled_messages";
 
   private final Metrics metrics;
   private final String broker;
 
-  /** The gauges by their labels. */
+  /** The gauges by their name and labels. */
   private final SortedMap<String, Gauge> gauges = new TreeMap<>();
 
   private boolean closed;
 
-  private record Gauge(String topic, String group, AtomicLong lag) {}
+  private record Gauge(String name, String[] labels, AtomicLong value) {}
 
   /** Creates the gauges for {@code broker}, whose name becomes a label. */
   public GroupLags(Metrics metrics, String broker) {
     this.metrics = metrics;
     this.broker = broker;
-    metrics.describe(NAME, "Messages that a group of subscribers has not settled yet.");
+    metrics.describe(LAG, "Messages that a group of subscribers has not settled yet.");
+    metrics.describe(SCHEDULED, "Messages that wait for their delivery time.");
   }
 
-  /** Updates the gauges; {@code topics} must contain all topics. */
-  public synchronized void tell(List<TopicStatus> topics) {
+  /** Updates the gauges. Call this on the thread that owns {@code core}. */
+  public synchronized void tell(BrokerCore core) {
     if (closed) {
       return;
     }
     SortedMap<String, Gauge> gone = new TreeMap<>(gauges);
-    for (TopicStatus topic : topics) {
-      topic
-          .groups()
-          .forEach(
-              (group, status) -> {
-                String key = topic.topic() + " " + group;
-                gone.remove(key);
-                gauges
-                    .computeIfAbsent(key, made -> make(topic.topic(), group))
-                    .lag()
-                    .set(status.lag());
-              });
+    for (TopicStatus status : core.topics(ALL)) {
+      for (Map.Entry<String, GroupStatus> group : status.groups().entrySet()) {
+        String[] labels = {"broker", broker, "topic", status.topic(), "group", group.getKey()};
+        gone.remove(set(LAG, group.getValue().lag(), labels));
+      }
     }
-    gone.forEach(
-        (key, gauge) -> {
-          gauges.remove(key);
-          metrics.remove(NAME, labels(gauge.topic(), gauge.group()));
-        });
+    core.scheduledMessages()
+        .forEach(
+            (topic, count) -> gone.remove(set(SCHEDULED, count, "broker", broker, "topic", topic)));
+    gone.keySet().forEach(this::remove);
   }
 
   /** Removes the gauges, since the broker has closed. */
   @Override
   public synchronized void close() {
-    tell(List.of());
+    List.copyOf(gauges.keySet()).forEach(this::remove);
     closed = true;
   }
 
-  private Gauge make(String topic, String group) {
-    Gauge made = new Gauge(topic, group, new AtomicLong());
-    metrics.gauge(NAME, made.lag()::get, labels(topic, group));
-    return made;
+  /** Sets a gauge, which may be new; returns its key. */
+  private String set(String name, long value, String... labels) {
+    String key = name + " " + String.join(" ", labels);
+    if (!gauges.containsKey(key)) {
+      Gauge made = new Gauge(name, labels, new AtomicLong());
+      metrics.gauge(name, made.value()::get, labels);
+      gauges.put(key, made);
+    }
+    gauges.get(key).value().set(value);
+    return key;
   }
 
-  private String[] labels(String topic, String group) {
-    return new String[] {"broker", broker, "topic", topic, "group", group};
+  private void remove(String key) {
+    Gauge gauge = gauges.remove(key);
+    metrics.remove(gauge.name(), gauge.labels());
   }
 }

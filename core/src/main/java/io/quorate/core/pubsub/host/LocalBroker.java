@@ -185,7 +185,7 @@ public final class LocalBroker implements Broker {
 
   private void tellLags() {
     if (!closed) {
-      lags.tell(core.topics(GroupLags.ALL));
+      lags.tell(core);
       loop.schedule(GroupLags.INTERVAL_NANOS, this::tellLags);
     }
   }

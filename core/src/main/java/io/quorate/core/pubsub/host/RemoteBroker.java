@@ -42,6 +42,10 @@ import java.util.random.RandomGenerator;
  */
 public final class RemoteBroker implements Broker {
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+
+  /** The longest time between two checks of the deadlines, which may be shorter than the time-out. */
+  private static final long CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
   private static final int MAX_WAITING = 65_536;
 
   /** A host that takes longer to answer loses its place, if there are others. */
@@ -51,6 +55,7 @@ public final class RemoteBroker implements Broker {
   private static final class Pending {
     final BrokerCommand command;
     final CompletableFuture<List<Outcome>> future = new CompletableFuture<>();
+    final Duration within;
     final long deadlineNanos;
     byte[] bytes;
     long number;
@@ -59,9 +64,10 @@ public final class RemoteBroker implements Broker {
     /** True if a request for it waits for an answer. */
     boolean asked;
 
-    Pending(BrokerCommand command, long deadlineNanos) {
+    Pending(BrokerCommand command, Duration within, long nowNanos) {
       this.command = command;
-      this.deadlineNanos = deadlineNanos;
+      this.within = within;
+      this.deadlineNanos = nowNanos + within.toNanos();
     }
   }
 
@@ -171,8 +177,8 @@ public final class RemoteBroker implements Broker {
 
   @Override
   public CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration patience) {
-    long patienceNanos = Math.min(timeout.toNanos(), patience.toNanos());
-    Pending made = new Pending(command, nowNanos() + patienceNanos);
+    Pending made =
+        new Pending(command, patience.compareTo(timeout) < 0 ? patience : timeout, nowNanos());
     if (waiting.incrementAndGet() > MAX_WAITING) {
       waiting.decrementAndGet();
       made.future.completeExceptionally(
@@ -417,7 +423,7 @@ public final class RemoteBroker implements Broker {
 
   private void scheduleExpiry() {
     if (expiry == null && (!pending.isEmpty() || !inbox.isEmpty())) {
-      expiry = loop.schedule(Math.max(1, timeout.toNanos() / 8), this::expire);
+      expiry = loop.schedule(Math.min(CHECK_NANOS, timeout.toNanos() / 8), this::expire);
     }
   }
 
@@ -429,19 +435,17 @@ public final class RemoteBroker implements Broker {
       if (each.deadlineNanos - now <= 0) {
         boolean maybe = each.maybeTaken || each.asked;
         finish(each);
-        String text = "broker on " + host + " did not answer within " + timeout + problem;
+        String text = "broker on " + host + " did not answer within " + each.within + problem;
         each.future.completeExceptionally(
             maybe ? new IndeterminateException(text) : new RefusedException(text));
       }
     }
     while (!inbox.isEmpty() && inbox.peek().deadlineNanos - now <= 0) {
       waiting.decrementAndGet();
-      inbox
-          .poll()
-          .future
-          .completeExceptionally(
-              new RefusedException(
-                  "not sent to the broker on " + host + " within " + timeout + problem));
+      Pending late = inbox.poll();
+      late.future.completeExceptionally(
+          new RefusedException(
+              "not sent to the broker on " + host + " within " + late.within + problem));
     }
     goOnIfAnswered();
     scheduleExpiry();

@@ -17,6 +17,7 @@ import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.sim.Simulation;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import org.junit.jupiter.api.Test;
 
 class GroupLagsTest {
@@ -48,6 +49,23 @@ class GroupLagsTest {
       sim.await(bus.delete("t"), LIMIT);
       sim.run(Duration.ofSeconds(11));
       assertThat(metrics(node)).doesNotContain(LAG);
+    }
+  }
+
+  @Test
+  void the_messages_for_later_of_each_topic_are_a_gauge() throws IOException {
+    try (Simulation sim = Simulation.seeded(1)) {
+      Environment node = sim.<Environment>node(NodeId.of("a"), env -> env).environment();
+      MessageBus bus = MessageBus.on(node, Broker.inProcess(node, "main"), BusOptions.defaults());
+      String gauge = "topic_scheduled_messages{broker=\"main\",topic=\"t\"} ";
+      Instant soon = Instant.ofEpochMilli(node.clock().wallMillis()).plusSeconds(15);
+      sim.await(bus.create("t", TopicOptions.of(TopicKind.DURABLE)), LIMIT);
+      sim.await(bus.publish("t", Message.of("1").withDeliverAt(soon)), LIMIT);
+      sim.run(Duration.ofSeconds(11));
+      assertThat(metrics(node)).contains(gauge + "1");
+
+      sim.run(Duration.ofSeconds(11));
+      assertThat(metrics(node)).contains(gauge + "0");
     }
   }
 
