@@ -1,4 +1,4 @@
-/** The door to the world, the write-ahead log and the simulator. */
+/** The environment, transport, topics, membership, the write-ahead log and the simulator. */
 @SuppressWarnings("module") // The modules that the qualified export names are built later.
 module io.quorate.core {
   requires org.slf4j;

@@ -1,7 +1,7 @@
 /** Circuit breakers, retries, limits, health checks and load balancers. */
 module io.quorate.resilience {
   requires org.slf4j;
-  // Only who asks for flight recorder events needs the recorder.
+  // Needed only for flight recorder events.
   requires static jdk.jfr;
 
   exports io.quorate.resilience;

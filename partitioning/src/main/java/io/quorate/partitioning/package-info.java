@@ -1,9 +1,8 @@
 /**
- * Which node owns a key: ranges, slots, rings and their kin behind one {@link
+ * Maps keys to nodes: ranges, slots, rings and other strategies implement {@link
  * io.quorate.partitioning.Partitioner}.
  *
- * <p>Placements are immutable values, stamped with an epoch and a 64-bit fingerprint. A lookup
- * takes no lock and allocates nothing; a change of membership yields a new placement together with
- * the exact list of what must move.
+ * <p>Placements are immutable values with an epoch and a 64-bit fingerprint. A lookup takes no lock
+ * and allocates nothing. A membership change yields a new placement and the exact list of moves.
  */
 package io.quorate.partitioning;

@@ -1,6 +1,6 @@
 /**
- * The right to act for a group: {@link io.quorate.consensus.election.LeaderElection} picks one of
- * its nodes, {@link io.quorate.consensus.election.DistributedLock} one of all who ask. Both hand
- * out fencing tokens that only grow, since no promise made by clocks holds through a long pause.
+ * Leader election and locks. {@link io.quorate.consensus.election.LeaderElection} elects one node
+ * of a group; {@link io.quorate.consensus.election.DistributedLock} admits one holder at a time.
+ * Both issue increasing fencing tokens, since a lease alone cannot stop a holder that was paused.
  */
 package io.quorate.consensus.election;

@@ -1,5 +1,2 @@
-/**
- * The interface between the state machines of this library and their group, beyond that of users'
- * state machines. Not exported.
- */
+/** Extended access to a Raft group, for the state machines of this library only. Not exported. */
 package io.quorate.consensus.replica;

@@ -1,6 +1,6 @@
 /**
- * Values to bytes and back. A {@link io.quorate.core.codec.Codec} serves the network, the log and
- * the simulator alike; {@link io.quorate.core.codec.ByteReader} never trusts a length before it has
- * checked it.
+ * Converts values to and from bytes. The network, the log and the simulator use the same {@link
+ * io.quorate.core.codec.Codec}; {@link io.quorate.core.codec.ByteReader} checks every length before
+ * it allocates.
  */
 package io.quorate.core.codec;

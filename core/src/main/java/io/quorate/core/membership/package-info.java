@@ -1,11 +1,9 @@
 /**
- * Membership of the cluster, and detection of slow and dead members. {@link
- * io.quorate.core.membership.Membership} is the door: it joins by seed addresses, gossips (SWIM
- * with Lifeguard) and tells listeners about every change of its {@link
- * io.quorate.core.membership.View}. {@link io.quorate.core.membership.FailureDetector} judges one
- * stream of heartbeats.
+ * Cluster membership and failure detection. Start with {@link
+ * io.quorate.core.membership.Membership}: it joins through seed addresses, gossips (SWIM with
+ * Lifeguard) and notifies listeners of every change of its {@link io.quorate.core.membership.View}.
+ * {@link io.quorate.core.membership.FailureDetector} evaluates one stream of heartbeats.
  *
- * <p>A view is an opinion, good for routing and for proposing; who owns which data is agreed
- * elsewhere, by consensus.
+ * <p>A view can be briefly wrong. Use it for routing; use consensus to decide which node owns data.
  */
 package io.quorate.core.membership;

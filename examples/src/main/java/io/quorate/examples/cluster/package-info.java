@@ -1,9 +1,9 @@
 /**
- * Parts of an application that follow the members of a cluster. Gossip says who is there and how
- * they are: a {@link io.quorate.examples.cluster.FollowingBalancer} and a {@link
- * io.quorate.examples.cluster.FollowingPartitioner} go by it at once, since a wrong opinion costs
- * them a detour. Who owns data is never decided so: a {@link
+ * Application components that follow cluster membership. {@link
+ * io.quorate.examples.cluster.FollowingBalancer} and {@link
+ * io.quorate.examples.cluster.FollowingPartitioner} apply gossip at once, since a wrong view costs
+ * only a detour. Data ownership needs consensus: {@link
  * io.quorate.examples.cluster.PlacementProposer} only proposes, and a {@link
- * io.quorate.replication.quorum.PlacementRegister} takes one placement for each epoch.
+ * io.quorate.replication.quorum.PlacementRegister} accepts one placement for each epoch.
  */
 package io.quorate.examples.cluster;

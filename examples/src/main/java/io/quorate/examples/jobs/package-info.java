@@ -1,2 +1,2 @@
-/** A job queue on three nodes that work on the jobs, and crash. */
+/** A job queue on three nodes that crash while they process the jobs. */
 package io.quorate.examples.jobs;

@@ -1,5 +1,5 @@
 /**
- * The task that the examples learn: which language is a name in? The data are the names of languages,
- * countries, currencies and time zones that every JDK carries from Unicode CLDR.
+ * The training task of the examples: detecting the language of a name. The data are the names of
+ * languages, countries, currencies and time zones from Unicode CLDR, which every JDK contains.
  */
 package io.quorate.examples.language;

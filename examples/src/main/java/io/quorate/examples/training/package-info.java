@@ -1,2 +1,5 @@
-/** Trains a model on several workers while one is slow and one is killed, and shows how it goes. */
+/**
+ * Trains a model on several workers, of which one is slow and one is killed, and prints the
+ * progress.
+ */
 package io.quorate.examples.training;

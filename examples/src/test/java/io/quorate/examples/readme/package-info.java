@@ -1,2 +1,4 @@
-/** Holds the READMEs against the code: links, commands, Java snippets and printed output. */
+/**
+ * Checks the pages against the code: links, commands, Java snippets and printed output.
+ */
 package io.quorate.examples.readme;

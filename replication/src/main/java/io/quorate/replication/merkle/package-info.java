@@ -1,5 +1,5 @@
 /**
- * A summary of what a replica holds, kept up to date with every write, by which two replicas find
- * their differences at a cost that grows with the differences and not with the data.
+ * Merkle trees, updated with every write. Two replicas use them to find their differences, at a
+ * cost that grows with the differences and not with the data.
  */
 package io.quorate.replication.merkle;

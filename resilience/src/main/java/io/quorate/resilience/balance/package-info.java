@@ -1,11 +1,10 @@
 /**
- * Sends each call to the replica that is likely to answer it well: {@link
- * io.quorate.resilience.balance.LoadBalancer} with its {@link
- * io.quorate.resilience.balance.Policy}, {@link io.quorate.resilience.balance.HealthChecker},
- * outlier ejection, zones, slow start and drain; and
- * {@link io.quorate.resilience.balance.RegionRouter} above the balancers of several regions.
+ * Load balancing and failover. {@link io.quorate.resilience.balance.LoadBalancer} picks a replica
+ * by its {@link io.quorate.resilience.balance.Policy}, with a {@link
+ * io.quorate.resilience.balance.HealthChecker}, outlier ejection, zones, slow start and draining.
+ * {@link io.quorate.resilience.balance.RegionRouter} chooses among the balancers of several
+ * regions.
  *
- * <p>Replicas wait for nobody: a pick takes no lock, allocates nothing, and learns from how the
- * earlier ones ended.
+ * <p>A pick takes no lock, allocates nothing, and uses the outcomes of earlier calls.
  */
 package io.quorate.resilience.balance;

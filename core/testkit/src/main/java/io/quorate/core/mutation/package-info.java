@@ -1,5 +1,5 @@
 /**
- * The test of the tests: known bugs are put into the sources one by one, and each must be found.
- * One laboratory for all modules.
+ * Mutation tests for all modules: known bugs are injected into the sources one by one, and a test
+ * must catch each.
  */
 package io.quorate.core.mutation;
