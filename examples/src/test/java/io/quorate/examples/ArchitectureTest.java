@@ -446,7 +446,6 @@ class ArchitectureTest {
           "LeaderElection.join: open",
           "LocalStore.onFailure: listen",
           "MalformedException: extend a common exception",
-          "Membership.join: open",
           "MessageBus.on: open",
           "Planned: extend a common exception",
           "PlannedError: extend a common exception",

@@ -17,9 +17,19 @@ import java.util.concurrent.Executor;
  * io.quorate.core.transport.Transport} finds each of them, also when it comes back elsewhere.
  */
 public interface Membership extends AutoCloseable {
-  /** Starts to take part. Returns at once; see {@link #ready}. */
-  static Membership join(Environment environment, MembershipOptions options) {
+  /** Joins the cluster. Returns at once; see {@link #ready}. */
+  static Membership open(Environment environment, MembershipOptions options) {
     return SwimMembership.start(environment, options, Lifeguard.ON);
+  }
+
+  /**
+   * The former name of {@link #open}.
+   *
+   * @deprecated use {@link #open}
+   */
+  @Deprecated
+  static Membership join(Environment environment, MembershipOptions options) {
+    return open(environment, options);
   }
 
   /**

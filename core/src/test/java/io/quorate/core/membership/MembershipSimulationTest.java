@@ -49,7 +49,7 @@ class MembershipSimulationTest {
           sim.node(
               id,
               environment ->
-                  Membership.join(
+                  Membership.open(
                       environment,
                       MembershipOptions.of("test", addressOf(id.value()))
                           .withKey(new byte[32])
@@ -268,7 +268,7 @@ class MembershipSimulationTest {
   void of_two_live_nodes_with_one_id_the_newcomer_is_told_and_the_first_stays() {
     startNodes(3);
     Membership second =
-        Membership.join(
+        Membership.open(
             nodes.get(2).environment(),
             MembershipOptions.of("test", new Address(addressOf("n2").host(), PORT + 1))
                 .withKey(new byte[32])
@@ -290,11 +290,11 @@ class MembershipSimulationTest {
     MembershipOptions open =
         MembershipOptions.of("test", new Address(addressOf("n0").host(), PORT + 2));
 
-    assertThatThrownBy(() -> Membership.join(environment, open))
+    assertThatThrownBy(() -> Membership.open(environment, open))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("key is required to join at");
 
-    Membership.join(environment, open.unauthenticated()).close();
+    Membership.open(environment, open.unauthenticated()).close();
   }
 
   @Test
@@ -318,12 +318,12 @@ class MembershipSimulationTest {
         .bind(new Address(SimNode.addressOf(NodeId.of("stranger")).host(), PORT),
             stranger.eventLoop("garbage"), (from, payload) -> {})
         .send(addressOf("n0"), new byte[] {1, 2, 3});
-    Membership.join(
+    Membership.open(
         stranger,
         MembershipOptions.of("other", new Address(addressOf("stranger").host(), PORT + 1))
             .withKey(new byte[32])
             .withSeeds(List.of(addressOf("n0"))));
-    Membership.join(
+    Membership.open(
         stranger,
         MembershipOptions.of("test", new Address(addressOf("stranger").host(), PORT + 2))
             .withKey("another shared key".getBytes(StandardCharsets.US_ASCII))
@@ -378,7 +378,7 @@ class MembershipSimulationTest {
     String self = environment.self().value();
     MembershipOptions options =
         MembershipOptions.of("test", addressOf(self)).withKey(new byte[32]);
-    return Membership.join(
+    return Membership.open(
         environment,
         self.equals("n0") ? options : options.withSeeds(List.of(addressOf("n0"))));
   }

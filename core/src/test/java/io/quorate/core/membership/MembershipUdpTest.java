@@ -55,7 +55,7 @@ class MembershipUdpTest {
     start(0);
     environments.add(Environment.real(EnvironmentOptions.of(NodeId.of("lost"), "udp")));
     Membership lost =
-        Membership.join(
+        Membership.open(
             environments.get(1),
             MembershipOptions.of("udp", new Address("127.0.0.1", 0))
                 .withSeeds(List.of(new Address("127.0.0.1", 1))));
@@ -76,7 +76,7 @@ class MembershipUdpTest {
     environments.add(environment);
     MembershipOptions options = MembershipOptions.of("udp", new Address("127.0.0.1", 0));
     Membership membership =
-        Membership.join(
+        Membership.open(
             environment,
             seedPort == 0
                 ? options

@@ -204,7 +204,7 @@ class ClusterTest {
             .withKey(new byte[32])
             .withMetadata(Map.of(Roles.ROLES, serves ? "serving" : "storage"));
     Membership membership =
-        Membership.join(
+        Membership.open(
             environment,
             self.equals("n0") ? options : options.withSeeds(List.of(addressOf("n0"))));
     LoadBalancer<NodeId> balancer =
