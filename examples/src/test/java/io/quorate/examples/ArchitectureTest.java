@@ -446,7 +446,6 @@ class ArchitectureTest {
           "LeaderElection.join: open",
           "LocalStore.onFailure: listen",
           "MalformedException: extend a common exception",
-          "MessageBus.on: open",
           "Planned: extend a common exception",
           "PlannedError: extend a common exception",
           "SimulationFailure: extend a common exception",

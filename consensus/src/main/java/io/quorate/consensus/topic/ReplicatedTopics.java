@@ -56,7 +56,7 @@ public final class ReplicatedTopics extends TopicsBus {
       RaftNode<TopicCommand, TopicResult, TopicMachine> node,
       RaftBroker broker,
       BusOptions options) {
-    super(environment, MessageBus.on(environment, broker, options), broker);
+    super(environment, MessageBus.open(environment, broker, options), broker);
     this.environment = environment;
     this.node = node;
     this.broker = broker;
@@ -156,7 +156,7 @@ public final class ReplicatedTopics extends TopicsBus {
   public static MessageBus remote(
       Environment environment, String name, Collection<NodeId> members, BusOptions options) {
     Broker broker = new GuestBroker(environment, name, members, options.timeout());
-    return new TopicsBus(environment, MessageBus.on(environment, broker, options), broker);
+    return new TopicsBus(environment, MessageBus.open(environment, broker, options), broker);
   }
 
   private static void closeOn(Executor executor, TopicMachine machine) {
@@ -216,7 +216,7 @@ public final class ReplicatedTopics extends TopicsBus {
 
   /** One more bus on this node's replica, to be closed by the caller; its name must be its own. */
   public MessageBus bus(BusOptions options) {
-    return MessageBus.on(environment, broker, options);
+    return MessageBus.open(environment, broker, options);
   }
 
   /** The broker underneath, for buses of nodes that are not in the group. */

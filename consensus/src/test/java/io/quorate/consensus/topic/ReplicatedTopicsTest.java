@@ -387,7 +387,7 @@ class ReplicatedTopicsTest {
             environment -> {
               connect(environment);
               Broker broker = Broker.remote(environment, ids.get(0), "updates", LIMIT);
-              return MessageBus.on(environment, broker, BusOptions.defaults());
+              return MessageBus.open(environment, broker, BusOptions.defaults());
             });
     await(client.service().create("t", TopicOptions.of(TopicKind.DURABLE)));
     Inbox inbox = new Inbox();

@@ -22,8 +22,18 @@ public interface MessageBus extends AutoCloseable {
    * A bus on {@code broker}, which may have many. Closing the bus does not close the broker; close
    * it before the environment.
    */
-  static MessageBus on(Environment environment, Broker broker, BusOptions options) {
+  static MessageBus open(Environment environment, Broker broker, BusOptions options) {
     return new BrokerBus(environment, broker, options);
+  }
+
+  /**
+   * The former name of {@link #open}.
+   *
+   * @deprecated use {@link #open}
+   */
+  @Deprecated
+  static MessageBus on(Environment environment, Broker broker, BusOptions options) {
+    return open(environment, broker, options);
   }
 
   /**

@@ -23,7 +23,7 @@ class AnswersTest {
   private final Environment environment =
       sim.<Environment>node(NodeId.of("a"), started -> started).environment();
   private final Scripted broker = new Scripted(Broker.inProcess(environment, "main"));
-  private final MessageBus bus = MessageBus.on(environment, broker, BusOptions.defaults());
+  private final MessageBus bus = MessageBus.open(environment, broker, BusOptions.defaults());
 
   /** Decides the outcome of one command. */
   private interface Script {
@@ -275,7 +275,7 @@ class AnswersTest {
   void acknowledgements_do_not_wait_once_half_of_the_credits_are_gone() {
     Duration delay = Duration.ofSeconds(1);
     MessageBus slow =
-        MessageBus.on(
+        MessageBus.open(
             environment,
             broker,
             BusOptions.defaults().withName("slow").withAcknowledgeDelay(delay));

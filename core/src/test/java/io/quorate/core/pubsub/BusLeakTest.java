@@ -60,7 +60,7 @@ class BusLeakTest {
       Environment environment = start(name);
       environment.transport().setPeer(HOST, host.transport().address());
       Broker broker = Broker.remote(environment, HOST, "main", Duration.ofSeconds(5));
-      return new Client(environment, broker, MessageBus.on(environment, broker,
+      return new Client(environment, broker, MessageBus.open(environment, broker,
           BusOptions.defaults()));
     }
 

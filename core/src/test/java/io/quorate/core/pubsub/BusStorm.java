@@ -75,7 +75,7 @@ final class BusStorm {
       name = environment.self() + "#" + clientCount++;
       environment.transport().setPeer(hostId, SimNode.addressOf(hostId));
       Broker broker = Broker.remote(environment, hostId, "main", Duration.ofSeconds(2));
-      bus = MessageBus.on(environment, broker, BUS);
+      bus = MessageBus.open(environment, broker, BUS);
       for (TopicKind kind : TopicKind.values()) {
         TopicOptions options = TopicOptions.of(kind).withPartitions(3).withRedelivery(PATIENT);
         String topic = kind.name().toLowerCase(Locale.ROOT);

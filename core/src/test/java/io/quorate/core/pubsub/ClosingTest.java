@@ -67,7 +67,7 @@ class ClosingTest {
             node.transport().setPeer(HOST, host.transport().address());
           }
           Broker broker = remote ? Broker.remote(node, HOST, "main", Duration.ofSeconds(3)) : local;
-          MessageBus bus = MessageBus.on(node, broker, BusOptions.defaults());
+          MessageBus bus = MessageBus.open(node, broker, BusOptions.defaults());
           get(bus.create("t", TopicOptions.of(TopicKind.DURABLE)));
           AtomicReference<Delivery> held = new AtomicReference<>();
           CountDownLatch given = new CountDownLatch(1);
@@ -110,7 +110,7 @@ class ClosingTest {
     List<String> given = new ArrayList<>();
     try (Environment node = environment("node")) {
       Broker broker = Broker.inProcess(node, "main");
-      MessageBus bus = MessageBus.on(node, broker, BusOptions.defaults());
+      MessageBus bus = MessageBus.open(node, broker, BusOptions.defaults());
       get(bus.create("jobs", TopicOptions.of(TopicKind.DURABLE).withPartitions(1)));
       CountDownLatch goOn = new CountDownLatch(1);
       Subscription subscription =
@@ -133,7 +133,7 @@ class ClosingTest {
       goOn.countDown();
       get(closed);
 
-      MessageBus next = MessageBus.on(node, broker, BusOptions.defaults().withName("next"));
+      MessageBus next = MessageBus.open(node, broker, BusOptions.defaults().withName("next"));
       CountDownLatch all = new CountDownLatch(1);
       get(
           next.subscribe(

@@ -42,7 +42,7 @@ class DurableBusTest extends SimulatedBusConformance {
           sim.<Environment>node(NodeId.of("n" + i), started -> started).environment();
       environment.transport().setPeer(HOST, SimNode.addressOf(HOST));
       Broker broker = Broker.remote(environment, HOST, "main", Duration.ofSeconds(10));
-      buses.add(MessageBus.on(environment, broker, BusOptions.defaults()));
+      buses.add(MessageBus.open(environment, broker, BusOptions.defaults()));
     }
     return buses;
   }

@@ -20,7 +20,7 @@ class LocalBusTest extends SimulatedBusConformance {
     List<MessageBus> buses = new ArrayList<>();
     for (int i = 0; i < 3; i++) {
       BusOptions options = BusOptions.defaults().withName("bus" + i);
-      buses.add(MessageBus.on(environment, broker, options));
+      buses.add(MessageBus.open(environment, broker, options));
     }
     return buses;
   }

@@ -75,7 +75,7 @@ class LostWorkerTest {
   private MessageBus bus(Environment environment) {
     environment.transport().setPeer(HOST, SimNode.addressOf(HOST));
     Broker broker = Broker.remote(environment, HOST, "main", Duration.ofSeconds(10));
-    return MessageBus.on(environment, broker, BusOptions.defaults());
+    return MessageBus.open(environment, broker, BusOptions.defaults());
   }
 
   private void start(int processes, int workersOfEach, SubscribeOptions options) {
@@ -148,7 +148,7 @@ class LostWorkerTest {
   @Test
   void who_keeps_a_message_at_its_last_attempt_holds_up_others_no_longer_than_it_may() {
     Environment node = sim.<Environment>node(HOST, started -> started).environment();
-    MessageBus bus = MessageBus.on(node, Broker.inProcess(node, "main"), BusOptions.defaults());
+    MessageBus bus = MessageBus.open(node, Broker.inProcess(node, "main"), BusOptions.defaults());
     Redelivery twice =
         Redelivery.defaults().withMaxDeliveries(2).withAckTimeout(Duration.ofSeconds(1));
     TopicOptions topic = TopicOptions.of(TopicKind.DURABLE).withRedelivery(twice);

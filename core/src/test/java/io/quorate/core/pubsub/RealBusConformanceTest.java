@@ -25,12 +25,12 @@ class RealBusConformanceTest extends RealBusConformance {
     Broker broker = Broker.inProcess(host, "main");
     BrokerHost.open(host, broker, "main");
     List<MessageBus> buses = new ArrayList<>();
-    buses.add(MessageBus.on(host, broker, BusOptions.defaults()));
+    buses.add(MessageBus.open(host, broker, BusOptions.defaults()));
     for (int i = 1; i < 3; i++) {
       Environment node = node("n" + i);
       node.transport().setPeer(HOST, host.transport().address());
       Broker remote = Broker.remote(node, HOST, "main", Duration.ofSeconds(30));
-      buses.add(MessageBus.on(node, remote, BusOptions.defaults()));
+      buses.add(MessageBus.open(node, remote, BusOptions.defaults()));
     }
     return buses;
   }

@@ -51,7 +51,7 @@ class RealBusTest {
       BrokerHost.open(host, local, "main");
       client.transport().setPeer(HOST, host.transport().address());
       Broker remote = Broker.remote(client, HOST, "main", Duration.ofSeconds(30));
-      MessageBus bus = MessageBus.on(client, remote, BusOptions.defaults());
+      MessageBus bus = MessageBus.open(client, remote, BusOptions.defaults());
       get(bus.create("t", TopicOptions.of(TopicKind.MEMORY)));
       SubscribeOptions options = SubscribeOptions.defaults().withCredits(10);
       get(
@@ -94,7 +94,7 @@ class RealBusTest {
     try (Environment node = environment("host")) {
       WriteAheadLog wal = wal(node);
       Broker broker = get(Broker.durable(node, "main", wal, 1, 1 << 20));
-      MessageBus bus = MessageBus.on(node, broker, BusOptions.defaults());
+      MessageBus bus = MessageBus.open(node, broker, BusOptions.defaults());
       get(bus.create("t", TopicOptions.of(TopicKind.DURABLE)));
       for (int i = 0; i < 20; i++) {
         get(bus.publish("t", Message.of("m" + i).withKey("k")));
@@ -107,7 +107,7 @@ class RealBusTest {
     try (Environment node = environment("host")) {
       WriteAheadLog wal = wal(node);
       Broker broker = get(Broker.durable(node, "main", wal, 1, 1 << 20));
-      MessageBus bus = MessageBus.on(node, broker, BusOptions.defaults());
+      MessageBus bus = MessageBus.open(node, broker, BusOptions.defaults());
       get(bus.subscribe("t", SubscribeOptions.group("g"), delivery -> all.countDown()));
 
       assertThat(all.await(60, TimeUnit.SECONDS)).isTrue();

@@ -75,7 +75,7 @@ class RemoteBusTest extends SimulatedBusConformance {
     until(remote::isDone);
     assertThat(remote).isCompletedExceptionally();
     MessageBus atHost =
-        MessageBus.on(host.environment(), broker, BusOptions.defaults().withName("local"));
+        MessageBus.open(host.environment(), broker, BusOptions.defaults().withName("local"));
     await(atHost.publish("t", Message.of(new byte[5 << 20])));
     await(atHost.publish("t", Message.of("small")));
 
@@ -105,7 +105,7 @@ class RemoteBusTest extends SimulatedBusConformance {
     environment.transport().setPeer(HOST, SimNode.addressOf(HOST));
     Broker mistyped = Broker.remote(environment, HOST, "mian", Duration.ofSeconds(2));
     MessageBus bus =
-        MessageBus.on(
+        MessageBus.open(
             environment, mistyped, BusOptions.defaults().withTimeout(Duration.ofSeconds(1)));
 
     CompletableFuture<?> subscribed = bus.subscribe("t", SubscribeOptions.defaults(), new Inbox());
@@ -136,7 +136,7 @@ class RemoteBusTest extends SimulatedBusConformance {
           sim.<Environment>node(NodeId.of("n" + i), started -> started).environment();
       environment.transport().setPeer(HOST, SimNode.addressOf(HOST));
       Broker broker = Broker.remote(environment, HOST, "main", Duration.ofSeconds(10));
-      buses.add(MessageBus.on(environment, broker, BusOptions.defaults()));
+      buses.add(MessageBus.open(environment, broker, BusOptions.defaults()));
     }
     return buses;
   }

@@ -158,11 +158,11 @@ class SlowSubscriberHeapTest {
       try (Environment host = environment(HOST);
           Environment client = environment(NodeId.of("client"));
           Broker local = Broker.inProcess(host, "main");
-          MessageBus bus = MessageBus.on(host, local, BusOptions.defaults())) {
+          MessageBus bus = MessageBus.open(host, local, BusOptions.defaults())) {
         BrokerHost offered = BrokerHost.open(host, local, "main");
         client.transport().setPeer(HOST, host.transport().address());
         Broker remote = Broker.remote(client, HOST, "main", Duration.ofSeconds(60));
-        MessageBus far = MessageBus.on(client, remote, BusOptions.defaults());
+        MessageBus far = MessageBus.open(client, remote, BusOptions.defaults());
         get(bus.create("t", topic));
         SubscribeOptions byHand = SubscribeOptions.defaults().acknowledgedByHand().withCredits(64);
         Counting slow = new Counting(false);

@@ -45,7 +45,7 @@ class TakingBackTest {
       Environment environment =
           sim.<Environment>node(NodeId.of("a"), started -> started).environment();
       Broker broker = Broker.inProcess(environment, "main");
-      bus = MessageBus.on(watched(environment), broker, BusOptions.defaults());
+      bus = MessageBus.open(watched(environment), broker, BusOptions.defaults());
       TopicOptions durable = TopicOptions.of(TopicKind.DURABLE).withPartitions(partitions);
       await(bus.create("t", durable));
     }

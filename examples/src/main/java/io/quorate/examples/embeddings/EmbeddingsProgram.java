@@ -161,7 +161,7 @@ public final class EmbeddingsProgram implements Callable<Integer> {
             CheckpointStore.open(node, CheckpointOptions.in("checkpoints"));
         ParameterStore store = job.open(node, model, 0);
         Broker broker = Broker.inProcess(node, "versions");
-        MessageBus bus = MessageBus.on(node, broker, BusOptions.defaults());
+        MessageBus bus = MessageBus.open(node, broker, BusOptions.defaults());
         ParameterReader reader = store.reader(ReaderOptions.defaults())) {
       store.announce(bus).get();
       reader.follow(bus).get();

@@ -110,7 +110,7 @@ public final class ReloadProgram implements Callable<Integer> {
     try (Simulation simulation = Simulation.seeded(seed)) {
       Environment environment = simulation.environment(NodeId.of("n1"));
       Broker broker = Broker.inProcess(environment, "models");
-      MessageBus bus = MessageBus.on(environment, broker, BusOptions.defaults());
+      MessageBus bus = MessageBus.open(environment, broker, BusOptions.defaults());
       simulation.await(bus.create(TOPIC, topic()), LIMIT);
       List<ServingReplica> replicas = new ArrayList<>();
       for (int i = 0; i < REPLICAS; i++) {

@@ -90,7 +90,7 @@ class PublisherTest {
               .node(
                   NodeId.of("a"),
                   env ->
-                      MessageBus.on(
+                      MessageBus.open(
                           env, new SlowBroker(env), BusOptions.defaults().withTimeout(TIMEOUT)))
               .service();
       CompletableFuture<Receipt> first = bus.publish("jobs", Message.of("job"));
@@ -113,7 +113,7 @@ class PublisherTest {
               .node(
                   NodeId.of("a"),
                   env ->
-                      MessageBus.on(
+                      MessageBus.open(
                           env, new FullBroker(env), BusOptions.defaults().withTimeout(TIMEOUT)))
               .service();
       List<String> late = new ArrayList<>();

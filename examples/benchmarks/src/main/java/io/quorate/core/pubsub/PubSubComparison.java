@@ -94,7 +94,7 @@ public final class PubSubComparison {
       Broker broker = durable == null ? Broker.inProcess(host, "main") : open(host);
       closing.add(0, broker);
       Function<String, MessageBus> buses =
-          node -> MessageBus.on(host, broker, BusOptions.defaults().withName(node));
+          node -> MessageBus.open(host, broker, BusOptions.defaults().withName(node));
       if (remote) {
         BrokerHost.open(host, broker, "main");
         buses = node -> remoteBus(host, node);
@@ -126,7 +126,7 @@ public final class PubSubComparison {
       made.transport().setPeer(NodeId.of("host"), host.transport().address());
       Broker broker = Broker.remote(made, NodeId.of("host"), "main", Duration.ofSeconds(10));
       closing.add(0, broker);
-      return MessageBus.on(made, broker, BusOptions.defaults().withName(node));
+      return MessageBus.open(made, broker, BusOptions.defaults().withName(node));
     }
 
     private static Broker open(Environment host) throws Exception {

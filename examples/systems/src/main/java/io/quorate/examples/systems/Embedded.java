@@ -40,7 +40,7 @@ final class Embedded implements Systems {
                 EventualOptions.in("profiles"))
             .join();
     broker = Broker.inProcess(environment, "recommender");
-    bus = MessageBus.on(environment, broker, BusOptions.defaults());
+    bus = MessageBus.open(environment, broker, BusOptions.defaults());
     bus.create(MODELS, TopicOptions.of(TopicKind.DURABLE).withPartitions(1).asCompacted()).join();
   }
 
