@@ -40,7 +40,7 @@ import org.slf4j.LoggerFactory;
  *
  * <pre>{@code
  * MessageBus bus =
- *     KafkaBus.on(environment, new KafkaClients(admin, producer, consumers), KafkaBusOptions.of("shop"));
+ *     KafkaBus.open(environment, new KafkaClients(admin, producer, consumers), KafkaBusOptions.of("shop"));
  * bus.create("model.updated", KafkaBus.topicOptions());
  * }</pre>
  *
@@ -103,9 +103,20 @@ public final class KafkaBus implements MessageBus {
   }
 
   /** Creates a bus that uses {@code clients}; closing the bus does not close them. */
-  public static KafkaBus on(
+  public static KafkaBus open(
       Environment environment, KafkaClients clients, KafkaBusOptions options) {
     return new KafkaBus(environment, clients, options);
+  }
+
+  /**
+   * The former name of {@link #open}.
+   *
+   * @deprecated use {@link #open}
+   */
+  @Deprecated
+  public static KafkaBus on(
+      Environment environment, KafkaClients clients, KafkaBusOptions options) {
+    return open(environment, clients, options);
   }
 
   /**

@@ -79,7 +79,7 @@ class KafkaBusConformanceTest extends RealBusConformance {
       nodes.add(node);
       clients.add(own);
       KafkaBusOptions options = KafkaBusOptions.of(prefix).withTimeout(Duration.ofMinutes(2));
-      buses.add(KafkaBus.on(node, own, options));
+      buses.add(KafkaBus.open(node, own, options));
     }
     return buses;
   }
@@ -118,7 +118,7 @@ class KafkaBusConformanceTest extends RealBusConformance {
       KafkaClients own = new KafkaClients(counting, server.producer(Map.of()), server::consumer);
       clients.add(own);
       KafkaBusOptions options = KafkaBusOptions.of("theirs").withTimeout(Duration.ofMinutes(2));
-      List<TopicStatus> found = await(KafkaBus.on(node, own, options).topics("*"));
+      List<TopicStatus> found = await(KafkaBus.open(node, own, options).topics("*"));
 
       assertThat(found).hasSize(5);
       for (int i = 1; i <= 5; i++) {

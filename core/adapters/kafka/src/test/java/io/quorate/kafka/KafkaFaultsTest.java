@@ -61,7 +61,7 @@ class KafkaFaultsTest {
     KafkaClients clients = server.clients(settings);
     KafkaBusOptions options =
         KafkaBusOptions.of("t").withName(name).withTimeout(Duration.ofMinutes(2));
-    KafkaBus bus = KafkaBus.on(node, clients, options);
+    KafkaBus bus = KafkaBus.open(node, clients, options);
     opened.add(bus);
     opened.add(() -> clients.producer().close(Duration.ZERO));
     opened.add(() -> clients.admin().close(Duration.ZERO));

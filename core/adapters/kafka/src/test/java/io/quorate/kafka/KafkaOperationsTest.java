@@ -105,7 +105,7 @@ class KafkaOperationsTest {
   private KafkaBus bus(KafkaClients clients) {
     opened.add(() -> clients.producer().close(Duration.ZERO));
     opened.add(() -> clients.admin().close(Duration.ZERO));
-    return KafkaBus.on(node, clients, KafkaBusOptions.of(prefix));
+    return KafkaBus.open(node, clients, KafkaBusOptions.of(prefix));
   }
 
   private String takeText() throws InterruptedException {

@@ -46,7 +46,7 @@ class ReadmeTest {
                     all, new ByteArrayDeserializer(), new ByteArrayDeserializer());
               });
 
-      MessageBus bus = KafkaBus.on(environment, clients, KafkaBusOptions.of("shop"));
+      MessageBus bus = KafkaBus.open(environment, clients, KafkaBusOptions.of("shop"));
       bus.create("model.updated", KafkaBus.topicOptions()).join();
       bus.publish("model.updated", Message.of("v124").withKey("ranker"));
 

@@ -55,7 +55,7 @@ public final class ThroughputComparison {
     this.server = server;
     this.clients = server.clients(Map.of("linger.ms", 5));
     KafkaBusOptions options = KafkaBusOptions.of("t").withName("of-" + bytes);
-    this.bus = KafkaBus.on(node, clients, options.withTimeout(Duration.ofMinutes(2)));
+    this.bus = KafkaBus.open(node, clients, options.withTimeout(Duration.ofMinutes(2)));
     this.payload = new byte[bytes];
     this.topic = "of-" + bytes;
     this.messages = ROUND_BYTES / bytes;

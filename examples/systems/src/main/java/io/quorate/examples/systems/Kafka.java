@@ -51,7 +51,7 @@ final class Kafka implements AutoCloseable {
                     with(cluster, settings),
                     new ByteArrayDeserializer(),
                     new ByteArrayDeserializer()));
-    bus = KafkaBus.on(environment, clients, KafkaBusOptions.of("shop"));
+    bus = KafkaBus.open(environment, clients, KafkaBusOptions.of("shop"));
     bus.create(Systems.MODELS, KafkaBus.topicOptions().withPartitions(1).asCompacted()).join();
   }
 
