@@ -439,8 +439,6 @@ class ArchitectureTest {
       List.of(
           "BadResultException: extend a common exception",
           "BrokenExampleException: extend a common exception",
-          "Broker.durable: open",
-          "Broker.inProcess: open",
           "Broker.listen: listen",
           "FileBatches.of: open",
           "LeaderElection.join: open",

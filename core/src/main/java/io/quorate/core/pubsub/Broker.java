@@ -21,8 +21,18 @@ public interface Broker extends AutoCloseable {
    * @param name tells brokers of one node apart; a {@linkplain io.quorate.core.Text#requireName
    *     name} of at most 48 characters
    */
-  static Broker inProcess(Environment environment, String name) {
+  static Broker openInMemory(Environment environment, String name) {
     return LocalBroker.inMemory(environment, name);
+  }
+
+  /**
+   * The former name of {@link #openInMemory}.
+   *
+   * @deprecated use {@link #openInMemory}
+   */
+  @Deprecated
+  static Broker inProcess(Environment environment, String name) {
+    return openInMemory(environment, name);
   }
 
   /**
@@ -40,9 +50,20 @@ public interface Broker extends AutoCloseable {
    * @return the broker with what it was told before; completes on its event loop, or fails if the
    *     log is damaged
    */
-  static CompletableFuture<Broker> durable(
+  static CompletableFuture<Broker> openDurable(
       Environment environment, String name, WriteAheadLog wal, long logId, long snapshotBytes) {
     return LocalBroker.durable(environment, name, wal, logId, snapshotBytes);
+  }
+
+  /**
+   * The former name of {@link #openDurable}.
+   *
+   * @deprecated use {@link #openDurable}
+   */
+  @Deprecated
+  static CompletableFuture<Broker> durable(
+      Environment environment, String name, WriteAheadLog wal, long logId, long snapshotBytes) {
+    return openDurable(environment, name, wal, logId, snapshotBytes);
   }
 
   /**

@@ -22,7 +22,7 @@ class AnswersTest {
   private final Simulation sim = Simulation.seeded(1);
   private final Environment environment =
       sim.<Environment>node(NodeId.of("a"), started -> started).environment();
-  private final Scripted broker = new Scripted(Broker.inProcess(environment, "main"));
+  private final Scripted broker = new Scripted(Broker.openInMemory(environment, "main"));
   private final MessageBus bus = MessageBus.open(environment, broker, BusOptions.defaults());
 
   /** Decides the outcome of one command. */

@@ -82,7 +82,7 @@ class BusLeakTest {
 
   private static void cycle(End end, TopicKind kind) throws Exception {
     Environment host = start("leak-host");
-    Broker broker = Broker.inProcess(host, "main");
+    Broker broker = Broker.openInMemory(host, "main");
     BrokerHost offered = BrokerHost.open(host, broker, "main");
     Client one = Client.of("leak-one", host);
     Client two = Client.of("leak-two", host);

@@ -60,7 +60,7 @@ class ClosingTest {
     for (List<Integer> order : orders(3)) {
       for (boolean remote : new boolean[] {false, true}) {
         try (Environment host = environment("host")) {
-          Broker local = Broker.inProcess(host, "main");
+          Broker local = Broker.openInMemory(host, "main");
           BrokerHost.open(host, local, "main");
           Environment node = remote ? environment("node") : host;
           if (remote) {
@@ -109,7 +109,7 @@ class ClosingTest {
     CountDownLatch begun = new CountDownLatch(1);
     List<String> given = new ArrayList<>();
     try (Environment node = environment("node")) {
-      Broker broker = Broker.inProcess(node, "main");
+      Broker broker = Broker.openInMemory(node, "main");
       MessageBus bus = MessageBus.open(node, broker, BusOptions.defaults());
       get(bus.create("jobs", TopicOptions.of(TopicKind.DURABLE).withPartitions(1)));
       CountDownLatch goOn = new CountDownLatch(1);

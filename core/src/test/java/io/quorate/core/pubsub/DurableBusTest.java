@@ -28,7 +28,7 @@ class DurableBusTest extends SimulatedBusConformance {
     WalOptions options = WalOptions.of("test").withSegmentBytes(1 << 20);
     return WriteAheadLog.open(
             environment, "wal", environment.eventLoop("broker-main"), options)
-        .thenCompose(wal -> Broker.durable(environment, "main", wal, 1, 20_000))
+        .thenCompose(wal -> Broker.openDurable(environment, "main", wal, 1, 20_000))
         .thenApply(broker -> BrokerHost.open(environment, broker, "main"));
   }
 

@@ -21,7 +21,7 @@ class FailingWorkerTest {
   private final Simulation sim = Simulation.seeded(7);
   private final Environment environment =
       sim.<Environment>node(NodeId.of("a"), started -> started).environment();
-  private final Broker broker = Broker.inProcess(environment, "main");
+  private final Broker broker = Broker.openInMemory(environment, "main");
   private final MessageBus bus = MessageBus.open(environment, broker, BusOptions.defaults());
   private final SortedSet<String> done = new TreeSet<>();
   private final List<Gap> gaps = new ArrayList<>();

@@ -16,7 +16,7 @@ class LocalBusTest extends SimulatedBusConformance {
   protected List<MessageBus> start(Simulation sim) {
     Environment environment =
         sim.<Environment>node(NodeId.of("a"), started -> started).environment();
-    Broker broker = Broker.inProcess(environment, "main");
+    Broker broker = Broker.openInMemory(environment, "main");
     List<MessageBus> buses = new ArrayList<>();
     for (int i = 0; i < 3; i++) {
       BusOptions options = BusOptions.defaults().withName("bus" + i);

@@ -96,7 +96,7 @@ class LostWorkerTest {
   }
 
   private void run(TopicOptions topic, int processes, int workersOfEach, SubscribeOptions options) {
-    sim.node(HOST, host -> BrokerHost.open(host, Broker.inProcess(host, "main"), "main"));
+    sim.node(HOST, host -> BrokerHost.open(host, Broker.openInMemory(host, "main"), "main"));
     MessageBus publisher = bus(sim.environment(NodeId.of("publisher")));
     sim.await(publisher.create("jobs", topic), LIMIT);
     List<CompletableFuture<Receipt>> receipts = new ArrayList<>();
@@ -148,7 +148,7 @@ class LostWorkerTest {
   @Test
   void who_keeps_a_message_at_its_last_attempt_holds_up_others_no_longer_than_it_may() {
     Environment node = sim.<Environment>node(HOST, started -> started).environment();
-    MessageBus bus = MessageBus.open(node, Broker.inProcess(node, "main"), BusOptions.defaults());
+    MessageBus bus = MessageBus.open(node, Broker.openInMemory(node, "main"), BusOptions.defaults());
     Redelivery twice =
         Redelivery.defaults().withMaxDeliveries(2).withAckTimeout(Duration.ofSeconds(1));
     TopicOptions topic = TopicOptions.of(TopicKind.DURABLE).withRedelivery(twice);

@@ -22,7 +22,7 @@ class RealBusConformanceTest extends RealBusConformance {
   @Override
   protected List<MessageBus> start() {
     Environment host = node("host");
-    Broker broker = Broker.inProcess(host, "main");
+    Broker broker = Broker.openInMemory(host, "main");
     BrokerHost.open(host, broker, "main");
     List<MessageBus> buses = new ArrayList<>();
     buses.add(MessageBus.open(host, broker, BusOptions.defaults()));

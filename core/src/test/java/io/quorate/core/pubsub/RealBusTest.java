@@ -47,7 +47,7 @@ class RealBusTest {
     AtomicInteger calls = new AtomicInteger();
     try (Environment host = environment("host");
         Environment client = environment("client")) {
-      Broker local = Broker.inProcess(host, "main");
+      Broker local = Broker.openInMemory(host, "main");
       BrokerHost.open(host, local, "main");
       client.transport().setPeer(HOST, host.transport().address());
       Broker remote = Broker.remote(client, HOST, "main", Duration.ofSeconds(30));
@@ -93,7 +93,7 @@ class RealBusTest {
   void what_was_acknowledged_is_there_after_a_restart_on_a_real_disk() throws Exception {
     try (Environment node = environment("host")) {
       WriteAheadLog wal = wal(node);
-      Broker broker = get(Broker.durable(node, "main", wal, 1, 1 << 20));
+      Broker broker = get(Broker.openDurable(node, "main", wal, 1, 1 << 20));
       MessageBus bus = MessageBus.open(node, broker, BusOptions.defaults());
       get(bus.create("t", TopicOptions.of(TopicKind.DURABLE)));
       for (int i = 0; i < 20; i++) {
@@ -106,7 +106,7 @@ class RealBusTest {
     CountDownLatch all = new CountDownLatch(20);
     try (Environment node = environment("host")) {
       WriteAheadLog wal = wal(node);
-      Broker broker = get(Broker.durable(node, "main", wal, 1, 1 << 20));
+      Broker broker = get(Broker.openDurable(node, "main", wal, 1, 1 << 20));
       MessageBus bus = MessageBus.open(node, broker, BusOptions.defaults());
       get(bus.subscribe("t", SubscribeOptions.group("g"), delivery -> all.countDown()));
 

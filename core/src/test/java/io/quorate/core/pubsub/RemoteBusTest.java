@@ -123,7 +123,7 @@ class RemoteBusTest extends SimulatedBusConformance {
   private Broker broker;
 
   private BrokerHost boot(Environment environment) {
-    broker = Broker.inProcess(environment, "main");
+    broker = Broker.openInMemory(environment, "main");
     return BrokerHost.open(environment, broker, "main");
   }
 

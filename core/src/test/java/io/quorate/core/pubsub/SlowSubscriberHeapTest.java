@@ -157,7 +157,7 @@ class SlowSubscriberHeapTest {
     private static void run(TopicOptions topic) throws Exception {
       try (Environment host = environment(HOST);
           Environment client = environment(NodeId.of("client"));
-          Broker local = Broker.inProcess(host, "main");
+          Broker local = Broker.openInMemory(host, "main");
           MessageBus bus = MessageBus.open(host, local, BusOptions.defaults())) {
         BrokerHost offered = BrokerHost.open(host, local, "main");
         client.transport().setPeer(HOST, host.transport().address());

@@ -44,7 +44,7 @@ class TakingBackTest {
     Course(int partitions) {
       Environment environment =
           sim.<Environment>node(NodeId.of("a"), started -> started).environment();
-      Broker broker = Broker.inProcess(environment, "main");
+      Broker broker = Broker.openInMemory(environment, "main");
       bus = MessageBus.open(watched(environment), broker, BusOptions.defaults());
       TopicOptions durable = TopicOptions.of(TopicKind.DURABLE).withPartitions(partitions);
       await(bus.create("t", durable));

@@ -160,7 +160,7 @@ public final class EmbeddingsProgram implements Callable<Integer> {
     try (CheckpointStore checkpoints =
             CheckpointStore.open(node, CheckpointOptions.in("checkpoints"));
         ParameterStore store = job.open(node, model, 0);
-        Broker broker = Broker.inProcess(node, "versions");
+        Broker broker = Broker.openInMemory(node, "versions");
         MessageBus bus = MessageBus.open(node, broker, BusOptions.defaults());
         ParameterReader reader = store.reader(ReaderOptions.defaults())) {
       store.announce(bus).get();

@@ -109,7 +109,7 @@ public final class ReloadProgram implements Callable<Integer> {
   private Seen run(boolean careful) {
     try (Simulation simulation = Simulation.seeded(seed)) {
       Environment environment = simulation.environment(NodeId.of("n1"));
-      Broker broker = Broker.inProcess(environment, "models");
+      Broker broker = Broker.openInMemory(environment, "models");
       MessageBus bus = MessageBus.open(environment, broker, BusOptions.defaults());
       simulation.await(bus.create(TOPIC, topic()), LIMIT);
       List<ServingReplica> replicas = new ArrayList<>();

@@ -70,7 +70,7 @@ class ParameterSimulationTest {
                     env, job.training, options, () -> Optional.of(SimulatedTables.MASTER));
               });
       MessageBus bus =
-          MessageBus.open(node[0], Broker.inProcess(node[0], "versions"), BusOptions.defaults());
+          MessageBus.open(node[0], Broker.openInMemory(node[0], "versions"), BusOptions.defaults());
       job.sim.await(reading.service().announce(bus), Duration.ofSeconds(1));
       ParameterReader reader = reading.service().reader(ReaderOptions.defaults());
       job.sim.await(reader.follow(bus), Duration.ofSeconds(1));

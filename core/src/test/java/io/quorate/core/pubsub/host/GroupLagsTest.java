@@ -34,7 +34,7 @@ class GroupLagsTest {
   void the_lag_of_each_group_is_a_gauge_as_long_as_there_is_the_group() throws IOException {
     try (Simulation sim = Simulation.seeded(1)) {
       Environment node = sim.<Environment>node(NodeId.of("a"), env -> env).environment();
-      MessageBus bus = MessageBus.open(node, Broker.inProcess(node, "main"), BusOptions.defaults());
+      MessageBus bus = MessageBus.open(node, Broker.openInMemory(node, "main"), BusOptions.defaults());
       sim.await(bus.create("t", TopicOptions.of(TopicKind.DURABLE)), LIMIT);
       sim.await(bus.createGroup("t", "g", StartPosition.EARLIEST), LIMIT);
       sim.await(bus.publish("t", Message.of("1")), LIMIT);
@@ -73,7 +73,7 @@ class GroupLagsTest {
   void metrics_end_with_the_last_bus_of_their_name_and_with_the_broker() throws IOException {
     try (Simulation sim = Simulation.seeded(1)) {
       Environment node = sim.<Environment>node(NodeId.of("a"), env -> env).environment();
-      Broker broker = Broker.inProcess(node, "main");
+      Broker broker = Broker.openInMemory(node, "main");
       String before = names(node);
       MessageBus first = MessageBus.open(node, broker, BusOptions.defaults());
       MessageBus second = MessageBus.open(node, broker, BusOptions.defaults());

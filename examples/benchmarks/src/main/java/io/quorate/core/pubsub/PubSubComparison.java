@@ -91,7 +91,7 @@ public final class PubSubComparison {
     Quorate(String name, TopicKind kind, boolean remote, Path durable) throws Exception {
       super(name);
       Environment host = environment("host", durable);
-      Broker broker = durable == null ? Broker.inProcess(host, "main") : open(host);
+      Broker broker = durable == null ? Broker.openInMemory(host, "main") : open(host);
       closing.add(0, broker);
       Function<String, MessageBus> buses =
           node -> MessageBus.open(host, broker, BusOptions.defaults().withName(node));
@@ -133,7 +133,7 @@ public final class PubSubComparison {
       WriteAheadLog wal =
           WriteAheadLog.open(host, "wal", host.eventLoop("broker-main"), WalOptions.of("bench"))
               .get();
-      return Broker.durable(host, "main", wal, 1, 256 << 20).get();
+      return Broker.openDurable(host, "main", wal, 1, 256 << 20).get();
     }
 
     @Override

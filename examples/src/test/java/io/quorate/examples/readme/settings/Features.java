@@ -26,7 +26,7 @@ public abstract class Features extends Profiles {
   public record Order(Instant time, double amount) {}
 
   protected final MessageBus bus =
-      MessageBus.open(environment, Broker.inProcess(environment, "main"), BusOptions.defaults());
+      MessageBus.open(environment, Broker.openInMemory(environment, "main"), BusOptions.defaults());
   protected final QuorumStore<String, String> days =
       QuorumStore.open(
               environment,

@@ -7,5 +7,5 @@ import io.quorate.core.pubsub.MessageBus;
 /** A bus whose topics are in memory. */
 public abstract class Orders extends Profiles {
   protected final MessageBus bus =
-      MessageBus.open(environment, Broker.inProcess(environment, "main"), BusOptions.defaults());
+      MessageBus.open(environment, Broker.openInMemory(environment, "main"), BusOptions.defaults());
 }

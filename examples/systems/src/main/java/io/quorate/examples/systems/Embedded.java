@@ -39,7 +39,7 @@ final class Embedded implements Systems {
                 Codec.STRING,
                 EventualOptions.in("profiles"))
             .join();
-    broker = Broker.inProcess(environment, "recommender");
+    broker = Broker.openInMemory(environment, "recommender");
     bus = MessageBus.open(environment, broker, BusOptions.defaults());
     bus.create(MODELS, TopicOptions.of(TopicKind.DURABLE).withPartitions(1).asCompacted()).join();
   }
