@@ -441,7 +441,6 @@ class ArchitectureTest {
           "BrokenExampleException: extend a common exception",
           "Broker.listen: listen",
           "FileBatches.of: open",
-          "LeaderElection.join: open",
           "LocalStore.onFailure: listen",
           "MalformedException: extend a common exception",
           "Planned: extend a common exception",

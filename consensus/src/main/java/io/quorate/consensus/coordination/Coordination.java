@@ -126,9 +126,12 @@ public final class Coordination implements AutoCloseable {
     return new DistributedLock(owners, Text.requireName("lock", name), owner, ttl);
   }
 
-  /** Joins the election called {@code name}; see {@link LeaderElection#among}. */
+  /**
+   * Joins the election called {@code name}; see {@link LeaderElection#open(ConsistentStore, String,
+   * Duration)}.
+   */
   public LeaderElection election(String name, Duration lease) {
-    return LeaderElection.among(owners, name, lease);
+    return LeaderElection.open(owners, name, lease);
   }
 
   /**

@@ -38,18 +38,28 @@ public final class LeaderElection implements AutoCloseable {
   }
 
   /** Joins the election called {@code name} among {@code members}, of which this node is one. */
-  public static LeaderElection join(Raft raft, String name, Collection<NodeId> members) {
-    return join(raft, name, members, Duration.ZERO);
+  public static LeaderElection open(Raft raft, String name, Collection<NodeId> members) {
+    return open(raft, name, members, Duration.ZERO);
   }
 
   /**
-   * As {@link #join(Raft, String, Collection)}, with terms of office that never overlap.
+   * The former name of {@link #open(Raft, String, Collection)}.
+   *
+   * @deprecated use {@link #open(Raft, String, Collection)}
+   */
+  @Deprecated
+  public static LeaderElection join(Raft raft, String name, Collection<NodeId> members) {
+    return open(raft, name, members);
+  }
+
+  /**
+   * As {@link #open(Raft, String, Collection)}, with terms of office that never overlap.
    *
    * @param lease how long a leader that is cut off from the others stays in office, and how long
    *     its successor waits: shorter than a few election time-outs makes leaders that a busy
    *     machine delays leave office; the same on all nodes; 0 for no such promise
    */
-  public static LeaderElection join(
+  public static LeaderElection open(
       Raft raft, String name, Collection<NodeId> members, Duration lease) {
     if (lease.isNegative()) {
       throw new IllegalArgumentException("lease must not be negative, was " + lease);
@@ -58,18 +68,40 @@ public final class LeaderElection implements AutoCloseable {
   }
 
   /**
+   * The former name of {@link #open(Raft, String, Collection, Duration)}.
+   *
+   * @deprecated use {@link #open(Raft, String, Collection, Duration)}
+   */
+  @Deprecated
+  public static LeaderElection join(
+      Raft raft, String name, Collection<NodeId> members, Duration lease) {
+    return open(raft, name, members, lease);
+  }
+
+  /**
    * Joins the election called {@code name} among all who join it with the same store, whether they
    * are in its group or {@linkplain ConsistentStore#remote outside}. Terms of office never overlap.
    *
    * @param lease how long others wait for a leader that is silent, in log time; at least 100 ms
    */
-  public static LeaderElection among(
+  public static LeaderElection open(
       ConsistentStore<String, String> store, String name, Duration lease) {
     if (lease.compareTo(MIN_LEASE) < 0) {
       throw new IllegalArgumentException("lease must be at least " + MIN_LEASE + ", was " + lease);
     }
     return new LeaderElection(
         new StoreSeat(store, Text.requireName("election", name), Spans.countable(lease)).begin());
+  }
+
+  /**
+   * The former name of {@link #open(ConsistentStore, String, Duration)}.
+   *
+   * @deprecated use {@link #open(ConsistentStore, String, Duration)}
+   */
+  @Deprecated
+  public static LeaderElection among(
+      ConsistentStore<String, String> store, String name, Duration lease) {
+    return open(store, name, lease);
   }
 
   /** Returns whether this node leads, as far as it knows. */

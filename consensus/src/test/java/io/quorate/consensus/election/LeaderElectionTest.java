@@ -147,14 +147,14 @@ class LeaderElectionTest {
     Raft raft = Raft.open(environment);
     return new Service(
         environment,
-        LeaderElection.join(raft, "election", IDS),
+        LeaderElection.open(raft, "election", IDS),
         ConsistentStore.open(raft, "store", IDS, Codec.STRING, Codec.STRING));
   }
 
   @Test
   void a_process_that_is_cut_off_no_longer_names_itself_as_the_leader() {
     SimNode<Service> node = nodes.get(0);
-    LeaderElection election = LeaderElection.among(node.service().store(), "indexer", TTL);
+    LeaderElection election = LeaderElection.open(node.service().store(), "indexer", TTL);
     simulation.runUntil(election::isLeader, LIMIT);
     simulation.run(TTL);
 

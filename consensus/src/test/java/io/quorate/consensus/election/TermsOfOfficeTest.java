@@ -114,6 +114,6 @@ class TermsOfOfficeTest {
     IDS.stream()
         .filter(id -> !id.equals(environment.self()))
         .forEach(id -> environment.transport().setPeer(id, SimNode.addressOf(id)));
-    return LeaderElection.join(Raft.open(environment), "job", IDS, lease);
+    return LeaderElection.open(Raft.open(environment), "job", IDS, lease);
   }
 }

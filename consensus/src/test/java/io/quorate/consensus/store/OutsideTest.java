@@ -535,7 +535,7 @@ class OutsideTest {
               id(name),
               environment -> {
                 connect(environment);
-                return LeaderElection.among(
+                return LeaderElection.open(
                     ConsistentStore.remote(environment, "kv", MEMBERS, Codec.STRING, Codec.STRING),
                     "trainer",
                     Duration.ofSeconds(1));

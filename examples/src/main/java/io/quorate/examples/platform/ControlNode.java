@@ -43,7 +43,7 @@ final class ControlNode extends PlatformNode {
   void open(Environment environment) {
     this.environment = environment;
     Raft raft = Raft.open(environment);
-    election = LeaderElection.join(raft, "master", all);
+    election = LeaderElection.open(raft, "master", all);
     facts = ConsistentStore.open(raft, "facts", all, Codec.STRING, Codec.BYTES);
     List<NodeId> peers = all.stream().filter(peer -> !peer.equals(id())).toList();
     checkpoints =

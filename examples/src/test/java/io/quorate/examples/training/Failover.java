@@ -59,7 +59,7 @@ final class Failover<B> implements AutoCloseable {
       checkpoints =
           CheckpointStore.open(
               environment, CheckpointOptions.in("checkpoints").withPeers(peers, 2));
-      election = LeaderElection.join(raft, "master", NODES);
+      election = LeaderElection.open(raft, "master", NODES);
       election.listen(this::changed);
     }
 
