@@ -440,7 +440,6 @@ class ArchitectureTest {
           "BadResultException: extend a common exception",
           "BrokenExampleException: extend a common exception",
           "Broker.listen: listen",
-          "FileBatches.of: open",
           "LocalStore.onFailure: listen",
           "MalformedException: extend a common exception",
           "Planned: extend a common exception",

@@ -94,10 +94,10 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
       ExampleFormat<E> format,
       FileBatchOptions options) {
     return count(environment, folder, format, options)
-        .thenApply(index -> of(environment, folder, format, options, index));
+        .thenApply(index -> open(environment, folder, format, options, index));
   }
 
-  /** Counts the examples. Other nodes can use the result too. Fails as {@link #open} does. */
+  /** Counts the examples. Other nodes can use the result too. Fails as {@code open} does. */
   public static CompletableFuture<ExampleIndex> count(
       Environment environment,
       DataFolder folder,
@@ -124,7 +124,7 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
    * @param index the index of exactly the files to be read
    * @throws IllegalArgumentException if the index has no examples
    */
-  public static <E> FileBatches<E> of(
+  public static <E> FileBatches<E> open(
       Environment environment,
       DataFolder folder,
       ExampleFormat<E> format,
@@ -134,6 +134,22 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
       throw new IllegalArgumentException("no examples in " + index.files().size() + " files");
     }
     return new FileBatches<>(environment, new ExampleFiles<>(folder, format), index, options);
+  }
+
+  /**
+   * The former name of the {@code open} that takes an index.
+   *
+   * @deprecated use {@link #open(Environment, DataFolder, ExampleFormat, FileBatchOptions,
+   *     ExampleIndex)}
+   */
+  @Deprecated
+  public static <E> FileBatches<E> of(
+      Environment environment,
+      DataFolder folder,
+      ExampleFormat<E> format,
+      FileBatchOptions options,
+      ExampleIndex index) {
+    return open(environment, folder, format, options, index);
   }
 
   /** The number of examples in each file. */

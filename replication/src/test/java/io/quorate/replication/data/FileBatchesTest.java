@@ -101,7 +101,7 @@ class FileBatchesTest {
     FileBatches<Integer> all = open(thousand(), NUMBERS, options);
     List<List<Integer>> expected = epoch(all, 1, 4);
     FileBatches<Integer> other =
-        FileBatches.of(
+        FileBatches.open(
             environment, thousand(), NUMBERS, options, ExampleIndex.decode(all.index().encode()));
 
     for (int i = expected.size() - 1; i >= 0; i -= 3) {
