@@ -171,7 +171,7 @@ public final class EmbeddingsProgram implements Callable<Integer> {
                   .steps(steps)
                   .checkpoints(store.lead(1, checkpoints))
                   .listener(watch)
-                  .start();
+                  .open();
           Visitors visitors = new Visitors(reader, model, visits)) {
         CompletableFuture.anyOf(watch.third(), master.report()).get(1, TimeUnit.HOURS);
         if (!noKill) {

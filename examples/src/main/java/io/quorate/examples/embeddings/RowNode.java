@@ -44,7 +44,7 @@ final class RowNode {
       TrainingWorker.staged(node, job.training(), store.gradients(model), data)
           .parameters(model.parameters())
           .master(VisitsJob.MASTER)
-          .start();
+          .open();
       while (in.readLine() != null) {
         RowUsage usage = store.usage();
         System.out.println(usage.rows() + " " + usage.rowBytes() + " " + usage.memoryBytes());

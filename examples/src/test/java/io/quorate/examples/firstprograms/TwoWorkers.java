@@ -27,10 +27,10 @@ final class TwoWorkers implements BatchSource<Integer> {
     List<Environment> nodes = Environment.local(Files.createTempDirectory("nodes"), "a", "b", "c");
     TrainingOptions job = TrainingOptions.of("line", "v1", 4, 42);
     var lead = TrainingMaster.builder(nodes.get(0), job, Optimizer.sgd(0.1)).initial(new float[2]);
-    var report = lead.steps(500).start().report();
+    var report = lead.steps(500).open().report();
     for (Environment node : nodes.subList(1, 3)) {
       var worker = TrainingWorker.builder(node, job, TwoWorkers::gradient, new TwoWorkers());
-      worker.parameters(2).master(nodes.get(0).self()).start();
+      worker.parameters(2).master(nodes.get(0).self()).open();
     }
     float[] line = report.get().parameters();
     System.out.printf(Locale.ROOT, "y = %.2f x + %.2f%n", line[0], line[1]);

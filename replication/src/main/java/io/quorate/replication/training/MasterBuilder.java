@@ -17,7 +17,7 @@ import java.util.Optional;
  *         .steps(20_000)
  *         .checkpoints(store)
  *         .listener(progress)
- *         .start();
+ *         .open();
  * }</pre>
  */
 public final class MasterBuilder {
@@ -40,7 +40,7 @@ public final class MasterBuilder {
   }
 
   /**
-   * The parameters at step 0; copied by {@link #start}. If there is a checkpoint, only their number
+   * The parameters at step 0; copied by {@link #open}. If there is a checkpoint, only their number
    * matters.
    *
    * @throws IllegalArgumentException if there are none
@@ -131,7 +131,7 @@ public final class MasterBuilder {
    * @throws IllegalArgumentException if the optimizer has no description or a negative number of
    *     slots
    */
-  public TrainingMaster start() {
+  public TrainingMaster open() {
     if (initial.length == 0) {
       throw new IllegalStateException("the parameters at step 0 are missing: call initial(...)");
     }
@@ -146,5 +146,15 @@ public final class MasterBuilder {
             steps,
             modelEvery);
     return TrainingMaster.start(environment, plan, listener);
+  }
+
+  /**
+   * The former name of {@link #open}.
+   *
+   * @deprecated use {@link #open}
+   */
+  @Deprecated
+  public TrainingMaster start() {
+    return open();
   }
 }

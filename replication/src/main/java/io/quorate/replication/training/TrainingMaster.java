@@ -88,7 +88,7 @@ public final class TrainingMaster implements AutoCloseable {
             .initial(initial)
             .listener(listener);
     checkpoints.ifPresent(plan::checkpoints);
-    return plan.start();
+    return plan.open();
   }
 
   static TrainingMaster start(

@@ -78,7 +78,7 @@ public final class WorkerBuilder<B> {
    *     worker of the job
    * @throws IllegalArgumentException if parameters or parallelism are out of their range
    */
-  public TrainingWorker start() {
+  public TrainingWorker open() {
     Supplier<Optional<NodeId>> whoLeads =
         master.orElseThrow(
             () ->
@@ -86,5 +86,15 @@ public final class WorkerBuilder<B> {
                     "the lookup of the job's leader is missing: call master(...)"));
     return new TrainingWorker(
         WorkerDriver.start(environment, options, parameters, lanes, whoLeads, parallelism));
+  }
+
+  /**
+   * The former name of {@link #open}.
+   *
+   * @deprecated use {@link #open}
+   */
+  @Deprecated
+  public TrainingWorker start() {
+    return open();
   }
 }

@@ -242,7 +242,7 @@ final class SimulatedTables implements AutoCloseable {
             .steps(STEPS)
             .checkpoints(store.lead(term, checkpoints))
             .listener(TrainingListener.NONE)
-            .start();
+            .open();
     return new Head(store, Optional.of(master));
   }
 
@@ -264,7 +264,7 @@ final class SimulatedTables implements AutoCloseable {
             .parameters(1)
             .master(MASTER)
             .parallelism(2)
-            .start();
+            .open();
     return new Part(store, worker);
   }
 

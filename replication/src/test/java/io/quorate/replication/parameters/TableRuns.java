@@ -115,7 +115,7 @@ final class TableRuns implements AutoCloseable {
     if (acceptsOtherSettings) {
       builder.acceptOtherSettings();
     }
-    return new Head(store, builder.start().report());
+    return new Head(store, builder.open().report());
   }
 
   private ParameterStore startNode(Environment env) {
@@ -124,7 +124,7 @@ final class TableRuns implements AutoCloseable {
     TrainingWorker.staged(env, training, store.gradients(new Move(by)), BATCHES)
         .parameters(1)
         .master(MASTER)
-        .start();
+        .open();
     return store;
   }
 

@@ -51,7 +51,7 @@ class EarlyEndTest {
           .parameters(SimulatedJob.PARAMETERS)
           .master(MASTER)
           .parallelism(2)
-          .start();
+          .open();
     }
 
     MasterBuilder master(TrainingOptions options, Optimizer optimizer) {
@@ -112,7 +112,7 @@ class EarlyEndTest {
           cluster
               .master(options, SimulatedJob.optimizer(options))
               .listener(new EndAfter(13))
-              .start();
+              .open();
       TrainingReport report = cluster.await(master.report());
       Optional<TrainingModel> saved = cluster.await(TrainingModel.newest(cluster.node.service()));
 
@@ -132,7 +132,7 @@ class EarlyEndTest {
     try (Cluster cluster = new Cluster(2, options)) {
       EndAfter listener = new EndAfter(-1);
       TrainingMaster master =
-          cluster.master(options, SimulatedJob.optimizer(options)).listener(listener).start();
+          cluster.master(options, SimulatedJob.optimizer(options)).listener(listener).open();
       cluster.sim.runUntil(() -> !listener.models().isEmpty(), Duration.ofSeconds(5));
       cluster.workers.forEach(SimNode::crash);
       cluster.sim.run(Duration.ofMillis(20));
@@ -148,13 +148,13 @@ class EarlyEndTest {
     try (Cluster whole = new Cluster(3, options);
         Cluster parted = new Cluster(4, options)) {
       String expected =
-          whole.await(whole.master(options, optimizer).steps(40).start().report()).digest();
-      TrainingMaster first = parted.master(options, optimizer).listener(new EndAfter(13)).start();
+          whole.await(whole.master(options, optimizer).steps(40).open().report()).digest();
+      TrainingMaster first = parted.master(options, optimizer).listener(new EndAfter(13)).open();
       parted.await(first.report());
       first.close();
       parted.workers.forEach(SimNode::crash);
       parted.workers.forEach(SimNode::restart);
-      TrainingMaster second = parted.master(options, optimizer).term(1).steps(40).start();
+      TrainingMaster second = parted.master(options, optimizer).term(1).steps(40).open();
 
       assertThat(parted.await(second.report()).digest()).isEqualTo(expected);
     }
@@ -170,7 +170,7 @@ class EarlyEndTest {
               .steps(40)
               .modelEvery(8)
               .listener(listener)
-              .start();
+              .open();
       cluster.await(master.report());
       cluster.sim.run(Duration.ofSeconds(1));
 
@@ -184,7 +184,7 @@ class EarlyEndTest {
   @Test
   void a_job_that_is_ended_before_it_has_begun_has_its_initial_model() {
     try (Cluster cluster = new Cluster(6, PLAIN)) {
-      TrainingMaster master = cluster.master(PLAIN, Optimizer.sgd(0.01)).start();
+      TrainingMaster master = cluster.master(PLAIN, Optimizer.sgd(0.01)).open();
 
       assertThat(cluster.await(master.finish()).steps()).isZero();
       assertThat(cluster.await(TrainingModel.newest(cluster.node.service()))).isEmpty();
@@ -196,12 +196,12 @@ class EarlyEndTest {
     try (Cluster cluster = new Cluster(7, PLAIN)) {
       Environment env = cluster.node.environment();
 
-      assertThatThrownBy(() -> TrainingMaster.builder(env, PLAIN, Optimizer.sgd(1)).start())
+      assertThatThrownBy(() -> TrainingMaster.builder(env, PLAIN, Optimizer.sgd(1)).open())
           .hasMessageContaining("call initial(...)");
       assertThatThrownBy(
               () ->
                   TrainingWorker.builder(env, PLAIN, SimulatedJob::gradient, SimulatedJob.BATCHES)
-                      .start())
+                      .open())
           .hasMessageContaining("call master(...)");
     }
   }

@@ -34,7 +34,7 @@ class FullDiskTest {
                     env, OPTIONS, SimulatedJob::gradient, SimulatedJob.BATCHES)
                 .parameters(SimulatedJob.PARAMETERS)
                 .master(SimulatedJob.MASTER)
-                .start();
+                .open();
           });
 
   /** Trains 20 steps; the disk is full from step {@code full} on. */
@@ -62,7 +62,7 @@ class FullDiskTest {
                 events.add("failed " + step + (reason.contains("space") ? "" : ": " + reason));
               }
             })
-        .start();
+        .open();
   }
 
   @AfterEach

@@ -54,7 +54,7 @@ class OtherDataTest {
                             refused.add(worker + ": " + reason);
                           }
                         })
-                    .start())
+                    .open())
         .service();
   }
 
@@ -67,7 +67,7 @@ class OtherDataTest {
               return TrainingWorker.builder(env, OPTIONS, SimulatedJob::gradient, new Data(data))
                   .parameters(SimulatedJob.PARAMETERS)
                   .master(SimulatedJob.MASTER)
-                  .start();
+                  .open();
             });
     sim.run(Duration.ofMillis(300));
     return node;

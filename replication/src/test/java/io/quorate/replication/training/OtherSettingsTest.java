@@ -27,7 +27,7 @@ class OtherSettingsTest {
             .initial(new float[SimulatedJob.PARAMETERS])
             .steps(steps)
             .checkpoints(CheckpointStore.open(env, CheckpointOptions.in("saved")));
-    return (accept ? plan.acceptOtherSettings() : plan).start();
+    return (accept ? plan.acceptOtherSettings() : plan).open();
   }
 
   /** Trains 20 steps with the saved settings, then up to 30 with {@code options}. */
@@ -54,7 +54,7 @@ class OtherSettingsTest {
                         SimulatedJob.BATCHES)
                     .parameters(SimulatedJob.PARAMETERS)
                     .master(id)
-                    .start();
+                    .open();
               });
       finish(sim, master);
       first[0] = false;

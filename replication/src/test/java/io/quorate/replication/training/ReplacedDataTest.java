@@ -49,13 +49,13 @@ class ReplacedDataTest {
                     replaced.add(difference);
                   }
                 })
-            .start();
+            .open();
     GradientFunction<Integer> function = (parameters, batch, sum, context) -> new Loss(1, 1);
     TrainingWorker worker =
         TrainingWorker.builder(b, options, function, new Data(data))
             .parameters(1)
             .master(a.self())
-            .start();
+            .open();
     assertThat(sim.await(master.report(), Duration.ofSeconds(30)).steps()).isEqualTo(steps);
     worker.close();
     master.close();

@@ -28,7 +28,7 @@ class SharedCheckpointsTest {
         .initial(new float[SimulatedJob.PARAMETERS])
         .checkpoints(node.service())
         .steps(steps)
-        .start();
+        .open();
   }
 
   @Test
@@ -45,7 +45,7 @@ class SharedCheckpointsTest {
               TrainingWorker.builder(env, job(name), SimulatedJob::gradient, SimulatedJob.BATCHES)
                   .parameters(SimulatedJob.PARAMETERS)
                   .master(SimulatedJob.MASTER)
-                  .start();
+                  .open();
             }
             return env;
           });

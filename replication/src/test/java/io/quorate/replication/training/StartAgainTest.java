@@ -36,7 +36,7 @@ class StartAgainTest {
     return TrainingMaster.builder(node, OPTIONS, Optimizer.sgd(1))
         .initial(new float[1])
         .steps(10)
-        .start();
+        .open();
   }
 
   private static TrainingWorker worker(Environment node, Environment master) {
@@ -44,7 +44,7 @@ class StartAgainTest {
     return TrainingWorker.builder(node, OPTIONS, function, new Shards())
         .parameters(1)
         .master(master.self())
-        .start();
+        .open();
   }
 
   private <T> T await(CompletableFuture<T> future) {

@@ -53,7 +53,7 @@ class UsersCodeTest {
         .initial(new float[4])
         .steps(40)
         .listener(listener)
-        .start();
+        .open();
   }
 
   private void worker(
@@ -64,7 +64,7 @@ class UsersCodeTest {
     TrainingWorker.builder(other, options, function, new Shards())
         .parameters(4)
         .master(whoLeads)
-        .start();
+        .open();
   }
 
   private record Shards() implements BatchSource<Integer> {

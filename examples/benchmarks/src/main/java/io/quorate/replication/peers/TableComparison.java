@@ -227,7 +227,7 @@ public final class TableComparison {
             .parameters(1)
             .master(MASTER)
             .parallelism(2)
-            .start();
+            .open();
       }
       return lead(nodes.get(NODES), job, options);
     } finally {
@@ -257,7 +257,7 @@ public final class TableComparison {
             .initial(new float[1])
             .checkpoints(store.lead(1, checkpoints))
             .listener(listener)
-            .start();
+            .open();
     try {
       return measured.get(10, TimeUnit.MINUTES);
     } finally {

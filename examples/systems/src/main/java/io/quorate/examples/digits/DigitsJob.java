@@ -83,7 +83,7 @@ final class DigitsJob {
               training(data(arguments[2])).batches(SHARDS, BATCH))
           .parameters(model.size())
           .master(MASTER)
-          .start();
+          .open();
       System.in.transferTo(OutputStream.nullOutputStream());
     }
   }

@@ -128,7 +128,7 @@ public final class DigitsProgram implements Callable<Integer> {
                 .steps(STEPS)
                 .modelEvery(FIRST_VERSION)
                 .listener(listener)
-                .start()) {
+                .open()) {
       for (int i = 1; i <= WORKERS; i++) {
         workers.add(start("worker-" + i, node.transport().address().toString()));
       }

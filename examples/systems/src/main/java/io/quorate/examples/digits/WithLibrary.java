@@ -63,7 +63,7 @@ final class WithLibrary {
               .steps(Measured.STEPS)
               .modelEvery(Measured.STEPS_BETWEEN_TESTS)
               .listener(listener)
-              .start();
+              .open();
       TrainingWorker.builder(
               nodes.get(1),
               DigitsJob.options(model),
@@ -72,7 +72,7 @@ final class WithLibrary {
           .parameters(model.size())
           .parallelism(Runtime.getRuntime().availableProcessors())
           .master(nodes.get(0).self())
-          .start();
+          .open();
       master.report().get(10, TimeUnit.MINUTES);
       nodes.forEach(Environment::close);
     }

@@ -60,12 +60,12 @@ public final class Circle {
         TrainingMaster.builder(nodes.get(0), job, Optimizer.adam(0.02))
             .initial(circle.initial(42))
             .steps(300)
-            .start();
+            .open();
     for (Environment node : nodes.subList(1, 3)) {
       TrainingWorker.builder(node, job, circle.gradient(), new Sample())
           .parameters(circle.size())
           .master(nodes.get(0).self())
-          .start();
+          .open();
     }
     float[] trained = master.report().get().parameters();
 

@@ -51,7 +51,7 @@ final class NetworkProcess {
                 .initial(model.initial(1))
                 .steps(STEPS)
                 .checkpoints(CheckpointStore.open(environment, CheckpointOptions.in("saved")))
-                .start();
+                .open();
         System.out.println("digest " + master.report().get(10, TimeUnit.MINUTES).digest());
       } else {
         environment.transport().setPeer(NodeId.of(MASTER), address);
@@ -59,7 +59,7 @@ final class NetworkProcess {
             .parameters(model.size())
             .parallelism(2)
             .master(NodeId.of(MASTER))
-            .start();
+            .open();
       }
       System.in.transferTo(OutputStream.nullOutputStream());
     }

@@ -72,7 +72,7 @@ final class SimulatedTraining<B> implements AutoCloseable {
                 failures.add("step " + step + ", shard " + shard + ": " + reason);
               }
             })
-        .start();
+        .open();
   }
 
   SimNode<TrainingWorker> addWorker(TrainingOptions options, BatchSource<B> batches) {
@@ -92,7 +92,7 @@ final class SimulatedTraining<B> implements AutoCloseable {
                   .parameters(model.size())
                   .parallelism(2)
                   .master(MASTER)
-                  .start();
+                  .open();
             });
     workers.add(worker);
     return worker;

@@ -75,7 +75,7 @@ public final class SparkTraining {
     EnvironmentOptions options =
         job.driver(EnvironmentOptions.of(MASTER, job.options().job()).withTransport(transport));
     try (Environment node = Environment.real(options);
-        TrainingMaster running = master.apply(node).start()) {
+        TrainingMaster running = master.apply(node).open()) {
       Address address = local ? node.transport().address() : node.transport().advertised();
       return train(running.report(), new WorkerRdd<>(data.rdd(), job, node.self(), address, steps));
     } catch (CancellationException e) {

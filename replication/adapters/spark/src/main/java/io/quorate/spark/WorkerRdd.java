@@ -107,7 +107,7 @@ final class WorkerRdd<E> extends RDD<Integer> {
           TrainingWorker.builder(node, job.options(), job.gradient(), partitions)
               .parameters(job.parameters())
               .master(leader)
-              .start()) {
+              .open()) {
         partitions.serve(
             index -> read(index == own.index() ? own.data() : description(index), context),
             () -> worker.ended().isDone() || context.isInterrupted());

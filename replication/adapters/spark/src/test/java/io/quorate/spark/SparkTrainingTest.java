@@ -140,13 +140,13 @@ class SparkTrainingTest {
             TrainingMaster.builder(first, job.options(), Optimizer.sgd(0.5))
                 .initial(new float[3])
                 .steps(STEPS)
-                .start()) {
+                .open()) {
       second.transport().setPeer(master, first.transport().address());
       TrainingWorker worker =
           TrainingWorker.builder(second, job.options(), job.gradient(), batches)
               .parameters(3)
               .master(master)
-              .start();
+              .open();
       batches.serve(partitions::get, worker.ended()::isDone);
       return running.report().get(1, TimeUnit.MINUTES).parameters();
     }
