@@ -449,8 +449,6 @@ class ArchitectureTest {
           "StoreWatch.begun: ready",
           "TimedOutException: extend a common exception",
           "TrainingException: extend a common exception",
-          "TrainingMaster.start: open",
-          "TrainingWorker.start: open",
           "WriteAheadLog.listen: listen");
 
   @Test

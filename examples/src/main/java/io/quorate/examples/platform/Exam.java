@@ -128,13 +128,10 @@ record Exam(
           LockSupport.parkNanos(delay.toNanos());
           return learnt.gradient().compute(parameters, batch, gradientSum, context);
         };
-    return TrainingWorker.start(
-        environment,
-        options,
-        learnt.initial().length,
-        delay.isZero() ? learnt.gradient() : late,
-        learnt.batches(),
-        master,
-        1);
+    return TrainingWorker.builder(
+            environment, options, delay.isZero() ? learnt.gradient() : late, learnt.batches())
+        .parameters(learnt.initial().length)
+        .master(master)
+        .open();
   }
 }

@@ -12,7 +12,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 
 /**
  * Training through failures: a straggler from the beginning, a worker killed after a third of the
@@ -107,15 +106,13 @@ final class Training {
   }
 
   private TrainingMaster lead(ControlNode master, long steps, ProgressBar bar) {
-    return TrainingMaster.start(
-        master.environment(),
-        options,
-        exam.optimizer(),
-        master.election().fencingToken().orElse(0),
-        exam.learnt().initial().clone(),
-        steps,
-        Optional.of(master.checkpoints()),
-        bar);
+    return TrainingMaster.builder(master.environment(), options, exam.optimizer())
+        .term(master.election().fencingToken().orElse(0))
+        .initial(exam.learnt().initial().clone())
+        .steps(steps)
+        .checkpoints(master.checkpoints())
+        .listener(bar)
+        .open();
   }
 
   private ProgressBar bar(long steps) {

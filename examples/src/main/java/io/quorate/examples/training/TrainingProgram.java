@@ -181,15 +181,13 @@ public final class TrainingProgram implements Callable<Integer> {
     try (Environment node = environment(MASTER, directory);
         CheckpointStore store = CheckpointStore.open(node, CheckpointOptions.in("checkpoints"));
         TrainingMaster master =
-            TrainingMaster.start(
-                node,
-                options,
-                task.optimizer(options),
-                1,
-                task.initial(),
-                steps,
-                Optional.of(store),
-                bar);
+            TrainingMaster.builder(node, options, task.optimizer(options))
+                .term(1)
+                .initial(task.initial())
+                .steps(steps)
+                .checkpoints(store)
+                .listener(bar)
+                .open();
         Workers<X> crew =
             new Workers<>(
                 options, task, id -> worker(id, node, directory), () -> Optional.of(MASTER))) {

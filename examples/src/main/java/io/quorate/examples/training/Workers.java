@@ -57,8 +57,10 @@ public final class Workers<X> implements AutoCloseable {
     Environment environment = open.apply(NodeId.of("w" + workers.size()));
     environments.add(environment);
     workers.add(
-        TrainingWorker.start(
-            environment, options, task.initial().length, gradient, task.batches(), master, 1));
+        TrainingWorker.builder(environment, options, gradient, task.batches())
+            .parameters(task.initial().length)
+            .master(master)
+            .open());
   }
 
   /** Ends a worker at once, as a kill does: nothing is said to anybody. */

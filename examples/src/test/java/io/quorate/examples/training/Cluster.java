@@ -17,7 +17,6 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /** A master and its workers in this JVM, over loopback TCP: what is measured. */
@@ -69,22 +68,22 @@ final class Cluster {
       CountingRelay relay = new CountingRelay(node.transport().address());
       parts.push(relay);
       TrainingMaster master =
-          TrainingMaster.start(
-              node, options, optimizer, 1, initial, steps, Optional.empty(), listener);
+          TrainingMaster.builder(node, options, optimizer)
+              .term(1)
+              .initial(initial)
+              .steps(steps)
+              .listener(listener)
+              .open();
       long beganNanos = System.nanoTime();
       for (int i = 0; i < functions.size(); i++) {
         Environment worker = environment(NodeId.of("w" + i));
         parts.push(worker);
         Address address = counted ? relay.address() : node.transport().address();
         worker.transport().setPeer(MASTER, address);
-        TrainingWorker.start(
-            worker,
-            options,
-            initial.length,
-            functions.get(i),
-            batches,
-            () -> Optional.of(MASTER),
-            1);
+        TrainingWorker.builder(worker, options, functions.get(i), batches)
+            .parameters(initial.length)
+            .master(MASTER)
+            .open();
       }
       TrainingReport report = master.report().get(1, TimeUnit.HOURS);
       double seconds = (System.nanoTime() - beganNanos) / 1e9;

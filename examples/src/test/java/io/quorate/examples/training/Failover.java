@@ -122,27 +122,29 @@ final class Failover<B> implements AutoCloseable {
       workers.add(worker);
       nodes.forEach(
           node -> worker.transport().setPeer(node.id, node.environment.transport().address()));
-      TrainingWorker.start(
-          worker, options, initial.length, function, batches, this::whoLeads, 2);
+      TrainingWorker.builder(worker, options, function, batches)
+          .parameters(initial.length)
+          .master(this::whoLeads)
+          .parallelism(2)
+          .open();
     }
   }
 
   private TrainingMaster lead(Node node, long term) {
     TrainingMaster master =
-        TrainingMaster.start(
-            node.environment,
-            options,
-            optimizer,
-            term,
-            initial,
-            steps,
-            Optional.of(node.checkpoints),
-            new TrainingListener() {
-              @Override
-              public void onStep(StepStats stats) {
-                taken.add(new Step(node.id, stats, System.nanoTime()));
-              }
-            });
+        TrainingMaster.builder(node.environment, options, optimizer)
+            .term(term)
+            .initial(initial)
+            .steps(steps)
+            .checkpoints(node.checkpoints)
+            .listener(
+                new TrainingListener() {
+                  @Override
+                  public void onStep(StepStats stats) {
+                    taken.add(new Step(node.id, stats, System.nanoTime()));
+                  }
+                })
+            .open();
     master
         .report()
         .whenComplete(

@@ -6,8 +6,8 @@ package io.quorate.replication.training;
  * <p>Must be a pure function of its arguments: equal arguments give equal bits. All chance comes
  * from {@link StepContext#random}. It may be computed twice, on two machines; one answer counts.
  *
- * <p>Called by as many threads of a worker at once as it has lanes ({@code parallelism} of {@link
- * TrainingWorker#start}), each with arrays of its own but for the parameters.
+ * <p>Called by as many threads of a worker at once as it has lanes ({@link
+ * WorkerBuilder#parallelism}), each with arrays of its own but for the parameters.
  *
  * @param <B> a batch, as {@link BatchSource} makes it
  */

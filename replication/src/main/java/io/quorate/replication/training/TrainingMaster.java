@@ -42,7 +42,7 @@ public final class TrainingMaster implements AutoCloseable {
   }
 
   /**
-   * Makes a master step by step.
+   * Returns a builder for a master. Close the master before {@code environment}.
    *
    * @param environment of this node; on one node there is one master or worker of a job
    * @param options the same as the workers'
@@ -71,7 +71,9 @@ public final class TrainingMaster implements AutoCloseable {
    * @param listener is told how it goes
    * @throws IllegalArgumentException if {@code term}, {@code initial} or {@code steps} is out of
    *     its range
+   * @deprecated use {@link #builder}
    */
+  @Deprecated
   public static TrainingMaster start(
       Environment environment,
       TrainingOptions options,

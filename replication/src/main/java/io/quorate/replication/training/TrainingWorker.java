@@ -22,7 +22,7 @@ public final class TrainingWorker implements AutoCloseable {
   }
 
   /**
-   * Makes a worker step by step.
+   * Returns a builder for a worker.
    *
    * @param environment of this node; on one node there is one master or worker of a job
    * @param options the same as the master's, else it refuses this worker
@@ -69,7 +69,9 @@ public final class TrainingWorker implements AutoCloseable {
    * @throws IllegalArgumentException if {@code parameters} or {@code parallelism} is out of its
    *     range
    * @throws IllegalStateException if this node has another master or worker of the job
+   * @deprecated use {@link #builder}
    */
+  @Deprecated
   public static <B> TrainingWorker start(
       Environment environment,
       TrainingOptions options,

@@ -59,13 +59,16 @@ public final class WorkerBuilder<B> {
     return master(() -> Optional.of(master));
   }
 
-  /** Returns the node that leads the job now, as far as known here; called repeatedly. */
+  /**
+   * Sets the lookup of the node that leads the job. It is called repeatedly, one call at a time, on
+   * its own thread. An exception or null counts as no leader.
+   */
   public WorkerBuilder<B> master(Supplier<Optional<NodeId>> master) {
     this.master = Optional.of(master);
     return this;
   }
 
-  /** The number of shards computed at once, each on its own thread; 1 by default. */
+  /** The number of shards computed at once, each on its own thread: 1 (the default) to 256. */
   public WorkerBuilder<B> parallelism(int parallelism) {
     this.parallelism = parallelism;
     return this;

@@ -11,13 +11,11 @@ import io.quorate.replication.training.GradientCodec;
 import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.StepContext;
-import io.quorate.replication.training.TrainingListener;
 import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingWorker;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
@@ -59,14 +57,11 @@ final class TrainingProcess {
       lead(environment, Long.parseLong(args[3]));
     } else {
       environment.transport().setPeer(NodeId.of(MASTER), master);
-      TrainingWorker.start(
-          environment,
-          options(),
-          PARAMETERS,
-          TrainingProcess::gradient,
-          BATCHES,
-          () -> Optional.of(NodeId.of(MASTER)),
-          2);
+      TrainingWorker.builder(environment, options(), TrainingProcess::gradient, BATCHES)
+          .parameters(PARAMETERS)
+          .master(NodeId.of(MASTER))
+          .parallelism(2)
+          .open();
     }
     // Run until the parent process ends this one.
     Thread.currentThread().join();
@@ -75,15 +70,12 @@ final class TrainingProcess {
   private static void lead(Environment environment, long term) throws Exception {
     CheckpointStore store = CheckpointStore.open(environment, CheckpointOptions.in("saved"));
     TrainingMaster master =
-        TrainingMaster.start(
-            environment,
-            options(),
-            Optimizer.momentum(0.05, 0.9),
-            term,
-            new float[PARAMETERS],
-            STEPS,
-            Optional.of(store),
-            TrainingListener.NONE);
+        TrainingMaster.builder(environment, options(), Optimizer.momentum(0.05, 0.9))
+            .term(term)
+            .initial(new float[PARAMETERS])
+            .steps(STEPS)
+            .checkpoints(store)
+            .open();
     System.out.println("digest " + master.report().get(2, TimeUnit.MINUTES).digest());
   }
 

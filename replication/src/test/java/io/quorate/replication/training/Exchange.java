@@ -8,7 +8,6 @@ import io.quorate.core.transport.Address;
 import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 
@@ -86,27 +85,25 @@ final class Exchange {
         Environment other = environment(NodeId.of("w0"))) {
       other.transport().setPeer(MASTER, node.transport().address());
       TrainingMaster master =
-          TrainingMaster.start(
-              node,
+          TrainingMaster.builder(node, options, Optimizer.sgd(0.1))
+              .term(1)
+              .initial(new float[parameters])
+              .steps(steps)
+              .listener(watch)
+              .open();
+      TrainingWorker.builder(
+              other,
               options,
-              Optimizer.sgd(0.1),
-              1,
-              new float[parameters],
-              steps,
-              Optional.empty(),
-              watch);
-      TrainingWorker.start(
-          other,
-          options,
-          parameters,
-          (model, batch, sum, context) -> {
-            waste = wastedBytes == 0 ? waste : new byte[wastedBytes];
-            sum[context.shard()] = 1;
-            return new Loss(1, 1);
-          },
-          new Nothing(),
-          () -> Optional.of(MASTER),
-          2);
+              (model, batch, sum, context) -> {
+                waste = wastedBytes == 0 ? waste : new byte[wastedBytes];
+                sum[context.shard()] = 1;
+                return new Loss(1, 1);
+              },
+              new Nothing())
+          .parameters(parameters)
+          .master(MASTER)
+          .parallelism(2)
+          .open();
       master.report().get(10, TimeUnit.MINUTES);
     }
     return new Run(watch.steps, (watch.after - watch.before) / watch.steps.size());

@@ -10,7 +10,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 
@@ -108,48 +107,47 @@ public final class SimulatedJob implements AutoCloseable {
         env.transport().setPeer(node.id(), node.address());
       }
     }
-    return TrainingMaster.start(
-        env,
-        options,
-        optimizer(options),
-        ++term,
-        new float[PARAMETERS],
-        STEPS,
-        Optional.of(store),
-        new TrainingListener() {
-          @Override
-          public void onStep(StepStats stats) {
-            steps.add(stats);
-            if (deaf) {
-              throw new IllegalStateException("listener that throws");
-            }
-          }
+    return TrainingMaster.builder(env, options, optimizer(options))
+        .term(++term)
+        .initial(new float[PARAMETERS])
+        .steps(STEPS)
+        .checkpoints(store)
+        .listener(
+            new TrainingListener() {
+              @Override
+              public void onStep(StepStats stats) {
+                steps.add(stats);
+                if (deaf) {
+                  throw new IllegalStateException("listener that throws");
+                }
+              }
 
-          @Override
-          public void onRollback(long fromStep, long toStep) {
-            events.add("rollback");
-          }
+              @Override
+              public void onRollback(long fromStep, long toStep) {
+                events.add("rollback");
+              }
 
-          @Override
-          public void onWaiting(Duration duration) {
-            events.add("waiting " + duration);
-          }
+              @Override
+              public void onWaiting(Duration duration) {
+                events.add("waiting " + duration);
+              }
 
-          @Override
-          public void onGone(NodeId worker) {
-            events.add("gone " + worker);
-          }
+              @Override
+              public void onGone(NodeId worker) {
+                events.add("gone " + worker);
+              }
 
-          @Override
-          public void onFailure(NodeId worker, long step, int shard, String reason) {
-            events.add("failure " + worker + " " + reason);
-          }
+              @Override
+              public void onFailure(NodeId worker, long step, int shard, String reason) {
+                events.add("failure " + worker + " " + reason);
+              }
 
-          @Override
-          public void onDisagreement(NodeId worker, long step, int shard) {
-            events.add("disagreement " + worker);
-          }
-        });
+              @Override
+              public void onDisagreement(NodeId worker, long step, int shard) {
+                events.add("disagreement " + worker);
+              }
+            })
+        .open();
   }
 
   /** From now on each gradient takes {@code worker} so long. */
@@ -188,14 +186,11 @@ public final class SimulatedJob implements AutoCloseable {
   private TrainingWorker startWorker(
       Environment env, GradientFunction<List<float[]>> function) {
     env.transport().setPeer(MASTER, SimNode.addressOf(MASTER));
-    return TrainingWorker.start(
-        env,
-        options,
-        PARAMETERS,
-        timed(env, function),
-        BATCHES,
-        () -> Optional.of(MASTER),
-        2);
+    return TrainingWorker.builder(env, options, timed(env, function), BATCHES)
+        .parameters(PARAMETERS)
+        .master(MASTER)
+        .parallelism(2)
+        .open();
   }
 
   TrainingReport finish() {

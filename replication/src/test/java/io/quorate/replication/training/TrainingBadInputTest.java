@@ -10,7 +10,6 @@ import java.io.UncheckedIOException;
 import java.nio.file.NoSuchFileException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -130,14 +129,11 @@ class TrainingBadInputTest {
               env -> {
                 env.transport()
                     .setPeer(SimulatedJob.MASTER, SimNode.addressOf(SimulatedJob.MASTER));
-                return TrainingWorker.start(
-                    env,
-                    newer,
-                    SimulatedJob.PARAMETERS,
-                    SimulatedJob::gradient,
-                    SimulatedJob.BATCHES,
-                    () -> Optional.of(SimulatedJob.MASTER),
-                    1);
+                return TrainingWorker.builder(
+                        env, newer, SimulatedJob::gradient, SimulatedJob.BATCHES)
+                    .parameters(SimulatedJob.PARAMETERS)
+                    .master(SimulatedJob.MASTER)
+                    .open();
               });
       CompletableFuture<Void> finished = other.service().ended();
 

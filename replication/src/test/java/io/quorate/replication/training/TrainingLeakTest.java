@@ -11,7 +11,6 @@ import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
@@ -150,30 +149,28 @@ class TrainingLeakTest {
             }
           }
         };
-    return TrainingMaster.start(
-        node,
-        options(number),
-        Optimizer.sgd(0.1),
-        1,
-        new float[PARAMETERS],
-        steps,
-        Optional.empty(),
-        listener);
+    return TrainingMaster.builder(node, options(number), Optimizer.sgd(0.1))
+        .term(1)
+        .initial(new float[PARAMETERS])
+        .steps(steps)
+        .listener(listener)
+        .open();
   }
 
   private static TrainingWorker worker(Environment worker, Environment master, int number) {
     worker.transport().setPeer(MASTER, master.transport().address());
-    return TrainingWorker.start(
-        worker,
-        options(number),
-        PARAMETERS,
-        (model, batch, sum, context) -> {
-          sum[context.shard()] = 1;
-          return new Loss(1, 1);
-        },
-        new Nothing(),
-        () -> Optional.of(MASTER),
-        2);
+    return TrainingWorker.builder(
+            worker,
+            options(number),
+            (model, batch, sum, context) -> {
+              sum[context.shard()] = 1;
+              return new Loss(1, 1);
+            },
+            new Nothing())
+        .parameters(PARAMETERS)
+        .master(MASTER)
+        .parallelism(2)
+        .open();
   }
 
   private static TrainingOptions options(int number) {

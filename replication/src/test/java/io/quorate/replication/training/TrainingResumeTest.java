@@ -38,15 +38,12 @@ class TrainingResumeTest {
               });
       sim.run(Duration.ofSeconds(1));
       TrainingMaster master =
-          TrainingMaster.start(
-              node.environment(),
-              TOP_K,
-              MOMENTUM,
-              1,
-              new float[SimulatedJob.PARAMETERS],
-              10,
-              Optional.of(store[0]),
-              TrainingListener.NONE);
+          TrainingMaster.builder(node.environment(), TOP_K, MOMENTUM)
+              .term(1)
+              .initial(new float[SimulatedJob.PARAMETERS])
+              .steps(10)
+              .checkpoints(store[0])
+              .open();
       sim.runUntil(master.report()::isDone, Duration.ofSeconds(10));
 
       assertThatThrownBy(master.report()::join)
@@ -73,15 +70,11 @@ class TrainingResumeTest {
         new SimulatedJob(3, TrainingOptions.of("job", "line-1", 8, 42), 2)) {
       job.sim.runUntil(() -> !job.steps.isEmpty(), Duration.ofSeconds(5));
       TrainingMaster second =
-          TrainingMaster.start(
-              job.master.environment(),
-              job.options,
-              MOMENTUM,
-              2,
-              new float[SimulatedJob.PARAMETERS],
-              10,
-              Optional.empty(),
-              TrainingListener.NONE);
+          TrainingMaster.builder(job.master.environment(), job.options, MOMENTUM)
+              .term(2)
+              .initial(new float[SimulatedJob.PARAMETERS])
+              .steps(10)
+              .open();
 
       assertThat(job.finish().steps()).isEqualTo(SimulatedJob.STEPS);
       assertThatThrownBy(second.report()::join)
@@ -109,14 +102,12 @@ class TrainingResumeTest {
             NodeId.of("w" + i),
             env -> {
               ids.forEach(id -> env.transport().setPeer(id, SimNode.addressOf(id)));
-              return TrainingWorker.start(
-                  env,
-                  options,
-                  SimulatedJob.PARAMETERS,
-                  SimulatedJob::gradient,
-                  SimulatedJob.BATCHES,
-                  () -> Optional.of(ids.get(asked[0]++ % 7 == 0 ? 0 : 1)),
-                  2);
+              return TrainingWorker.builder(
+                      env, options, SimulatedJob::gradient, SimulatedJob.BATCHES)
+                  .parameters(SimulatedJob.PARAMETERS)
+                  .master(() -> Optional.of(ids.get(asked[0]++ % 7 == 0 ? 0 : 1)))
+                  .parallelism(2)
+                  .open();
             });
       }
       TrainingMaster latest = masters.get(1).service();
@@ -133,15 +124,11 @@ class TrainingResumeTest {
 
   private static TrainingMaster lead(
       Environment env, TrainingOptions options, long term, Optimizer optimizer) {
-    return TrainingMaster.start(
-        env,
-        options,
-        optimizer,
-        term,
-        new float[SimulatedJob.PARAMETERS],
-        SimulatedJob.STEPS,
-        Optional.empty(),
-        TrainingListener.NONE);
+    return TrainingMaster.builder(env, options, optimizer)
+        .term(term)
+        .initial(new float[SimulatedJob.PARAMETERS])
+        .steps(SimulatedJob.STEPS)
+        .open();
   }
 
   @Test
@@ -184,14 +171,12 @@ class TrainingResumeTest {
               NodeId.of("w"),
               env -> {
                 env.transport().setPeer(master, SimNode.addressOf(master));
-                return TrainingWorker.start(
-                    env,
-                    options,
-                    SimulatedJob.PARAMETERS,
-                    SimulatedJob::gradient,
-                    SimulatedJob.BATCHES,
-                    () -> Optional.of(master),
-                    2);
+                return TrainingWorker.builder(
+                        env, options, SimulatedJob::gradient, SimulatedJob.BATCHES)
+                    .parameters(SimulatedJob.PARAMETERS)
+                    .master(master)
+                    .parallelism(2)
+                    .open();
               });
       CompletableFuture<TrainingReport> report = node.service().report();
       sim.runUntil(report::isDone, Duration.ofSeconds(5));

@@ -8,7 +8,6 @@ import io.quorate.core.sim.SimNode;
 import io.quorate.replication.training.core.TrainingState;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
@@ -185,14 +184,11 @@ class TrainingSimulationTest {
               env -> {
                 NodeId master = SimulatedJob.MASTER;
                 env.transport().setPeer(master, SimNode.addressOf(master));
-                return TrainingWorker.start(
-                    env,
-                    options,
-                    SimulatedJob.PARAMETERS + 1,
-                    SimulatedJob::gradient,
-                    SimulatedJob.BATCHES,
-                    () -> Optional.of(SimulatedJob.MASTER),
-                    1);
+                return TrainingWorker.builder(
+                        env, options, SimulatedJob::gradient, SimulatedJob.BATCHES)
+                    .parameters(SimulatedJob.PARAMETERS + 1)
+                    .master(SimulatedJob.MASTER)
+                    .open();
               });
       CompletableFuture<Void> finished = other.service().ended();
       job.finish();
