@@ -71,10 +71,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
    * only from which tag on deliveries count is of interest then.
    */
   Outcome settle(BrokerCommand.Settlement settlement) {
-    Note note = Note.in(settlement);
-    if (note != null) {
-      heed(note);
-    }
+    NoteCodec.decode(settlement).ifPresent(this::heed);
     if (settlement.count() > 1) {
       return acknowledge(settlement);
     }
@@ -84,12 +81,16 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
   }
 
   private void heed(Note note) {
-    if (note.kind() == Note.Kind.LOST) {
+    if (note instanceof Note.Lost) {
       lostSinceMillis = session.heardBeforeMillis();
-    } else if (note.kind() != Note.Kind.BEGINS) {
-      renews = note.kind() == Note.Kind.RENEWS;
-    } else if (outstanding.containsKey(note.tag())) {
-      begun.add(note.tag());
+    } else if (note instanceof Note.Renews renewal) {
+      renews = renewal.enabled();
+    } else if (note instanceof Note.Begins begins) {
+      if (outstanding.containsKey(begins.tag())) {
+        begun.add(begins.tag());
+      }
+    } else {
+      throw new AssertionError(note);
     }
   }
 

@@ -42,7 +42,9 @@ final class SilentSessions {
     List<BrokerCommand> commands = new ArrayList<>();
     for (BrokerSession session : lost.values()) {
       List<Settlement> last = new ArrayList<>();
-      session.subscriptions.keySet().forEach(each -> last.add(Note.lost(each)));
+      for (long subscription : session.subscriptions.keySet()) {
+        last.add(NoteCodec.encode(subscription, new Note.Lost()));
+      }
       last.addAll(failedWith(session, lost));
       if (!last.isEmpty()) {
         commands.add(new BrokerCommand.Settle(session.name, last));

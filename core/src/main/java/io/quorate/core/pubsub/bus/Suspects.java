@@ -3,6 +3,7 @@ package io.quorate.core.pubsub.bus;
 import io.quorate.core.EventLoop;
 import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.broker.Note;
+import io.quorate.core.pubsub.broker.NoteCodec;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.LinkedHashSet;
@@ -108,7 +109,7 @@ final class Suspects {
     bus.settler()
         .settle(
             effect.session(),
-            Note.begins(effect.subscription(), effect.tag()),
+            NoteCodec.encode(effect.subscription(), new Note.Begins(effect.tag())),
             null,
             answered -> then.run());
   }

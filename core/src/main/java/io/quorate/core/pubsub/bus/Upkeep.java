@@ -7,6 +7,7 @@ import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.broker.Limits;
 import io.quorate.core.pubsub.broker.Note;
+import io.quorate.core.pubsub.broker.NoteCodec;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -311,7 +312,10 @@ final class Upkeep {
       promised = renews;
       bus.settler()
           .settle(
-              subscription.session(), Note.renews(subscription.number, renews), null, tag -> {});
+              subscription.session(),
+              NoteCodec.encode(subscription.number, new Note.Renews(renews)),
+              null,
+              tag -> {});
     }
   }
 
