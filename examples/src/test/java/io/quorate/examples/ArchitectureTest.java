@@ -466,11 +466,7 @@ class ArchitectureTest {
 
   @Test
   void packages_depend_on_each_other_only_if_one_implements_the_other() {
-    // Known exceptions: raft uses replica.Spans, and calls.Values uses local.Key and local.Cell.
-    assertThat(Conventions.mutualPackages(LIBRARIES))
-        .containsExactly(
-            "io.quorate.consensus.raft and io.quorate.consensus.replica",
-            "io.quorate.replication.calls and io.quorate.replication.local");
+    assertThat(Conventions.mutualPackages(LIBRARIES)).isEmpty();
   }
 
   @Test

@@ -7,9 +7,9 @@ import static io.quorate.consensus.coordination.Listing.REQUEST;
 
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.replica.Ends;
-import io.quorate.consensus.replica.Spans;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Versioned;
+import io.quorate.consensus.time.Spans;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;

@@ -1,10 +1,10 @@
 package io.quorate.consensus.election;
 
 import io.quorate.consensus.replica.Claim;
-import io.quorate.consensus.replica.Spans;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Kept;
 import io.quorate.consensus.store.Versioned;
+import io.quorate.consensus.time.Spans;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Registration;
 import java.time.Duration;

@@ -2,8 +2,8 @@ package io.quorate.consensus.election;
 
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
-import io.quorate.consensus.replica.Spans;
 import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.consensus.time.Spans;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;

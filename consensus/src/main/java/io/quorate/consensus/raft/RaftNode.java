@@ -7,7 +7,7 @@ import io.quorate.consensus.raft.node.MemberChange;
 import io.quorate.consensus.raft.node.NodeHost;
 import io.quorate.consensus.raft.node.RaftDriver;
 import io.quorate.consensus.raft.node.Reader;
-import io.quorate.consensus.replica.Spans;
+import io.quorate.consensus.time.Spans;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;

@@ -1,6 +1,6 @@
 package io.quorate.consensus.raft;
 
-import io.quorate.consensus.replica.Spans;
+import io.quorate.consensus.time.Spans;
 import java.time.Duration;
 import java.util.Objects;
 

@@ -1,5 +1,6 @@
 package io.quorate.consensus.replica;
 
+import io.quorate.consensus.time.Spans;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;

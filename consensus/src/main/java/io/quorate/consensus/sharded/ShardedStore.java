@@ -2,7 +2,6 @@ package io.quorate.consensus.sharded;
 
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.replica.Spans;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.StoreEvent;
@@ -10,6 +9,7 @@ import io.quorate.consensus.store.StoreOptions;
 import io.quorate.consensus.store.StoreWatch;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.consensus.store.WatchOptions;
+import io.quorate.consensus.time.Spans;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;

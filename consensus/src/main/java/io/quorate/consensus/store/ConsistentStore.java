@@ -6,7 +6,7 @@ import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.node.NodeHost;
 import io.quorate.consensus.replica.Claim;
-import io.quorate.consensus.replica.Spans;
+import io.quorate.consensus.time.Spans;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;

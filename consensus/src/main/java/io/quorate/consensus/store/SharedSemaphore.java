@@ -1,7 +1,7 @@
 package io.quorate.consensus.store;
 
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.replica.Spans;
+import io.quorate.consensus.time.Spans;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;

@@ -2,7 +2,7 @@ package io.quorate.consensus.store;
 
 import io.quorate.consensus.replica.Claim;
 import io.quorate.consensus.replica.Ends;
-import io.quorate.consensus.replica.Spans;
+import io.quorate.consensus.time.Spans;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Registration;
 import java.time.Duration;

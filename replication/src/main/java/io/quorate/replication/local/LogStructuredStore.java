@@ -5,17 +5,18 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.MemoryShares;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
+import io.quorate.core.callback.Aside;
+import io.quorate.core.callback.Failures;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
-import io.quorate.replication.calls.Calls;
-import io.quorate.replication.calls.Disk;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -110,10 +111,10 @@ final class LogStructuredStore implements LocalStore {
 
   static CompletableFuture<LocalStore> open(
       Environment environment, EventLoop loop, LocalOptions options) {
-    return new Disk(loop)
-        .call(
-            environment.blockingExecutor(Text.nameOfPath(options.directory()) + "-log"),
-            () -> recover(environment, loop, options));
+    return Aside.call(
+        environment.blockingExecutor(Text.nameOfPath(options.directory()) + "-log"),
+        loop,
+        () -> recover(environment, loop, options));
   }
 
   private static LocalStore recover(
@@ -182,7 +183,15 @@ final class LogStructuredStore implements LocalStore {
       return readFound(key);
     }
     CompletableFuture<Optional<Cell>> result = new CompletableFuture<>();
-    whenFound(key, () -> Calls.pipe(readFound(key), result));
+    BiConsumer<Optional<Cell>, Throwable> answer =
+        (cell, failure) -> {
+          if (failure == null) {
+            result.complete(cell);
+          } else {
+            result.completeExceptionally(Failures.cause(failure));
+          }
+        };
+    whenFound(key, () -> readFound(key).whenComplete(answer));
     return result;
   }
 

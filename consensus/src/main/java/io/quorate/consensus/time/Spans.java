@@ -1,4 +1,4 @@
-package io.quorate.consensus.replica;
+package io.quorate.consensus.time;
 
 import java.time.Duration;
 

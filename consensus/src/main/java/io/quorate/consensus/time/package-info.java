@@ -1,0 +1,2 @@
+/** Converts durations for use as deadlines. Not exported. */
+package io.quorate.consensus.time;
