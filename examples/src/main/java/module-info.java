@@ -22,6 +22,8 @@ module io.quorate.examples {
       info.picocli;
   opens io.quorate.examples.breaker to
       info.picocli;
+  opens io.quorate.examples.cli to
+      info.picocli;
   opens io.quorate.examples.embeddings to
       info.picocli;
   opens io.quorate.examples.jobs to

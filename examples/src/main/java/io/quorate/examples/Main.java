@@ -1,6 +1,7 @@
 package io.quorate.examples;
 
 import io.quorate.examples.breaker.BreakerProgram;
+import io.quorate.examples.cli.Release;
 import io.quorate.examples.embeddings.EmbeddingsProgram;
 import io.quorate.examples.jobs.JobsProgram;
 import io.quorate.examples.node.NodeProgram;

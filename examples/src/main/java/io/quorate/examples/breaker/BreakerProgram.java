@@ -1,7 +1,7 @@
 package io.quorate.examples.breaker;
 
-import io.quorate.examples.Arguments;
-import io.quorate.examples.Release;
+import io.quorate.examples.cli.Arguments;
+import io.quorate.examples.cli.Release;
 import io.quorate.resilience.CircuitBreaker;
 import io.quorate.resilience.CircuitBreakerOptions;
 import io.quorate.resilience.Guard;

@@ -3,7 +3,7 @@ package io.quorate.examples.node;
 import io.quorate.core.NodeId;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Address;
-import io.quorate.examples.Release;
+import io.quorate.examples.cli.Release;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.FileSystemException;

@@ -1,8 +1,8 @@
 package io.quorate.examples.partition;
 
 import io.quorate.core.NodeId;
-import io.quorate.examples.Release;
-import io.quorate.examples.TemporaryDirectory;
+import io.quorate.examples.cli.Release;
+import io.quorate.examples.cli.TemporaryDirectory;
 import io.quorate.replication.quorum.ReplicaStatus;
 import java.io.IOException;
 import java.io.PrintWriter;

@@ -1,6 +1,6 @@
 package io.quorate.examples.platform;
 
-import io.quorate.examples.TemporaryDirectory;
+import io.quorate.examples.cli.TemporaryDirectory;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

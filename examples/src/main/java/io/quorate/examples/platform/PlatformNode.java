@@ -4,7 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
-import io.quorate.examples.TemporaryDirectory;
+import io.quorate.examples.cli.TemporaryDirectory;
 import java.io.IOException;
 import java.nio.file.Path;
 

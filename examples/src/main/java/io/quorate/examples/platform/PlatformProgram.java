@@ -1,8 +1,8 @@
 package io.quorate.examples.platform;
 
 import io.quorate.core.storage.StorageException;
-import io.quorate.examples.Arguments;
-import io.quorate.examples.Release;
+import io.quorate.examples.cli.Arguments;
+import io.quorate.examples.cli.Release;
 import io.quorate.examples.tabular.TableException;
 import java.io.IOException;
 import java.io.PrintStream;

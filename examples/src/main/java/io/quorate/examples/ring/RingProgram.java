@@ -1,7 +1,7 @@
 package io.quorate.examples.ring;
 
-import io.quorate.examples.Arguments;
-import io.quorate.examples.Release;
+import io.quorate.examples.cli.Arguments;
+import io.quorate.examples.cli.Release;
 import io.quorate.partitioning.ConsistentHashRing;
 import io.quorate.partitioning.HashPartitioner;
 import io.quorate.partitioning.Member;

@@ -1,7 +1,7 @@
 package io.quorate.examples.serving;
 
-import io.quorate.examples.Arguments;
-import io.quorate.examples.Release;
+import io.quorate.examples.cli.Arguments;
+import io.quorate.examples.cli.Release;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.balance.LoadBalancer;
 import io.quorate.resilience.serving.BatchOptions;

@@ -2,7 +2,7 @@ package io.quorate.examples.training;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.quorate.examples.TemporaryDirectory;
+import io.quorate.examples.cli.TemporaryDirectory;
 import io.quorate.examples.tabular.Row;
 import io.quorate.replication.training.GradientCodec;
 import io.quorate.replication.training.TrainingOptions;

@@ -1,7 +1,7 @@
 package io.quorate.examples.digits;
 
 import io.quorate.core.Environment;
-import io.quorate.examples.TemporaryDirectory;
+import io.quorate.examples.cli.TemporaryDirectory;
 import io.quorate.pytorch.TorchModel;
 import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.TrainingListener;

@@ -1,6 +1,6 @@
 package io.quorate.examples.systems;
 
-import io.quorate.examples.TemporaryDirectory;
+import io.quorate.examples.cli.TemporaryDirectory;
 import io.quorate.examples.digits.DigitsProgram;
 import io.quorate.examples.recommender.Visits;
 import io.quorate.examples.tabular.TableException;

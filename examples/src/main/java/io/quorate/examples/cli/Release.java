@@ -1,4 +1,4 @@
-package io.quorate.examples;
+package io.quorate.examples.cli;
 
 import picocli.CommandLine.IVersionProvider;
 
