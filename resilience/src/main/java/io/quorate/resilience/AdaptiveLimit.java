@@ -1,5 +1,8 @@
 package io.quorate.resilience;
 
+import io.quorate.resilience.limits.LeasedSlots;
+import io.quorate.resilience.limits.LimitCore;
+import io.quorate.resilience.limits.Ticks;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -114,7 +117,11 @@ public final class AdaptiveLimit implements Limiter, Measured {
     this.windowNanos = options.window().toNanos();
     this.slots = new LeasedSlots(options.max());
     this.limit = options.initial();
-    this.core = new LimitCore(options, nowNanos);
+    this.core =
+        new LimitCore(
+            new LimitCore.Settings(
+                options.initial(), options.min(), options.max(), options.tolerance(), windowNanos),
+            nowNanos);
     this.startNanos = new AtomicLong(nowNanos);
   }
 

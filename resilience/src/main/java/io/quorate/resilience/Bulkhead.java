@@ -1,5 +1,7 @@
 package io.quorate.resilience;
 
+import io.quorate.resilience.limits.LeasedSlots;
+import io.quorate.resilience.limits.Ticks;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.LongAdder;

@@ -1,5 +1,8 @@
 package io.quorate.resilience;
 
+import io.quorate.resilience.limits.LeasedSlots;
+import io.quorate.resilience.limits.Ticks;
+import io.quorate.resilience.window.Window;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.List;

@@ -1,5 +1,9 @@
 package io.quorate.resilience;
 
+import io.quorate.resilience.limits.LeasedSlots;
+import io.quorate.resilience.limits.Ticks;
+import io.quorate.resilience.window.TimeWindow;
+import io.quorate.resilience.window.Window;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;

@@ -1,5 +1,7 @@
 package io.quorate.resilience;
 
+import io.quorate.resilience.window.TimeWindow;
+import io.quorate.resilience.window.Window;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;

@@ -2,6 +2,11 @@ package io.quorate.resilience;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.resilience.limits.LeasedSlots;
+import io.quorate.resilience.window.RegisterWindow;
+import io.quorate.resilience.window.RingWindow;
+import io.quorate.resilience.window.TimeWindow;
+import io.quorate.resilience.window.Window;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jetbrains.lincheck.datastructures.ModelCheckingOptions;

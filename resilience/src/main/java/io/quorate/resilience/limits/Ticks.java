@@ -1,10 +1,10 @@
-package io.quorate.resilience;
+package io.quorate.resilience.limits;
 
 /**
  * Points in time in 42 bits, in steps of 1,024 ns: what fits into a token. They come around after
  * 52 days, so only differences have a meaning.
  */
-final class Ticks {
+public final class Ticks {
   static final int BITS = 42;
   static final long MASK = (1L << BITS) - 1;
 
@@ -13,12 +13,12 @@ final class Ticks {
 
   private Ticks() {}
 
-  static long of(long nanos) {
+  public static long of(long nanos) {
     return nanos >>> 10 & MASK;
   }
 
   /** Ticks from {@code start} to {@code now}; negative if {@code now} was read before. */
-  static long since(long start, long now) {
+  public static long since(long start, long now) {
     return (now - start) << 64 - BITS >> 64 - BITS;
   }
 

@@ -1,4 +1,4 @@
-package io.quorate.resilience;
+package io.quorate.resilience.limits;
 
 /**
  * Decides when an adaptive limit may accept a higher latency as its baseline. Each raise is a trial

@@ -1,4 +1,4 @@
-package io.quorate.resilience;
+package io.quorate.resilience.window;
 
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
@@ -10,7 +10,7 @@ import java.lang.invoke.VarHandle;
  * <p>While the register is full and all good, a good call leaves it as it is and writes nothing:
  * healthy traffic shares no written memory, however many threads it comes from.
  */
-final class RegisterWindow extends Window {
+public final class RegisterWindow extends Window {
   static final int MAX_CALLS = 63;
 
   private static final VarHandle BITS;
@@ -28,12 +28,12 @@ final class RegisterWindow extends Window {
 
   private volatile long bits = 1;
 
-  RegisterWindow(int calls) {
+  public RegisterWindow(int calls) {
     full = 1L << calls;
   }
 
   @Override
-  long record(boolean bad, long nowNanos) {
+  public long record(boolean bad, long nowNanos) {
     while (true) {
       long before = bits;
       if (before == full && !bad) {
@@ -50,7 +50,7 @@ final class RegisterWindow extends Window {
   }
 
   @Override
-  long reading(long nowNanos) {
+  public long reading(long nowNanos) {
     return readingOf(bits);
   }
 

@@ -1,4 +1,4 @@
-package io.quorate.resilience;
+package io.quorate.resilience.limits;
 
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -16,9 +16,9 @@ import java.util.function.LongSupplier;
  * <p>Invariant: marks of busy places never outnumber {@code inUse}. Taking counts first and then
  * marks; releasing unmarks first and then counts. So whoever has been counted finds a place.
  */
-final class LeasedSlots {
-  static final int MAX_SIZE = 1_000_000;
-  static final long NONE = -1;
+public final class LeasedSlots {
+  public static final int MAX_SIZE = 1_000_000;
+  public static final long NONE = -1;
 
   private static final int SLOT_BITS = 20;
 
@@ -27,23 +27,25 @@ final class LeasedSlots {
 
   private final AtomicInteger inUse = new AtomicInteger();
   private final PlaceBlock first;
+
   /** Since when the clock has been seen behind, shifted by one, bit 0 set; 0 while it is not. */
   private final AtomicLong behindSince = new AtomicLong();
+
   /** Holdings whose place was taken over; null if nobody wants to know. */
   private final Set<Long> overdue;
 
-  LeasedSlots(int size) {
+  public LeasedSlots(int size) {
     this(size, null);
   }
 
   /** Adds the holdings whose places are taken over to {@code overdue}, which must be concurrent. */
-  LeasedSlots(int size, Set<Long> overdue) {
+  public LeasedSlots(int size, Set<Long> overdue) {
     this.first = new PlaceBlock(0, size);
     this.overdue = overdue;
   }
 
   /** Makes sure that there are {@code size} places. */
-  void grow(int size) {
+  public void grow(int size) {
     PlaceBlock last = first;
     while (last.end() < size) {
       PlaceBlock next = last.next.get();
@@ -65,7 +67,7 @@ final class LeasedSlots {
    * @param clock asked again if {@code nowTick} is from before a holder came; may be null
    * @return a holding, not negative, or {@link #NONE}
    */
-  long take(int limit, long nowTick, long leaseTicks, LongSupplier clock) {
+  public long take(int limit, long nowTick, long leaseTicks, LongSupplier clock) {
     int count;
     do {
       count = inUse.get();
@@ -124,7 +126,7 @@ final class LeasedSlots {
    * Counts in a holder without a place: for one who is sure to {@link #leave} once, where there are
    * no leases. He marks nothing, so the others still find their places.
    */
-  boolean enter(int limit) {
+  public boolean enter(int limit) {
     int count;
     do {
       count = inUse.get();
@@ -136,7 +138,7 @@ final class LeasedSlots {
   }
 
   /** Ends what {@link #enter} has begun. */
-  void leave() {
+  public void leave() {
     inUse.decrementAndGet();
   }
 
@@ -145,7 +147,7 @@ final class LeasedSlots {
   }
 
   /** Gives the place back; false if this holding has ended before. */
-  boolean release(long holding) {
+  public boolean release(long holding) {
     int slot = slot(holding);
     PlaceBlock block = first;
     while (block != null && slot >= block.end()) {
@@ -158,12 +160,12 @@ final class LeasedSlots {
     return true;
   }
 
-  int inUse() {
+  public int inUse() {
     return inUse.get();
   }
 
   /** The number of slots that have been held for longer than {@code ticks}. */
-  int heldLongerThan(long ticks, long nowTick) {
+  public int heldLongerThan(long ticks, long nowTick) {
     int count = 0;
     for (PlaceBlock block = first; block != null; block = block.next.get()) {
       for (int i = 0; i < block.size; i++) {
@@ -176,15 +178,15 @@ final class LeasedSlots {
     return count;
   }
 
-  static long holding(int slot, long tick) {
+  public static long holding(int slot, long tick) {
     return tick << SLOT_BITS | slot;
   }
 
-  static int slot(long holding) {
+  public static int slot(long holding) {
     return (int) holding & (1 << SLOT_BITS) - 1;
   }
 
-  static long tick(long holding) {
+  public static long tick(long holding) {
     return holding >>> SLOT_BITS;
   }
 }

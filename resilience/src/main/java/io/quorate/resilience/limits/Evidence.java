@@ -1,4 +1,4 @@
-package io.quorate.resilience;
+package io.quorate.resilience.limits;
 
 /**
  * Sums up how far latencies lie beyond a bound (a CUSUM test; Page, 1954). Latencies within the

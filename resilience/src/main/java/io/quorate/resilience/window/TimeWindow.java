@@ -1,4 +1,4 @@
-package io.quorate.resilience;
+package io.quorate.resilience.window;
 
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
@@ -18,7 +18,7 @@ import java.util.function.LongSupplier;
  *       other threads may be lost.
  * </ul>
  */
-final class TimeWindow extends Window {
+public final class TimeWindow extends Window {
   static final int SLICES = 16;
 
   private static final int MANY = 16;
@@ -37,14 +37,14 @@ final class TimeWindow extends Window {
   /** Old readings in a row. Racy on purpose: a rough count. */
   private int behind;
 
-  TimeWindow(long windowNanos, long originNanos, LongSupplier clock) {
+  public TimeWindow(long windowNanos, long originNanos, LongSupplier clock) {
     this.clock = clock;
     this.sliceNanos = Math.max(1, windowNanos / SLICES);
     this.originNanos = originNanos;
   }
 
   @Override
-  long record(boolean bad, long nowNanos) {
+  public long record(boolean bad, long nowNanos) {
     long number = moveTo(nowNanos);
     int place = (int) number & SLICES - 1;
     while (true) {
@@ -60,7 +60,7 @@ final class TimeWindow extends Window {
   }
 
   @Override
-  long reading(long nowNanos) {
+  public long reading(long nowNanos) {
     return sum(moveTo(nowNanos));
   }
 

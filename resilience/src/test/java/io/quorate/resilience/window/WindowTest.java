@@ -1,4 +1,4 @@
-package io.quorate.resilience;
+package io.quorate.resilience.window;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package io.quorate.resilience;
+package io.quorate.resilience.limits;
 
 /**
  * Compares the present rate of calls with the rate that the callee has served at a low latency. If

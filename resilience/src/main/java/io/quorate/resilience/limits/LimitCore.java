@@ -1,12 +1,12 @@
-package io.quorate.resilience;
+package io.quorate.resilience.limits;
 
 /**
- * Decides the changes of an {@link AdaptiveLimit}. A pure state machine: one step for each window
- * of calls. Not thread-safe: owned by the thread that ends the window.
+ * Decides the changes of an adaptive limit. A pure state machine: one step for each window of
+ * calls. Not thread-safe: owned by the thread that ends the window.
  *
  * <p>Latencies vary without load, often by factors of ten and more, so single windows prove
  * nothing. The excess over the tolerated latency is summed up instead, and counts as a rise when
- * the sum is far above what the measured variance explains (see {@link Evidence}). The number of
+ * the sum is far above what the measured variance explains (see {@code Evidence}). The number of
  * calls needed depends on the variance: about ten for constant latencies, some hundred if one call
  * in ten takes twenty times as long as the others.
  *
@@ -17,12 +17,12 @@ package io.quorate.resilience;
  * <p>One of many clients of an overloaded callee cannot see its own influence on the latency. So a
  * raised baseline is a trial: if the higher limit is soon used up and the latency grows further,
  * the callee has a queue. The baseline then returns to its usual value, and the next trial has to
- * wait (see {@link Raises}). A larger reduction is needed before a raise while there are more calls
- * than the callee has served quickly (see {@link DemandRate}).
+ * wait (see {@code Raises}). A larger reduction is needed before a raise while there are more calls
+ * than the callee has served quickly (see {@code DemandRate}).
  */
-final class LimitCore {
+public final class LimitCore {
   /** Windows with fewer calls change nothing. */
-  static final int MIN_SAMPLES = 10;
+  public static final int MIN_SAMPLES = 10;
 
   /** The share of the latency that has to remain when the limit is halved and load is no cause. */
   private static final double SAME = 0.98;
@@ -59,7 +59,7 @@ final class LimitCore {
    * @param mostInUse the highest number of concurrent calls
    * @param refused calls that the limit has refused
    */
-  record Window(
+  public record Window(
       long startNanos,
       long nowNanos,
       int samples,
@@ -69,7 +69,10 @@ final class LimitCore {
       int mostInUse,
       long refused) {}
 
-  private final AdaptiveLimit.Options options;
+  /** The options of the limit, already validated. */
+  public record Settings(int initial, int min, int max, double tolerance, long windowNanos) {}
+
+  private final Settings options;
   private final long windowNanos;
 
   /** Between {@code min} and {@code max}. */
@@ -127,20 +130,20 @@ final class LimitCore {
   /** Windows that begin earlier contain calls sent under another limit. */
   private long settledNanos;
 
-  LimitCore(AdaptiveLimit.Options options, long nowNanos) {
+  public LimitCore(Settings options, long nowNanos) {
     this.options = options;
-    this.windowNanos = options.window().toNanos();
+    this.windowNanos = options.windowNanos();
     this.limit = options.initial();
     this.settledNanos = nowNanos;
     this.raises = new Raises(nowNanos);
     this.probeNanos = nowNanos + WINDOWS_PER_BASELINE * windowNanos;
   }
 
-  int limit() {
+  public int limit() {
     return (int) limit;
   }
 
-  double baseline() {
+  public double baseline() {
     return baseline;
   }
 
@@ -150,7 +153,7 @@ final class LimitCore {
   }
 
   /** The latency above which a failure is slow. A raised baseline may contain time-outs. */
-  double usuallyTolerated() {
+  public double usuallyTolerated() {
     return isRaised ? usualBaseline * options.tolerance() : tolerated();
   }
 
@@ -164,13 +167,13 @@ final class LimitCore {
   }
 
   /** Adapts to a clock that was set back to {@code nowNanos}. */
-  void setBack(long nowNanos) {
+  public void setBack(long nowNanos) {
     settledNanos = nowNanos;
     probeNanos = nowNanos;
     raises.setBack(nowNanos);
   }
 
-  void step(Window window) {
+  public void step(Window window) {
     if (window.samples < MIN_SAMPLES || window.startNanos - settledNanos < 0) {
       return;
     }

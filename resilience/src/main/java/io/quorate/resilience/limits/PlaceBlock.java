@@ -1,4 +1,4 @@
-package io.quorate.resilience;
+package io.quorate.resilience.limits;
 
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.atomic.AtomicReference;

@@ -1,4 +1,4 @@
-package io.quorate.resilience;
+package io.quorate.resilience.window;
 
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -9,19 +9,19 @@ import java.util.concurrent.atomic.AtomicLongArray;
  * good ones. Under concurrent writes a reading may be off by the calls just being recorded; once
  * they are recorded it is exact.
  */
-final class RingWindow extends Window {
+public final class RingWindow extends Window {
   private final int calls;
   private final AtomicLongArray words;
   private final AtomicLong recorded = new AtomicLong();
   private final AtomicInteger bad = new AtomicInteger();
 
-  RingWindow(int calls) {
+  public RingWindow(int calls) {
     this.calls = calls;
     this.words = new AtomicLongArray((calls + 63) / 64);
   }
 
   @Override
-  long record(boolean badCall, long nowNanos) {
+  public long record(boolean badCall, long nowNanos) {
     if (!badCall && bad.get() == 0 && recorded.get() >= calls) {
       return UNCHANGED;
     }
@@ -39,7 +39,7 @@ final class RingWindow extends Window {
   }
 
   @Override
-  long reading(long nowNanos) {
+  public long reading(long nowNanos) {
     return reading(Math.max(0, bad.get()), (int) Math.min(calls, recorded.get()));
   }
 }

@@ -1,0 +1,2 @@
+/** Lock-free sliding windows that count calls and failures. Not exported. */
+package io.quorate.resilience.window;
