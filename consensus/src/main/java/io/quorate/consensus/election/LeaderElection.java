@@ -19,12 +19,12 @@ import java.util.function.Consumer;
 /**
  * Elects one of a group's nodes, or one of all processes that use a store.
  *
- * <p>At most one node leads in a term, and the term is its fencing token: whoever is given tokens
- * refuses those lower than the highest it has seen, so a leader that was paused and does not know
- * of its successor can do no harm. {@link #confirm} asks a majority whether this node still leads.
+ * <p>At most one node leads in a term, and the term is its fencing token: a system that receives
+ * tokens refuses those below the highest that it has seen, so a paused leader cannot interfere with
+ * its successor. {@link #confirm} asks a majority whether this node still leads.
  *
- * <p>Where nobody checks tokens, join with a lease: then one node's term of office has ended before
- * the next begins, as long as no clock runs more than a tenth faster than another.
+ * <p>If tokens cannot be checked, open the election with a lease: one node's leadership then ends
+ * before the next begins, provided that no clock runs more than a tenth faster than another.
  *
  * <p>Safe for use by many threads.
  */
@@ -53,11 +53,11 @@ public final class LeaderElection implements AutoCloseable {
   }
 
   /**
-   * As {@link #open(Raft, String, Collection)}, with terms of office that never overlap.
+   * As {@link #open(Raft, String, Collection)}, with leaderships that never overlap.
    *
-   * @param lease how long a leader that is cut off from the others stays in office, and how long
-   *     its successor waits: shorter than a few election time-outs makes leaders that a busy
-   *     machine delays leave office; the same on all nodes; 0 for no such promise
+   * @param lease how long a leader that is cut off keeps leading, and how long its successor waits;
+   *     the same on all nodes; 0 for no lease. With less than a few election time-outs, leaders on
+   *     a busy machine step down
    */
   public static LeaderElection open(
       Raft raft, String name, Collection<NodeId> members, Duration lease) {
@@ -79,8 +79,8 @@ public final class LeaderElection implements AutoCloseable {
   }
 
   /**
-   * Joins the election called {@code name} among all who join it with the same store, whether they
-   * are in its group or {@linkplain ConsistentStore#remote outside}. Terms of office never overlap.
+   * Joins the election called {@code name} among all processes that use {@code store}, in its group
+   * or {@linkplain ConsistentStore#remote outside}. Leaderships never overlap.
    *
    * @param lease how long others wait for a leader that is silent, in log time; at least 100 ms
    */

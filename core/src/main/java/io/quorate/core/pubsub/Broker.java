@@ -11,14 +11,14 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Where topics live, as a {@link MessageBus} sees it: something that carries out commands on a
- * {@link BrokerCore}, wherever that is, and passes on its effects. Safe for use by many threads.
+ * Stores the topics of a {@link MessageBus}: executes commands on a local or remote {@link
+ * BrokerCore}, and passes on its effects. Thread-safe.
  */
 public interface Broker extends AutoCloseable {
   /**
-   * A broker in this process. What it holds is gone with it.
+   * Opens a broker in this process. Its messages are lost when it closes.
    *
-   * @param name tells brokers of one node apart; a {@linkplain io.quorate.core.Text#requireName
+   * @param name distinguishes the brokers of a node; a {@linkplain io.quorate.core.Text#requireName
    *     name} of at most 48 characters
    */
   static Broker openInMemory(Environment environment, String name) {
@@ -36,18 +36,18 @@ public interface Broker extends AutoCloseable {
   }
 
   /**
-   * A broker in this process that writes all it is told to {@code wal}, one disk, and says nothing
-   * of what it did before that is synced: messages, positions of groups and the memory of producers
-   * survive crashes of the process and loss of power, for topics of all kinds. Uses the logical
-   * logs {@code logId} and {@code logId + 1}.
+   * Opens a broker in this process that logs every command to {@code wal}, on one disk, and answers
+   * only after the command is synced. Messages, positions of groups and sequence numbers of
+   * producers survive crashes and power failures, for topics of all kinds. Uses the logical logs
+   * {@code logId} and {@code logId + 1}.
    *
-   * <p>From time to time, after {@code snapshotBytes} of commands, a snapshot takes the place of
-   * the commands before it. If the log fails the broker closes.
+   * <p>After every {@code snapshotBytes} of commands, a snapshot replaces the earlier commands. If
+   * the log fails, the broker closes.
    *
-   * @param name tells brokers of one node apart; a {@linkplain io.quorate.core.Text#requireName
+   * @param name distinguishes the brokers of a node; a {@linkplain io.quorate.core.Text#requireName
    *     name} of at most 40 characters
    * @param snapshotBytes at least 1; 64 MiB is a good value, more makes opening slower
-   * @return the broker with what it was told before; completes on its event loop, or fails if the
+   * @return the broker with its recovered state; completes on its event loop, or fails if the
    *     log is damaged
    */
   static CompletableFuture<Broker> openDurable(

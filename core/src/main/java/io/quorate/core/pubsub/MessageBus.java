@@ -12,15 +12,15 @@ import java.util.concurrent.CompletableFuture;
  * {@link #close}.
  *
  * <p>Futures complete within {@link BusOptions#timeout} (requests: within their deadline) and also
- * when the bus is closed; cancelling one undoes nothing. What is hung on them runs on the {@linkplain
+ * when the bus is closed; cancelling one undoes nothing. Continuations run on the {@linkplain
  * Environment#callbackExecutor callback executor}, and may block. They fail with
  * {@link io.quorate.core.RefusedException}, which has had no effect, or with {@link
  * io.quorate.core.IndeterminateException}.
  */
 public interface MessageBus extends AutoCloseable {
   /**
-   * A bus on {@code broker}, which may have many. Closing the bus does not close the broker; close
-   * it before the environment.
+   * Opens a bus on {@code broker}; several buses may share a broker. Closing the bus does not close
+   * the broker. Close the bus before the environment.
    */
   static MessageBus open(Environment environment, Broker broker, BusOptions options) {
     return new BrokerBus(environment, broker, options);
