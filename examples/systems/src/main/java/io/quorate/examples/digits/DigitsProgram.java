@@ -56,7 +56,7 @@ public final class DigitsProgram implements Callable<Integer> {
 
   private PrintWriter out;
 
-  /** Exits with 0 if the new version was deployed, and the spoiled one rolled back. */
+  /** Exits with 0 if the new version was deployed, and the corrupted one rolled back. */
   @Override
   public Integer call() throws Exception {
     out = spec.commandLine().getOut();
@@ -140,9 +140,9 @@ public final class DigitsProgram implements Callable<Integer> {
       }
     }
     // A few weights are lost, as after a faulty conversion.
-    float[] spoiled = versions.get("v2").clone();
-    Arrays.fill(spoiled, spoiled.length - 5, spoiled.length, Float.NaN);
-    versions.put("v3", spoiled);
+    float[] corrupted = versions.get("v2").clone();
+    Arrays.fill(corrupted, corrupted.length - 5, corrupted.length, Float.NaN);
+    versions.put("v3", corrupted);
     return versions;
   }
 
@@ -173,7 +173,7 @@ public final class DigitsProgram implements Callable<Integer> {
         out.println("v2 answers all users");
       }
       deployment.tryVersion("v3", 10);
-      out.println("v3, which was spoiled, answers 10 % of the users");
+      out.println("v3, which was corrupted, answers 10 % of the users");
       var after = report(deployment.ask(unseen));
       boolean rolledBack = deployment.split().rolledBack().contains("v3");
       int answers = after.values().stream().mapToInt(Deployment.Tally::calls).sum();

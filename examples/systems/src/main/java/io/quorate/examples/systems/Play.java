@@ -79,7 +79,7 @@ final class Play {
       door = systems.door(regions);
       client = new Client(regions, door);
       out.println(Scene.title());
-      scene("all is well");
+      scene("all healthy");
       List<Part> parts = new ArrayList<>(systems.servers());
       parts.add(regions.get(0).replicas().get(0));
       parts.add(regions.get(0));
@@ -89,7 +89,7 @@ final class Play {
         part.restart();
       }
       await("all regions take their clients", door::isSettled);
-      scene("all is back");
+      scene("all restored");
       return isNothingLost() && complete;
     } finally {
       if (door != null) {
