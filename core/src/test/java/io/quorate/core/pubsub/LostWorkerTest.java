@@ -148,7 +148,8 @@ class LostWorkerTest {
   @Test
   void who_keeps_a_message_at_its_last_attempt_holds_up_others_no_longer_than_it_may() {
     Environment node = sim.<Environment>node(HOST, started -> started).environment();
-    MessageBus bus = MessageBus.open(node, Broker.openInMemory(node, "main"), BusOptions.defaults());
+    MessageBus bus =
+        MessageBus.open(node, Broker.openInMemory(node, "main"), BusOptions.defaults());
     Redelivery twice =
         Redelivery.defaults().withMaxDeliveries(2).withAckTimeout(Duration.ofSeconds(1));
     TopicOptions topic = TopicOptions.of(TopicKind.DURABLE).withRedelivery(twice);

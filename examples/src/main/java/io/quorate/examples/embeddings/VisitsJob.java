@@ -42,7 +42,8 @@ record VisitsJob(int areas, long seed) {
   }
 
   FileBatches<Visitor> batches(Environment environment, Path data, ExampleIndex index) {
-    return FileBatches.open(environment, DataFolder.of(data), new VisitorFormat(), batches(), index);
+    return FileBatches.open(
+        environment, DataFolder.of(data), new VisitorFormat(), batches(), index);
   }
 
   private FileBatchOptions batches() {

@@ -32,7 +32,8 @@ class ReadmeTest {
         Environment node =
             Environment.real(EnvironmentOptions.of(self, "page").withDataDirectory(directory))) {
       OpenTelemetry openTelemetry = traces.api();
-      MessageBus plainBus = MessageBus.open(node, Broker.openInMemory(node, "b"), BusOptions.defaults());
+      MessageBus plainBus =
+          MessageBus.open(node, Broker.openInMemory(node, "b"), BusOptions.defaults());
       EventualStore<String, String> store =
           EventualStore.open(
                   node, List.of(self), Codec.STRING, Codec.STRING, EventualOptions.in("profiles"))

@@ -56,7 +56,8 @@ class TracingTest {
   @Test
   void a_subscriber_goes_on_with_the_trace_of_the_publisher() throws Exception {
     try (Environment node = node(A);
-        MessageBus plain = MessageBus.open(node, Broker.openInMemory(node, "b"), BusOptions.defaults());
+        MessageBus plain =
+            MessageBus.open(node, Broker.openInMemory(node, "b"), BusOptions.defaults());
         MessageBus bus = new TracedBus(plain, traces.api())) {
       await(bus.create("models", TopicOptions.of(TopicKind.MEMORY)));
       CompletableFuture<String> seen = new CompletableFuture<>();
@@ -79,7 +80,8 @@ class TracingTest {
   @Test
   void a_forwarded_message_leaves_the_state_of_its_former_trace_behind() throws Exception {
     try (Environment node = node(A);
-        MessageBus plain = MessageBus.open(node, Broker.openInMemory(node, "b"), BusOptions.defaults());
+        MessageBus plain =
+            MessageBus.open(node, Broker.openInMemory(node, "b"), BusOptions.defaults());
         MessageBus bus = new TracedBus(plain, traces.api())) {
       await(bus.create("models", TopicOptions.of(TopicKind.MEMORY)));
       CompletableFuture<Message> got = new CompletableFuture<>();
@@ -106,7 +108,8 @@ class TracingTest {
   @Test
   void spans_name_the_messaging_system_and_the_kind_of_error() throws Exception {
     try (Environment node = node(A);
-        MessageBus plain = MessageBus.open(node, Broker.openInMemory(node, "b"), BusOptions.defaults());
+        MessageBus plain =
+            MessageBus.open(node, Broker.openInMemory(node, "b"), BusOptions.defaults());
         MessageBus bus = new TracedBus(plain, "kafka", traces.api())) {
       CompletableFuture<?> published = bus.publish("nowhere", Message.of("1"));
       assertThatThrownBy(() -> await(published)).isNotNull();
@@ -151,7 +154,8 @@ class TracingTest {
     OpenTelemetry baggage =
         OpenTelemetry.propagating(ContextPropagators.create(W3CBaggagePropagator.getInstance()));
     try (Environment node = node(A);
-        MessageBus plain = MessageBus.open(node, Broker.openInMemory(node, "b"), BusOptions.defaults());
+        MessageBus plain =
+            MessageBus.open(node, Broker.openInMemory(node, "b"), BusOptions.defaults());
         MessageBus bus = new TracedBus(plain, baggage)) {
       await(bus.create("orders", TopicOptions.of(TopicKind.DURABLE)));
       List<Integer> headers = new CopyOnWriteArrayList<>();
@@ -177,7 +181,8 @@ class TracingTest {
   @Test
   void without_a_tracer_a_message_stays_as_it_is() throws Exception {
     try (Environment node = node(A);
-        MessageBus plain = MessageBus.open(node, Broker.openInMemory(node, "b"), BusOptions.defaults());
+        MessageBus plain =
+            MessageBus.open(node, Broker.openInMemory(node, "b"), BusOptions.defaults());
         MessageBus bus = new TracedBus(plain, OpenTelemetry.noop())) {
       await(bus.create("models", TopicOptions.of(TopicKind.MEMORY)));
       CompletableFuture<SortedMap<String, String>> headers = new CompletableFuture<>();

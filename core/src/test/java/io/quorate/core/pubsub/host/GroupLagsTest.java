@@ -34,7 +34,8 @@ class GroupLagsTest {
   void the_lag_of_each_group_is_a_gauge_as_long_as_there_is_the_group() throws IOException {
     try (Simulation sim = Simulation.seeded(1)) {
       Environment node = sim.<Environment>node(NodeId.of("a"), env -> env).environment();
-      MessageBus bus = MessageBus.open(node, Broker.openInMemory(node, "main"), BusOptions.defaults());
+      MessageBus bus =
+          MessageBus.open(node, Broker.openInMemory(node, "main"), BusOptions.defaults());
       sim.await(bus.create("t", TopicOptions.of(TopicKind.DURABLE)), LIMIT);
       sim.await(bus.createGroup("t", "g", StartPosition.EARLIEST), LIMIT);
       sim.await(bus.publish("t", Message.of("1")), LIMIT);
