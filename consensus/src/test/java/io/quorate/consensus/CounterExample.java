@@ -26,6 +26,6 @@ final class CounterExample implements StateMachine<Long, Long> {
         .withDataDirectory(Path.of(directory)).withListen(cluster.get(id))
         .withPeers(List.copyOf(cluster.values())));
     return Raft.open(env).group("counter").members(cluster.keySet())
-        .start(new CounterExample(), Codec.LONG, Codec.LONG);
+        .open(new CounterExample(), Codec.LONG, Codec.LONG);
   }
 }

@@ -121,7 +121,7 @@ final class FailoverProcess {
     node =
         raft.group("counter")
             .members(cluster.keySet())
-            .start(new CounterExample(), Codec.LONG, Codec.LONG);
+            .open(new CounterExample(), Codec.LONG, Codec.LONG);
     return "opened";
   }
 

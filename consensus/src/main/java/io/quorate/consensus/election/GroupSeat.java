@@ -51,7 +51,7 @@ final class GroupSeat implements Seat {
     GroupSeat seat =
         new GroupSeat(
             raft.self(),
-            raft.group(name).members(members).start(machine, Codec.BYTES, Codec.BYTES),
+            raft.group(name).members(members).open(machine, Codec.BYTES, Codec.BYTES),
             machine,
             lease);
     machine.replica().follow(seat::changed);

@@ -23,7 +23,7 @@ import java.util.concurrent.CompletableFuture;
  * Raft raft = Raft.open(environment);
  * RaftNode<Long, Long, Counter> counter = raft.group("counter")
  *     .members(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"))
- *     .start(new Counter(), Codec.LONG, Codec.LONG);
+ *     .open(new Counter(), Codec.LONG, Codec.LONG);
  * CompletableFuture<Long> sum = counter.submit(5L);
  * CompletableFuture<Long> value = counter.read(Counter::value, Read.LINEARIZABLE);
  * }</pre>
@@ -103,7 +103,7 @@ public final class Raft implements AutoCloseable {
     return host.self();
   }
 
-  /** The node's door to the world. */
+  /** The environment of this node. */
   public Environment environment() {
     return host.environment();
   }
@@ -160,12 +160,13 @@ public final class Raft implements AutoCloseable {
     }
 
     /**
-     * Starts to take part; returns at once, recovery goes on by itself.
+     * Opens this node's replica of the group. Returns at once; recovery continues in the
+     * background.
      *
      * @param machine this node's replica, in the state that every group begins with
      * @throws IllegalStateException if this node takes part already, or is closed
      */
-    public <C, R, M extends StateMachine<C, R>> RaftNode<C, R, M> start(
+    public <C, R, M extends StateMachine<C, R>> RaftNode<C, R, M> open(
         M machine, Codec<C> commands, Codec<R> results) {
       Group<C, R> group =
           new Group<>(
@@ -177,6 +178,17 @@ public final class Raft implements AutoCloseable {
               Objects.requireNonNull(commands, "commands"),
               Objects.requireNonNull(results, "results"));
       return new RaftNode<>(host, host.start(group), machine);
+    }
+
+    /**
+     * The former name of {@link #open}.
+     *
+     * @deprecated use {@link #open}
+     */
+    @Deprecated
+    public <C, R, M extends StateMachine<C, R>> RaftNode<C, R, M> start(
+        M machine, Codec<C> commands, Codec<R> results) {
+      return open(machine, commands, results);
     }
   }
 }

@@ -82,7 +82,7 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
             : Optional.empty();
     StoreMachine machine = new StoreMachine(WATCH_BYTES, executor);
     var node =
-        raft.group(name).members(members).start(machine, StoreCommand.CODEC, StoreResult.CODEC);
+        raft.group(name).members(members).open(machine, StoreCommand.CODEC, StoreResult.CODEC);
     StoreMember member = new StoreMember(NodeHost.idOf(name), node, machine).begin();
     return new ConsistentStore<>(
         new LocalAccess(node, machine, member, isQuick(keys) && isQuick(values)), keys, values);

@@ -95,7 +95,7 @@ public final class ReplicatedTopics extends TopicsBus {
     RaftNode<TopicCommand, TopicResult, TopicMachine> node =
         raft.group(name)
             .members(members)
-            .start(machine, TopicCommand.CODEC, TopicResult.CODEC);
+            .open(machine, TopicCommand.CODEC, TopicResult.CODEC);
     opened.complete(node);
     Outbound outbound = Outbound.of(environment, name, options, machine.replica()::submit);
     environment

@@ -190,7 +190,7 @@ class ContainmentTest {
     return Raft.open(environment)
         .group("moody")
         .members(IDS.subList(0, size))
-        .start(machine, codec, Codec.STRING);
+        .open(machine, codec, Codec.STRING);
   }
 
   private RaftNode<String, String, Moody> node(int i) {

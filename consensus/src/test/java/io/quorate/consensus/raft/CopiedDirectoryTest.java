@@ -60,7 +60,7 @@ class CopiedDirectoryTest {
     return Raft.open(environment)
         .group("counter")
         .members(ids)
-        .start(new Counter(), Codec.LONG, Codec.LONG);
+        .open(new Counter(), Codec.LONG, Codec.LONG);
   }
 
   private final Map<NodeId, Storage> storages = new HashMap<>();

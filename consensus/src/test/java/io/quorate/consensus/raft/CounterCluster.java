@@ -48,7 +48,7 @@ final class CounterCluster implements AutoCloseable {
     Raft raft = Raft.open(environment, options);
     return new Service(
         raft,
-        raft.group("counter").members(voters).start(new Counter(), Codec.LONG, Codec.LONG));
+        raft.group("counter").members(voters).open(new Counter(), Codec.LONG, Codec.LONG));
   }
 
   RaftNode<Long, Long, Counter> counter(int i) {

@@ -124,6 +124,6 @@ class DeletedGroupTest {
         .raft()
         .group("counter")
         .members(members)
-        .start(new Counter(), Codec.LONG, Codec.LONG);
+        .open(new Counter(), Codec.LONG, Codec.LONG);
   }
 }

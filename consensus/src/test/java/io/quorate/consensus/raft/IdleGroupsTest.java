@@ -44,7 +44,7 @@ class IdleGroupsTest {
     for (int group = 0; group < GROUPS; group++) {
       for (Raft raft : rafts) {
         replicas.add(
-            raft.group("g" + group).members(IDS).start(new Counter(), Codec.LONG, Codec.LONG));
+            raft.group("g" + group).members(IDS).open(new Counter(), Codec.LONG, Codec.LONG));
       }
     }
 

@@ -46,7 +46,7 @@ class NoLeaderTest {
     return Raft.open(environment)
         .group("counter")
         .members(voters)
-        .start(new Counter(), Codec.LONG, Codec.LONG);
+        .open(new Counter(), Codec.LONG, Codec.LONG);
   }
 
   private String whyNot(RaftNode<Long, Long, Counter> node) {

@@ -89,7 +89,7 @@ class RaftNodeTest {
           .raft()
           .group("counter")
           .members(cluster.ids)
-          .start(new Counter(), Codec.LONG, Codec.LONG);
+          .open(new Counter(), Codec.LONG, Codec.LONG);
       cluster.simulation.run(Duration.ofSeconds(2));
 
       assertThat(figure(node, "raft_leads")).isEqualTo(1);
@@ -131,7 +131,7 @@ class RaftNodeTest {
             Raft raft = Raft.open(environment);
             raft.group("counter")
                 .members(caller, other)
-                .start(new Counter(), Codec.LONG, Codec.LONG);
+                .open(new Counter(), Codec.LONG, Codec.LONG);
             return raft;
           });
 

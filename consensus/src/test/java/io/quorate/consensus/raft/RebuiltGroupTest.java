@@ -76,7 +76,7 @@ class RebuiltGroupTest {
                 Raft.open(environment)
                     .group("counter")
                     .members(N0)
-                    .start(new Counter(), Codec.LONG, Codec.LONG));
+                    .open(new Counter(), Codec.LONG, Codec.LONG));
     RaftClient<Long, Long> first = client("first");
     RaftClient<Long, Long> second = client("second");
     await(first.submit(1L));
@@ -113,7 +113,7 @@ class RebuiltGroupTest {
                 Raft.open(environment)
                     .group("log")
                     .members(N0)
-                    .start(new Tells(), Codec.LONG, Codec.LONG));
+                    .open(new Tells(), Codec.LONG, Codec.LONG));
     long first = await(server.service().submit(1L));
     assertThat(first).isPositive();
     await(server.service().snapshot());

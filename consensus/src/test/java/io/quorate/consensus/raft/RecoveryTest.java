@@ -229,7 +229,7 @@ class RecoveryTest {
                   Raft.open(environment, OPTIONS)
                       .group("g")
                       .members(NodeId.of("a"))
-                      .start(new Echo(), Codec.BYTES, Codec.BYTES));
+                      .open(new Echo(), Codec.BYTES, Codec.BYTES));
 
       assertThatThrownBy(() -> node.service().submit(new byte[1_025]))
           .isInstanceOf(IllegalArgumentException.class)
@@ -258,7 +258,7 @@ class RecoveryTest {
       Raft.GroupBuilder again =
           cluster.nodes.get(0).service().raft().group("counter").members(cluster.ids);
 
-      assertThatThrownBy(() -> again.start(new Counter(), Codec.LONG, Codec.LONG))
+      assertThatThrownBy(() -> again.open(new Counter(), Codec.LONG, Codec.LONG))
           .isInstanceOf(IllegalStateException.class)
           .hasMessageContaining("counter is already open on node n0");
       assertThat(cluster.add(0, 1)).isEqualTo(2);

@@ -199,7 +199,7 @@ class RepairTest {
               .map(
                   node ->
                       node.service().raft().group("other").members(cluster.ids)
-                          .start(new Counter(), Codec.LONG, Codec.LONG))
+                          .open(new Counter(), Codec.LONG, Codec.LONG))
               .toList();
 
       assertThat(cluster.simulation.await(others.get(0).submit(1L), LIMIT)).isEqualTo(1);

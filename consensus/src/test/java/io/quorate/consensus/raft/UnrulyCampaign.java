@@ -102,7 +102,7 @@ final class UnrulyCampaign {
     RaftNode<String, String, Unruly> node =
         raft.group("unruly")
             .members(ids)
-            .start(
+            .open(
                 new Unruly(environment, () -> group.isStorming() ? accidents : 0),
                 Codec.STRING,
                 RESULTS);

@@ -156,7 +156,7 @@ class ReplicatedTopicsTest {
     return Raft.open(environment)
         .group("topics")
         .members(ids)
-        .start(
+        .open(
             new TopicMachine(new Listeners(), onUnknown, Optional.empty(), false),
             TopicCommand.CODEC,
             TopicResult.CODEC);

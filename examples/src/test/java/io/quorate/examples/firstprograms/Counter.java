@@ -28,7 +28,7 @@ final class Counter implements StateMachine<Long, Long> {
     List<Environment> nodes = Environment.local(Files.createTempDirectory("nodes"), "a", "b", "c");
     var ids = nodes.stream().map(Environment::self).toList();
     var groups = nodes.stream().map(node -> Raft.open(node).group("counter").members(ids));
-    var counters = groups.map(its -> its.start(new Counter(), Codec.LONG, Codec.LONG)).toList();
+    var counters = groups.map(its -> its.open(new Counter(), Codec.LONG, Codec.LONG)).toList();
     System.out.println(counters.get(0).submit(40L).get());
     System.out.println(counters.get(1).submit(2L).get());
     System.out.println(counters.get(2).read(counter -> counter.value, Read.LINEARIZABLE).get());
