@@ -49,6 +49,7 @@ class ArchitectureTest {
   private static final JavaClasses LIBRARIES =
       new ClassFileImporter()
           .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
+          .withImportOption(location -> !location.contains("/testkit/"))
           .importPackages(
               "io.quorate.core",
               "io.quorate.partitioning",
@@ -434,22 +435,26 @@ class ArchitectureTest {
     assertThat(callsOfListeners(classes(Careless.class))).hasSize(1);
   }
 
-  /** Forms that predate the conventions. Do not add to this list. */
+  /** Forms that differ from the conventions. Do not add to this list. */
   private static final List<String> UNCONVENTIONAL =
       List.of(
+          // Released: another superclass would change which catch blocks of programs apply.
           "BadResultException: extend a common exception",
           "BrokenExampleException: extend a common exception",
-          "Broker.listen: listen",
-          "LocalStore.onFailure: listen",
           "MalformedException: extend a common exception",
+          "TimedOutException: extend a common exception",
+          "TrainingException: extend a common exception",
+          // Only for tests: they stand for a failed assertion and for failures of user code.
           "Planned: extend a common exception",
           "PlannedError: extend a common exception",
           "SimulationFailure: extend a common exception",
+          // Callbacks of a component's one owner, not subscriptions.
+          "Broker.listen: listen",
+          "LocalStore.onFailure: listen",
           "SplitRouter.onWorse: listen",
-          "StoreWatch.begun: ready",
-          "TimedOutException: extend a common exception",
-          "TrainingException: extend a common exception",
-          "WriteAheadLog.listen: listen");
+          "WriteAheadLog.listen: listen",
+          // Returns an index as well; ready() exists beside it.
+          "StoreWatch.begun: ready");
 
   @Test
   void public_types_follow_the_conventions_of_the_guide() throws IOException {
@@ -467,6 +472,45 @@ class ArchitectureTest {
   @Test
   void packages_depend_on_each_other_only_if_one_implements_the_other() {
     assertThat(Conventions.mutualPackages(LIBRARIES)).isEmpty();
+  }
+
+  /** Classes of API packages whose instances use the implementation. Do not add to this list. */
+  private static final List<String> IMPLEMENTATION_USERS =
+      List.of(
+          // Released classes that wrap their implementation; they cannot become interfaces.
+          "BrokerCore",
+          "BrokerHost",
+          "BrokerSnapshot",
+          "MasterBuilder",
+          "ParameterReader",
+          "ParameterStore",
+          "Raft",
+          "RaftClient",
+          "RaftNode",
+          "RowKeys",
+          "Rows",
+          "TrainingMaster",
+          "TrainingWorker",
+          "WorkerBuilder",
+          // Released types with methods that delegate to the implementation.
+          "Applied",
+          "GradientCodec",
+          "RaftStatus",
+          "RateSchedule",
+          // Package-private parts that need package-private members or extend a sealed type.
+          "ElasticThreads",
+          "MessageCodec",
+          "PartitionerPlacement",
+          "RealEnvironment",
+          "RowAdagrad",
+          "RowAdam",
+          "RowSgd",
+          "RowStages");
+
+  @Test
+  void only_static_factories_point_from_an_api_package_to_its_implementation() throws IOException {
+    assertThat(Conventions.implementationUsers(LIBRARIES, Conventions.apiPackages()))
+        .containsExactlyInAnyOrderElementsOf(IMPLEMENTATION_USERS);
   }
 
   @Test

@@ -1,6 +1,8 @@
 package io.quorate.examples;
 
 import com.tngtech.archunit.core.domain.JavaClass;
+import com.tngtech.archunit.core.domain.JavaCodeUnit;
+import com.tngtech.archunit.core.domain.JavaMember;
 import com.tngtech.archunit.core.domain.JavaMethod;
 import com.tngtech.archunit.core.domain.JavaModifier;
 import io.quorate.core.OperationException;
@@ -10,6 +12,7 @@ import io.quorate.resilience.RejectedException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
@@ -19,6 +22,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** Finds deviations from the conventions of the API, which {@code GUIDE.md} states. */
 final class Conventions {
@@ -33,14 +37,20 @@ final class Conventions {
 
   private Conventions() {}
 
-  /** The public types of the packages that the modules export to applications. */
-  static List<JavaClass> exported(Collection<JavaClass> classes) throws IOException {
+  /** The packages that the modules export to applications. */
+  static Set<String> apiPackages() throws IOException {
     Set<String> packages = new TreeSet<>();
     for (String module :
         List.of("core", "partitioning", "resilience", "consensus", "replication")) {
       String text = Files.readString(Path.of("..", module, "src/main/java/module-info.java"));
       EXPORT.matcher(text).results().forEach(export -> packages.add(export.group(1)));
     }
+    return packages;
+  }
+
+  /** The public types of the API packages. */
+  static List<JavaClass> exported(Collection<JavaClass> classes) throws IOException {
+    Set<String> packages = apiPackages();
     return classes.stream()
         .filter(type -> packages.contains(type.getPackageName()) && isPublic(type))
         .toList();
@@ -79,11 +89,15 @@ final class Conventions {
     boolean isStatic = method.getModifiers().contains(JavaModifier.STATIC);
     boolean takesListener =
         parameters.stream().anyMatch(type -> type.getName().matches(".*(Consumer|Listener)"));
-    if (isStatic
-        && method.getReturnType().getAllInvolvedRawTypes().stream()
-            .anyMatch(type -> type.isAssignableTo(AutoCloseable.class))
-        && parameters.stream().anyMatch(type -> type.getSimpleName().matches("Environment|Raft"))
-        && !name.matches("open.*|remote")) {
+    boolean createsCloseable =
+        method.getReturnType().getAllInvolvedRawTypes().stream()
+            .anyMatch(type -> type.isAssignableTo(AutoCloseable.class));
+    boolean isOnNode =
+        parameters.stream()
+            .anyMatch(type -> type.getSimpleName().matches("Environment|Raft|ConsistentStore"));
+    boolean endsBuilder =
+        method.getOwner().getSimpleName().endsWith("Builder") && !name.equals("build");
+    if (createsCloseable && (isStatic ? isOnNode : endsBuilder) && !name.matches("open.*|remote")) {
       return Optional.of("open");
     }
     if (isFuture && name.matches("opened|started|joined|begun|connected|await(Ready|Start).*")) {
@@ -106,8 +120,8 @@ final class Conventions {
         : Optional.empty();
   }
 
-  /** Pairs of packages that depend on each other, unless one of them is below the other. */
-  static Set<String> mutualPackages(Collection<JavaClass> classes) {
+  /** Pairs of a package and a package that it depends on. */
+  private static Set<List<String>> uses(Collection<JavaClass> classes) {
     Set<List<String>> uses = new HashSet<>();
     for (JavaClass type : classes) {
       type.getDirectDependenciesFromSelf()
@@ -115,6 +129,45 @@ final class Conventions {
               use ->
                   uses.add(List.of(type.getPackageName(), use.getTargetClass().getPackageName())));
     }
+    return uses;
+  }
+
+  /**
+   * The top-level classes of API packages that use an implementation package outside static code.
+   * An implementation package is not part of the API, and depends on the API package in turn.
+   */
+  static Set<String> implementationUsers(Collection<JavaClass> classes, Set<String> api) {
+    Set<List<String>> uses = uses(classes);
+    Set<String> found = new TreeSet<>();
+    for (JavaClass type : classes) {
+      String own = type.getPackageName();
+      if (api.contains(own)
+          && usedByInstances(type)
+              .map(JavaClass::getPackageName)
+              .anyMatch(other -> !api.contains(other) && uses.contains(List.of(other, own)))) {
+        found.add(type.getName().substring(own.length() + 1).replaceAll("\\$.*", ""));
+      }
+    }
+    return found;
+  }
+
+  private static Stream<JavaClass> usedByInstances(JavaClass type) {
+    List<JavaClass> used = new ArrayList<>(type.getRawInterfaces());
+    type.getRawSuperclass().ifPresent(used::add);
+    for (JavaMember member : type.getMembers()) {
+      if (!member.getModifiers().contains(JavaModifier.STATIC)) {
+        used.addAll(member.getAllInvolvedRawTypes());
+        if (member instanceof JavaCodeUnit code) {
+          code.getAccessesFromSelf().forEach(access -> used.add(access.getTargetOwner()));
+        }
+      }
+    }
+    return used.stream();
+  }
+
+  /** Pairs of packages that depend on each other, unless one of them is below the other. */
+  static Set<String> mutualPackages(Collection<JavaClass> classes) {
+    Set<List<String>> uses = uses(classes);
     Set<String> found = new TreeSet<>();
     for (List<String> use : uses) {
       String from = use.get(0);
