@@ -54,7 +54,7 @@ class BrokenWorkerTest {
               .parameters(SimulatedJob.PARAMETERS)
               .master(SimulatedJob.MASTER)
               .parallelism(2)
-              .start();
+              .open();
         });
   }
 
