@@ -40,7 +40,8 @@ import org.slf4j.LoggerFactory;
  *
  * <pre>{@code
  * MessageBus bus =
- *     KafkaBus.open(environment, new KafkaClients(admin, producer, consumers), KafkaBusOptions.of("shop"));
+ *     KafkaBus.open(
+ *         environment, new KafkaClients(admin, producer, consumers), KafkaBusOptions.of("shop"));
  * bus.create("model.updated", KafkaBus.topicOptions());
  * }</pre>
  *

@@ -9,7 +9,7 @@ import java.util.function.IntFunction;
 /**
  * Finds work that takes suspiciously long, for an idle worker to do as well.
  *
- * @see Speculation
+ * @see io.quorate.replication.training.Speculation
  */
 final class Stragglers {
   /** Computations of one shard at a time. */
