@@ -11,12 +11,13 @@ import io.quorate.resilience.serving.Tensor;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.stream.IntStream;
 
 /** A trained network that computes the rows of several requests together. */
 final class ServedNetwork implements Model<Tensor, Tensor> {
   private final Lane lane;
 
-  /** The shape of inputs. The first dimension counts rows and is not compared. */
+  /** The shape of inputs. The first dimension, and those of -1, may have any size. */
   private final long[] shape;
 
   ServedNetwork(Lane lane, Shape input) {
@@ -28,7 +29,7 @@ final class ServedNetwork implements Model<Tensor, Tensor> {
   public void check(Tensor input) {
     long[] own = input.shape();
     if (own.length != shape.length
-        || !Arrays.equals(own, 1, own.length, shape, 1, shape.length)
+        || IntStream.range(1, own.length).anyMatch(i -> shape[i] >= 0 && shape[i] != own[i])
         || !isNumeric(input.values())) {
       throw new IllegalArgumentException(
           "input must be an array of float, double, int or long of the shape "

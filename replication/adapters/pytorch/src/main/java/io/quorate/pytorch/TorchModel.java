@@ -17,6 +17,7 @@ import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.Tensor;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.Collection;
@@ -35,6 +36,8 @@ import java.util.stream.IntStream;
  * @param <B> a batch, as the {@link io.quorate.replication.training.BatchSource} creates it
  */
 public final class TorchModel<B> implements AutoCloseable {
+  private static final int TRIAL_LENGTH = 32;
+
   private final Shape input;
   private final Objective<B> objective;
   private final Lanes lanes;
@@ -57,7 +60,8 @@ public final class TorchModel<B> implements AutoCloseable {
    *
    * @param network creates a new block in each call, always with the same layers
    * @param input the shape of a batch, for example {@code new Shape(32, 1, 28, 28)}; the first
-   *     dimension counts examples, and other batches may have another number of them
+   *     dimension counts examples, and other batches may have another number of them. Give -1 for a
+   *     dimension whose size varies, such as the length of a text
    * @param objective computes the loss
    * @throws IllegalArgumentException if the network has no parameters to train
    */
@@ -159,7 +163,11 @@ public final class TorchModel<B> implements AutoCloseable {
   /** A shape for trials. Batch normalisation needs two examples, and -1 stands for any number. */
   private static Shape sample(Shape input) {
     Objects.requireNonNull(input, "input");
-    return new Shape(Math.max(2, input.get(0))).addAll(input.slice(1));
+    long[] sizes = input.getShape().clone();
+    for (int i = 0; i < sizes.length; i++) {
+      sizes[i] = i == 0 ? Math.max(2, sizes[i]) : sizes[i] < 0 ? TRIAL_LENGTH : sizes[i];
+    }
+    return new Shape(sizes);
   }
 
   /** Scripts that read tokens refuse other numbers than integers. */
@@ -206,6 +214,11 @@ public final class TorchModel<B> implements AutoCloseable {
     return batch instanceof Collection<?> examples && examples.isEmpty();
   }
 
+  private TorchLoss loss(Network network, B batch, NDManager arrays) {
+    return Objects.requireNonNull(
+        objective.of(network, batch, arrays), "the objective returned null instead of a loss");
+  }
+
   private Loss compute(float[] parameters, B batch, float[] sum, StepContext context) {
     if (isEmpty(batch)) {
       return Loss.NONE;
@@ -217,8 +230,7 @@ public final class TorchModel<B> implements AutoCloseable {
           true,
           (network, arrays) -> {
             long seed = context.random().nextLong();
-            TorchLoss loss =
-                randomness.compute(seed, arrays, () -> objective.of(network, batch, arrays));
+            TorchLoss loss = randomness.compute(seed, arrays, () -> loss(network, batch, arrays));
             if (context.cancelled().getAsBoolean()) {
               throw new CancellationException("the gradient is no longer needed");
             }
@@ -276,7 +288,11 @@ public final class TorchModel<B> implements AutoCloseable {
    */
   public void save(float[] parameters, List<B> calibration, Path file) throws IOException {
     try (Lane lane = trained(parameters, calibration)) {
-      Path directory = Files.createTempDirectory(file.toAbsolutePath().getParent(), ".model");
+      Path parent = file.toAbsolutePath().getParent();
+      if (!Files.isDirectory(parent)) {
+        throw new NoSuchFileException(file.toString(), null, "its directory does not exist");
+      }
+      Path directory = Files.createTempDirectory(parent, ".model");
       Path written = directory.resolve("model");
       try {
         lanes.source().write(lane.block(), written);
@@ -304,7 +320,7 @@ public final class TorchModel<B> implements AutoCloseable {
                   true,
                   (network, arrays) ->
                       randomness.compute(
-                          index, arrays, () -> objective.of(network, batches.get(index), arrays))));
+                          index, arrays, () -> loss(network, batches.get(index), arrays))));
       return lane;
     } catch (RuntimeException | Error e) {
       lane.close();

@@ -136,6 +136,29 @@ class ServingTest {
   }
 
   @Test
+  void a_dimension_of_minus_one_has_any_length() {
+    try (TorchModel<float[][]> model =
+            TorchModel.of(
+                () -> Linear.builder().setUnits(1).build(),
+                new Shape(-1, -1, 2),
+                (applied, rows, arrays) ->
+                    new TorchLoss(applied.apply(arrays.create(rows)).sum(), rows.length));
+        Model<Tensor, Tensor> served = model.open(model.initial(1), List.of())) {
+      List<Tensor> texts =
+          List.of(Tensor.of(new float[6], 1, 3, 2), Tensor.of(new float[10], 1, 5, 2));
+
+      texts.forEach(served::check);
+
+      assertThat(served.predict(texts))
+          .extracting(answer -> answer.shape()[1])
+          .containsExactly(3L, 5L);
+      assertThat(model.exactName("v1")).startsWith(model.name("v1"));
+      assertThatThrownBy(() -> served.check(Tensor.of(new float[6], 1, 2, 3)))
+          .hasMessageContaining("[-1, -1, 2]");
+    }
+  }
+
+  @Test
   void layers_that_are_not_trained_count_as_memory_and_integers_are_accepted() {
     Supplier<Block> network =
         () -> {
