@@ -90,7 +90,8 @@ public record TrainingOptions(
    *     least 10 ms
    * @param checkpointEvery steps between two checkpoints; at least 1
    * @param maxFailures with so many failures of one shard's work in one step the job fails; at
-   *     least 1
+   *     least 1. The third attempt waits for 1 s, and each further one twice as long, so 8 attempts
+   *     outlast an outage of a minute
    */
   public record Limits(
       Duration stepTimeout, Duration workerTimeout, int checkpointEvery, int maxFailures) {

@@ -6,6 +6,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.sim.SimNode;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -96,6 +97,25 @@ class BrokenWorkerTest {
       job.finish();
 
       assertThat(calls).hasValueGreaterThan((int) SimulatedJob.STEPS * PLAIN.shards() / 3);
+    }
+  }
+
+  @ParameterizedTest
+  @MethodSource("policies")
+  void eight_attempts_outlast_an_outage_of_a_minute_at_all_workers(TrainingOptions options) {
+    AtomicBoolean down = new AtomicBoolean(true);
+    GradientFunction<List<float[]>> reader =
+        (model, batch, sum, context) ->
+            down.get()
+                ? THROWS.compute(model, batch, sum, context)
+                : SimulatedJob.gradient(model, batch, sum, context);
+    TrainingOptions.Limits patient =
+        new TrainingOptions.Limits(Duration.ofMinutes(10), Duration.ofSeconds(2), 100, 8);
+    try (SimulatedJob job = new SimulatedJob(5, options.withLimits(patient), 3, reader)) {
+      job.sim.run(Duration.ofMinutes(1));
+      down.set(false);
+
+      assertThat(job.finish().steps()).isEqualTo(SimulatedJob.STEPS);
     }
   }
 

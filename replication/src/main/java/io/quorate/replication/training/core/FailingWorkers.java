@@ -15,6 +15,9 @@ import java.util.function.IntPredicate;
  * <p>A suspension lasts until other workers have repeated the failed work, but for at most half of
  * the step time-out, since the others may hang. Each further failure in a row adds a pause that
  * doubles. If all workers are suspended, those with the fewest failures get work.
+ *
+ * <p>If the same work fails again, the cause is probably common to all workers, such as an outage
+ * of the storage. Then no worker gets work for a pause, which doubles too.
  */
 final class FailingWorkers {
   private static final long FIRST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -32,22 +35,32 @@ final class FailingWorkers {
 
     /** A result has arrived after the last suspension; it may yet prove to be unusable. */
     boolean delivered;
-
-    long pauseNanos() {
-      return failures == 1
-          ? 0
-          : Math.min(FIRST_PAUSE_NANOS << Math.min(failures - 2, 16), LONGEST_PAUSE_NANOS);
-    }
   }
 
   private final Map<NodeId, Worker> failing = new TreeMap<>();
   private final long longestNanos;
 
+  /** True from a repeated failure until {@link #resumeNanos}. */
+  private boolean paused;
+
+  private long resumeNanos;
+
   FailingWorkers(Duration stepTimeout) {
     this.longestNanos = stepTimeout.toNanos() / 2;
   }
 
-  void failed(NodeId id, int shard, long nowNanos) {
+  private static long pauseNanos(int failures) {
+    return failures == 1
+        ? 0
+        : Math.min(FIRST_PAUSE_NANOS << Math.min(failures - 2, 16), LONGEST_PAUSE_NANOS);
+  }
+
+  /** The work of {@code shard} has failed at {@code id}, which makes {@code times} in all. */
+  void failed(NodeId id, int shard, int times, long nowNanos) {
+    if (times > 1) {
+      paused = true;
+      resumeNanos = nowNanos + Math.min(pauseNanos(times), longestNanos / 8);
+    }
     Worker worker = failing.computeIfAbsent(id, unused -> new Worker());
     // Several lanes that fail together count once.
     if (!worker.suspended) {
@@ -61,10 +74,11 @@ final class FailingWorkers {
 
   /** Ends the suspensions that are over; {@code unrepeated} tests a shard whose work has failed. */
   void readmit(IntPredicate unrepeated, long nowNanos) {
+    paused = paused && nowNanos - resumeNanos < 0;
     for (Worker worker : failing.values()) {
       long passed = nowNanos - worker.failedNanos;
       if (passed >= longestNanos
-          || (passed >= worker.pauseNanos() && !unrepeated.test(worker.shard))) {
+          || (passed >= pauseNanos(worker.failures) && !unrepeated.test(worker.shard))) {
         worker.suspended = false;
       }
     }
@@ -77,6 +91,9 @@ final class FailingWorkers {
 
   /** Returns whether {@code id}, one of {@code workers}, may get work. */
   boolean admits(NodeId id, int workers) {
+    if (paused) {
+      return false;
+    }
     Worker worker = failing.get(id);
     return worker == null
         || !worker.suspended

@@ -319,10 +319,8 @@ final class FreeRun extends Progress {
 
   private void failed(NodeId worker, int index, String reason, long nowNanos) {
     Shard shard = shards[index];
-    report(new MasterCore.FailedWork(worker, shard.clock, index, reason), nowNanos);
-    if (++shard.failures >= options.limits().maxFailures()) {
-      abort("step " + shard.clock + ", shard " + index + " of worker " + worker + ": " + reason);
-    }
+    survives(
+        new MasterCore.FailedWork(worker, shard.clock, index, reason), ++shard.failures, nowNanos);
   }
 
   @Override

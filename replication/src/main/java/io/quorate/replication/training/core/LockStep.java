@@ -194,20 +194,7 @@ final class LockStep extends Progress {
       return;
     }
     ShardResult bad = spoiled.result();
-    report(
-        new MasterCore.FailedWork(bad.worker(), state.step(), bad.shard(), spoiled.problem()),
-        spoiled.nowNanos());
-    if (isOnceTooOften(bad.shard())) {
-      abort(
-          "step "
-              + state.step()
-              + ", shard "
-              + bad.shard()
-              + " of worker "
-              + bad.worker()
-              + ": "
-              + spoiled.problem());
-    } else {
+    if (survives(bad.worker(), bad.shard(), spoiled.problem(), spoiled.nowNanos())) {
       rollBack(spoiled.nowNanos());
     }
   }
@@ -221,19 +208,8 @@ final class LockStep extends Progress {
 
   @Override
   void fail(NodeId worker, Work work, String reason, long nowNanos) {
-    report(new MasterCore.FailedWork(worker, work.step(), work.shard(), reason), nowNanos);
     board.fail(worker, work);
-    if (isOnceTooOften(work.shard())) {
-      abort(
-          "step "
-              + work.step()
-              + ", shard "
-              + work.shard()
-              + " of worker "
-              + worker
-              + ": "
-              + reason);
-    } else if (options.codec().isStateful()) {
+    if (survives(worker, work.shard(), reason, nowNanos) && options.codec().isStateful()) {
       rollBack(nowNanos);
     }
   }
@@ -243,9 +219,10 @@ final class LockStep extends Progress {
     return !failures.isEmpty();
   }
 
-  private boolean isOnceTooOften(int shard) {
+  private boolean survives(NodeId worker, int shard, String reason, long nowNanos) {
     int[] counts = failures.computeIfAbsent(state.step(), step -> new int[options.shards()]);
-    return ++counts[shard] >= options.limits().maxFailures();
+    return survives(
+        new MasterCore.FailedWork(worker, state.step(), shard, reason), ++counts[shard], nowNanos);
   }
 
   @Override

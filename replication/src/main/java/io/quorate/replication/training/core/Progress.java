@@ -75,10 +75,23 @@ abstract sealed class Progress permits LockStep, FreeRun {
     }
   }
 
-  /** Reports failed work, and suspends its worker. */
-  final void report(MasterCore.FailedWork failed, long nowNanos) {
+  /** Handles work that has failed so many {@code times}; returns false if the job fails too. */
+  final boolean survives(MasterCore.FailedWork failed, int times, long nowNanos) {
     effects.add(failed);
-    failing.failed(failed.worker(), failed.shard(), nowNanos);
+    if (times >= options.limits().maxFailures()) {
+      abort(
+          "step "
+              + failed.step()
+              + ", shard "
+              + failed.shard()
+              + " of worker "
+              + failed.worker()
+              + ": "
+              + failed.reason());
+      return false;
+    }
+    failing.failed(failed.worker(), failed.shard(), times, nowNanos);
+    return true;
   }
 
   /** The number of parameters. */

@@ -169,6 +169,7 @@ class MasterCoreTest {
     for (int i = 0; i < 3; i++) {
       TrainingMessage.Task task = rig.poll(A, 0).orElseThrow();
       rig.ask(A, new TrainingMessage.Failed(task.work(), "no data"));
+      rig.tick(1_000);
     }
 
     assertThat(rig.events(MasterCore.Aborted.class))
