@@ -132,7 +132,11 @@ final class DirectoryStorage implements Storage {
   public List<String> list(String directory) {
     Path path = resolveDirectory(directory);
     try (Stream<Path> entries = Files.list(path)) {
-      return entries.map(entry -> entry.getFileName().toString()).sorted().toList();
+      return entries
+          .map(entry -> entry.getFileName().toString())
+          .filter(StoragePaths::isName)
+          .sorted()
+          .toList();
     } catch (NoSuchFileException e) {
       return List.of();
     } catch (IOException e) {

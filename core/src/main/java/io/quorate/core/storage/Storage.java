@@ -70,7 +70,10 @@ public interface Storage extends AutoCloseable {
   /** Returns whether there is a file or directory at {@code path}. */
   boolean exists(String path);
 
-  /** The names in {@code directory}, sorted; {@code ""} is the root. Empty if it does not exist. */
+  /**
+   * The names in {@code directory}, sorted; {@code ""} is the root. Empty if it does not exist.
+   * Names that no path may have are left out, such as {@code lost+found} and hidden files.
+   */
   List<String> list(String directory);
 
   /** Creates the directory, and those above it, unless they exist; their names are synced. */

@@ -33,7 +33,7 @@ final class StoragePaths {
     return slash < 0 ? "" : path.substring(0, slash);
   }
 
-  private static boolean isName(String name) {
+  static boolean isName(String name) {
     if (name.isEmpty() || name.length() > MAX_NAME_LENGTH || name.charAt(0) == '.') {
       return false;
     }

@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Assumptions;
@@ -118,6 +119,16 @@ class DirectoryStorageTest extends StorageConformance {
               StorageException.class,
               e -> assertThat(e.problem()).isEqualTo(StorageException.Problem.READ_ONLY));
     }
+  }
+
+  @Test
+  void files_of_the_operating_system_and_of_other_programs_are_not_listed() throws IOException {
+    Path root = Files.createDirectory(directory.resolve("volume"));
+    for (String name : List.of("lost+found", ".DS_Store", "._00.wal", "read me.txt", "00.wal")) {
+      Files.createFile(root.resolve(name));
+    }
+
+    assertThat(Storage.directory(root).list("")).containsExactly("00.wal");
   }
 
   @Test
