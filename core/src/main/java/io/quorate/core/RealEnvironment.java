@@ -3,6 +3,7 @@ package io.quorate.core;
 import io.quorate.core.callback.Belongings;
 import io.quorate.core.callback.OpenReplies;
 import io.quorate.core.callback.Uninterrupted;
+import io.quorate.core.callback.Waits;
 import io.quorate.core.peers.PeerFinder;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Datagrams;
@@ -46,6 +47,11 @@ final class RealEnvironment implements Environment {
   private final Belongings belongings = new Belongings();
   private final AtomicBoolean closing = new AtomicBoolean();
   private final AtomicBoolean closed = new AtomicBoolean();
+  private volatile Thread closingThread;
+
+  /** Completes when components and network have closed; the threads of users' code end later. */
+  private final CompletableFuture<Void> disconnected = new CompletableFuture<>();
+
   private final ProcessKeeper keeper = new ProcessKeeper();
 
   /** Completed if the heap is full. That takes no memory, and neither does its effect on the next. */
@@ -248,6 +254,10 @@ final class RealEnvironment implements Environment {
   @Override
   public void close() {
     if (!closing.compareAndSet(false, true)) {
+      // A shutdown hook that returned now would end the process in the middle of the first close.
+      if (!inEventLoop() && Thread.currentThread() != closingThread) {
+        Waits.await(disconnected, 2 * COMPONENTS_NANOS);
+      }
       return;
     }
     long endNanos = clock.monotonicNanos() + COMPONENTS_NANOS;
@@ -262,6 +272,7 @@ final class RealEnvironment implements Environment {
   }
 
   private void close(long endNanos) {
+    closingThread = Thread.currentThread();
     try {
       endComponents(endNanos);
     } finally {
@@ -269,6 +280,7 @@ final class RealEnvironment implements Environment {
       List.<Runnable>of(
               watchdog::close,
               network::close,
+              () -> disconnected.complete(null),
               blocking::close,
               () -> OpenReplies.of(this).close(self()),
               callbacks::close,

@@ -419,6 +419,34 @@ class EnvironmentTest {
   }
 
   @Test
+  void a_second_thread_that_closes_waits_for_the_components() throws InterruptedException {
+    Environment env = Environment.real(OPTIONS);
+    Thread second = new Thread(env::close);
+    CompletableFuture<Thread.State> whileClosing = new CompletableFuture<>();
+    env.onClose(
+        () -> {
+          env.close();
+          second.start();
+          while (second.isAlive() && second.getState() != Thread.State.TIMED_WAITING) {
+            Thread.yield();
+          }
+          whileClosing.complete(second.getState());
+          return whileClosing;
+        });
+
+    env.close();
+    second.join();
+
+    assertThat(whileClosing).isCompletedWithValue(Thread.State.TIMED_WAITING);
+  }
+
+  @Test
+  void an_address_from_a_list_or_a_file_may_have_white_space_around_it() {
+    assertThat(Address.parse(" shop-1:7400\n")).isEqualTo(new Address("shop-1", 7400));
+    assertThat(Address.parse(" [::1]:7400 ")).isEqualTo(new Address("::1", 7400));
+  }
+
+  @Test
   void the_process_runs_until_its_node_closes() throws InterruptedException {
     List<Thread> keepers;
     try (Environment env = Environment.real(OPTIONS)) {

@@ -19,7 +19,7 @@ public record Address(String host, int port) {
   }
 
   /**
-   * Reads {@code host:port} or {@code [ipv6]:port}.
+   * Reads {@code host:port} or {@code [ipv6]:port}; ignores white space around it.
    *
    * @throws IllegalArgumentException if {@code text} has another form
    */
@@ -28,7 +28,7 @@ public record Address(String host, int port) {
     if (colon <= 0) {
       throw new IllegalArgumentException("address must be host:port, was " + Text.quote(text));
     }
-    String host = text.substring(0, colon);
+    String host = text.substring(0, colon).strip();
     if (host.startsWith("[") && host.endsWith("]")) {
       host = host.substring(1, host.length() - 1);
     } else if (host.contains("/")) {
@@ -40,7 +40,7 @@ public record Address(String host, int port) {
     }
     int port;
     try {
-      port = Integer.parseInt(text.substring(colon + 1));
+      port = Integer.parseInt(text.substring(colon + 1).strip());
     } catch (NumberFormatException e) {
       throw new IllegalArgumentException("port must be a number, was " + Text.quote(text), e);
     }
