@@ -9,6 +9,7 @@ import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
 import java.security.PrivateKey;
 import java.security.Signature;
+import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
 import java.security.spec.InvalidKeySpecException;
@@ -47,6 +48,7 @@ final class KeyPairCheck {
       X509Certificate certificate = first(certificates);
       requireSignatures(certificate, certificates);
       warnOfUsage(certificate, certificates);
+      warnOfDates(certificate, certificates);
       String algorithm = certificate.getPublicKey().getAlgorithm();
       Matcher key = KEY.matcher(Files.readString(privateKey, StandardCharsets.ISO_8859_1));
       // Netty reports key files with other contents.
@@ -67,7 +69,10 @@ final class KeyPairCheck {
   static String adviceFor(Path privateKey) {
     try {
       String text = Files.readString(privateKey, StandardCharsets.ISO_8859_1);
-      return text.contains("PRIVATE KEY-----") && !KEY.matcher(text).find()
+      if (KEY.matcher(text).find()) {
+        return " (supported are RSA and EC keys, and certificates in PEM)";
+      }
+      return text.contains("PRIVATE KEY-----")
           ? ", the key must be in PKCS#8 and unencrypted: convert it with"
               + " \"openssl pkcs8 -topk8 -nocrypt\""
           : "";
@@ -124,6 +129,19 @@ final class KeyPairCheck {
               + file
               + " has a key usage without digitalSignature, which every TLS 1.3 handshake needs:"
               + " issue it with digitalSignature");
+    }
+  }
+
+  /** Peers only answer "certificate_unknown". The file may be renewed while the node runs. */
+  private static void warnOfDates(X509Certificate certificate, Path file) {
+    try {
+      certificate.checkValidity();
+    } catch (CertificateException e) {
+      NettyLoops.log.warn(
+          "certificate is not valid now, renew it or check the clock file={} from={} until={}",
+          file,
+          certificate.getNotBefore().toInstant(),
+          certificate.getNotAfter().toInstant());
     }
   }
 

@@ -16,8 +16,8 @@ import java.util.Objects;
  * existing ones go on. Files that cannot be read leave everything as it was, with a warning.
  *
  * @param certificates PEM file: this node's certificate, then those between it and an authority
- * @param privateKey PEM file: the key in PKCS#8, unencrypted; readable by its owner, and its group if
- *     need be, and by nobody else, where the file system has such permissions
+ * @param privateKey PEM file: an RSA or EC key in PKCS#8, unencrypted; readable by its owner, and its
+ *     group if need be, and by nobody else, where the file system has such permissions
  * @param authorities PEM file: the certificates of the authorities, best of one private to the
  *     cluster
  * @param reloadPeriod how often to look whether the files have changed; at least a millisecond
