@@ -16,7 +16,9 @@ import java.util.random.RandomGenerator;
  * <ul>
  *   <li>ALIVE replaces anything of a lower incarnation, and nothing else;
  *   <li>SUSPECT replaces ALIVE of the same or a lower incarnation;
- *   <li>DEAD and LEFT replace ALIVE and SUSPECT of the same or a lower incarnation.
+ *   <li>LEFT replaces ALIVE and SUSPECT of the same or a lower incarnation;
+ *   <li>so does DEAD, once the member has been a suspect here for a while. A node that was cut off
+ *       has declared all others dead, and they need time to refute that when it returns.
  * </ul>
  *
  * <p>So a member that is dead or gone comes back only by its own word, under a higher incarnation.
@@ -159,7 +161,7 @@ final class Roster {
     switch (heard.state()) {
       case ALIVE -> hearAlive(rumor, nowNanos);
       case SUSPECT -> hearSuspect(heard, rumor.accuser(), nowNanos);
-      case DEAD -> hearGone(rumor, MembershipEvent.Kind.DIED, nowNanos);
+      case DEAD -> hearDead(rumor, nowNanos);
       case LEFT -> hearGone(rumor, MembershipEvent.Kind.LEFT, nowNanos);
       default -> throw new AssertionError("unhandled state " + heard.state());
     }
@@ -254,6 +256,24 @@ final class Roster {
     rumors.add(new Rumor(entry.member, accuser));
     if (!wasSuspect) {
       changes.add(new Change(MembershipEvent.Kind.SUSPECTED, entry.member));
+    }
+  }
+
+  private void hearDead(Rumor rumor, long nowNanos) {
+    Member heard = rumor.member();
+    Entry entry = others.get(heard.id());
+    if (entry == null
+        || !entry.member.state().isPresent()
+        || heard.incarnation() < entry.member.incarnation()) {
+      return;
+    }
+    if (entry.member.state() == MemberState.ALIVE
+        || heard.incarnation() > entry.member.incarnation()) {
+      hearSuspect(heard, rumor.accuser(), nowNanos);
+    }
+    entry.suspicion.declaredDead();
+    if (nowNanos - entry.suspicion.deadlineNanos() >= 0) {
+      hearGone(rumor, MembershipEvent.Kind.DIED, nowNanos);
     }
   }
 

@@ -17,6 +17,9 @@ final class Suspicion {
   private final TreeSet<NodeId> accusers = new TreeSet<>();
   private long extraNanos;
 
+  /** The longest time, which shrinks when another member has declared the suspect dead. */
+  private long limitNanos = Long.MAX_VALUE;
+
   /**
    * A suspicion with one accuser.
    *
@@ -40,8 +43,13 @@ final class Suspicion {
     extraNanos += nanos;
   }
 
+  /** Another member has declared the suspect dead: half of the shortest time is enough. */
+  void declaredDead() {
+    limitNanos = minNanos / 2;
+  }
+
   long deadlineNanos() {
-    return beganNanos + extraNanos + timeoutNanos();
+    return beganNanos + extraNanos + Math.min(limitNanos, timeoutNanos());
   }
 
   private long timeoutNanos() {

@@ -316,6 +316,8 @@ class MembershipPitfallsTest {
 
     roster.hear(Rumor.alive(m), 0);
     roster.hear(new Rumor(m.with(MemberState.DEAD), accuser), 0);
+    assertThat(roster.other(m.id()).orElseThrow().state()).isEqualTo(MemberState.SUSPECT);
+    roster.hear(new Rumor(m.with(MemberState.DEAD), accuser), Duration.ofMillis(1_200).toNanos());
     roster.hear(Rumor.alive(m), 0);
     roster.hear(new Rumor(m.with(MemberState.SUSPECT), accuser), 0);
     assertThat(roster.other(m.id()).orElseThrow().state()).isEqualTo(MemberState.DEAD);

@@ -338,6 +338,30 @@ class MembershipSimulationTest {
   }
 
   @Test
+  void a_member_that_returns_after_a_partition_makes_no_healthy_member_dead() {
+    startNodes(8);
+    for (SimNode<Membership> node : nodes.subList(0, 7)) {
+      node.service()
+          .listen(
+              Runnable::run,
+              event -> {
+                if (event.kind() == MembershipEvent.Kind.DIED) {
+                  heard.add(event.member().id().value());
+                }
+              });
+    }
+    sim.network().isolate(nodes.get(7).id());
+    sim.run(Duration.ofMinutes(2));
+    assertThat(nodes.get(7).service().view().present()).hasSize(1);
+
+    sim.network().heal();
+    sim.run(Duration.ofMinutes(1));
+
+    assertThat(heard).containsOnly("n7");
+    nodes.forEach(node -> assertThat(node.service().view().present()).hasSize(8));
+  }
+
+  @Test
   void nonsensical_options_are_refused_by_name() {
     Address bind = new Address("127.0.0.1", 0);
     assertThatThrownBy(() -> MembershipOptions.of("", bind)).hasMessageContaining("cluster");

@@ -245,6 +245,7 @@ class SwimCoreTest {
       assertThat(another.digest()).isNotEqualTo(alive);
     }
     roster.hear(new Rumor(member.with(MemberState.DEAD), NodeId.of("y")), 0);
+    roster.expire(Duration.ofMillis(1_200).toNanos());
     assertThat(roster.digest()).isEqualTo(none);
   }
 
@@ -258,6 +259,7 @@ class SwimCoreTest {
 
     answer(cluster.node(0), cluster.node(1), missedIt.digest())
         .forEach(datagram -> datagram.rumors().forEach(rumor -> missedIt.hear(rumor, 0)));
+    missedIt.expire(Duration.ofMillis(1_200).toNanos());
 
     assertThat(missedIt.other(cluster.node(2).id).orElseThrow().state())
         .isEqualTo(MemberState.DEAD);
