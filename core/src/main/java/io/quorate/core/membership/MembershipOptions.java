@@ -44,11 +44,6 @@ public record MembershipOptions(
       throw new IllegalArgumentException(
           "cluster must be 1 to " + MAX_CLUSTER_LENGTH + " characters, was " + Text.quote(cluster));
     }
-    boolean all = bind.host().equals("0.0.0.0") || bind.host().equals("::");
-    if (all && advertise.isEmpty()) {
-      throw new IllegalArgumentException(
-          "advertise must name the host that other nodes connect to when bind is " + bind);
-    }
     seeds = List.copyOf(seeds);
     metadata = Member.checked(metadata);
     key = key.map(byte[]::clone);
@@ -62,7 +57,7 @@ public record MembershipOptions(
    * Options with the timing of a local network, no seeds, no metadata and no key; beyond this
    * machine they need {@link #withKey}, or {@link #unauthenticated} in so many words.
    *
-   * @param bind one address, not all of them
+   * @param bind one address, or all of them together with {@link #withAdvertise}
    */
   public static MembershipOptions of(String cluster, Address bind) {
     return new MembershipOptions(
@@ -108,6 +103,15 @@ public record MembershipOptions(
   @Override
   public Optional<byte[]> key() {
     return key.map(byte[]::clone);
+  }
+
+  /** Refuses to bind all addresses without naming one of them for the other members. */
+  void requireAdvertised() {
+    boolean all = bind.host().equals("0.0.0.0") || bind.host().equals("::");
+    if (all && advertise.isEmpty()) {
+      throw new IllegalArgumentException(
+          "advertise must name the host that other nodes connect to when bind is " + bind);
+    }
   }
 
   /** Refuses to go beyond this machine without a key, unless told to. */

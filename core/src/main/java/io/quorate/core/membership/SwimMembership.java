@@ -100,6 +100,7 @@ final class SwimMembership implements Membership {
 
   static SwimMembership start(
       Environment environment, MembershipOptions options, Lifeguard lifeguard) {
+    options.requireAdvertised();
     options.requireAuthenticated();
     SwimMembership membership = new SwimMembership(environment, options, lifeguard);
     membership.loop.execute(membership::tick);
@@ -157,7 +158,7 @@ final class SwimMembership implements Membership {
   public void setMetadata(Map<String, String> metadata) {
     SortedMap<String, String> checked = Member.checked(metadata);
     SortedMap<String, String> noted = TransportNote.in(checked, environment.transport());
-    loop.execute(() -> step(new SwimCore.SetMetadata(noted)));
+    executeOrEnd(() -> step(new SwimCore.SetMetadata(noted)));
   }
 
   @Deprecated
@@ -183,6 +184,8 @@ final class SwimMembership implements Membership {
 
   @Override
   public void close() {
+    // Not on the loop, so that the caller can bind the port again.
+    socket.close();
     executeOrEnd(() -> stop(null));
   }
 

@@ -16,6 +16,7 @@ import java.net.InetSocketAddress;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** Datagrams over UDP. What finds no room, on the way out or in, is dropped. Thread-safe. */
@@ -34,6 +35,9 @@ final class UdpDatagrams implements Datagrams {
   private final Set<UdpSocket> open = ConcurrentHashMap.newKeySet();
   private volatile boolean closed;
 
+  /** The socket that was closed last, which may still have its port; null if there is none. */
+  private volatile UdpSocket closedLast;
+
   UdpDatagrams(NettyLoops loops, Background background, Security security) {
     this.loops = loops;
     this.background = background;
@@ -47,6 +51,10 @@ final class UdpDatagrams implements Datagrams {
     }
     InetAddress host = background.resolveNow(local.host());
     security.checkListen(local, host);
+    UdpSocket former = closedLast;
+    if (former != null && former.address.port() == local.port()) {
+      former.awaitRelease();
+    }
     NettyLoop socketLoop = loop instanceof NettyLoop own ? own : loops.next();
     UdpSocket socket = new UdpSocket(socketLoop, loop, receiver);
     ChannelFuture bound =
@@ -168,8 +176,16 @@ final class UdpDatagrams implements Datagrams {
 
     @Override
     public void close() {
-      open.remove(this);
-      channel.close();
+      if (open.remove(this)) {
+        closedLast = this;
+        channel.close();
+      }
+    }
+
+    /** NIO releases the port of a closed channel only in the next turn of its loop. */
+    private void awaitRelease() {
+      channel.closeFuture().awaitUninterruptibly();
+      channel.eventLoop().schedule(() -> {}, 1, TimeUnit.MILLISECONDS).awaitUninterruptibly();
     }
   }
 }

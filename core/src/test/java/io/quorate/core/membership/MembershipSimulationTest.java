@@ -364,9 +364,10 @@ class MembershipSimulationTest {
   @Test
   void nonsensical_options_are_refused_by_name() {
     Address bind = new Address("127.0.0.1", 0);
+    MembershipOptions all = MembershipOptions.of("c", new Address("0.0.0.0", 1));
     assertThatThrownBy(() -> MembershipOptions.of("", bind)).hasMessageContaining("cluster");
-    assertThatThrownBy(() -> MembershipOptions.of("c", new Address("0.0.0.0", 1)))
-        .hasMessageContaining("advertise");
+    assertThatThrownBy(() -> all.requireAdvertised()).hasMessageContaining("advertise");
+    all.withAdvertise("pod-1").requireAdvertised();
     assertThatThrownBy(() -> MembershipOptions.of("c", bind).withKey(new byte[3]))
         .hasMessageContaining("key must be at least 16 bytes, was 3");
     assertThatThrownBy(

@@ -9,6 +9,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -63,10 +64,24 @@ class MembershipUdpTest {
     environments.get(1).close();
     CompletableFuture<Void> left = lost.leave();
     lost.close();
+    lost.setMetadata(Map.of("state", "draining"));
 
     assertThat(left.get(60, TimeUnit.SECONDS)).isNull();
     assertThatThrownBy(() -> lost.ready().get(60, TimeUnit.SECONDS))
         .hasMessageContaining("membership was closed");
+  }
+
+  @Test
+  void a_node_joins_again_on_its_port_right_after_it_has_closed() throws Exception {
+    Address bind = new Address("127.0.0.1", start(0));
+    Membership membership = members.get(0);
+
+    for (int i = 0; i < 50; i++) {
+      membership.close();
+      membership = Membership.join(environments.get(0), MembershipOptions.of("udp", bind));
+    }
+
+    membership.ready().get(60, TimeUnit.SECONDS);
   }
 
   /** Starts one more member with a seed, unless {@code seedPort} is 0; returns its own port. */
