@@ -87,12 +87,17 @@ final class Hosts {
       Call call, int attempts, Throwable noService, CompletableFuture<byte[]> answer) {
     NodeId host = host();
     CompletableFuture<byte[]> request =
-        service.endpoint().request(host, call.payload(), call.timeout());
+        call.timeout().compareTo(StoreService.AT_ONCE) > 0
+            ? service.longRequests().request(host, call.payload(), call.timeout())
+            : service.endpoint().request(host, call.payload(), call.timeout());
     request.whenComplete(
         (bytes, error) -> {
           if (error == null) {
             call.answered().accept(host);
             answer.complete(bytes);
+            return;
+          }
+          if (answer.isCancelled()) {
             return;
           }
           leave(host);
@@ -127,6 +132,11 @@ final class Hosts {
       open = List.copyOf(pending);
     }
     open.forEach(answer -> answer.completeExceptionally(stopped()));
+  }
+
+  /** Returns whether too many requests wait at the present member for another one to wait. */
+  boolean isCrowded() {
+    return service.longRequests().isCrowded(host());
   }
 
   synchronized NodeId host() {

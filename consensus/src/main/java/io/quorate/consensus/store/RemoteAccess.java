@@ -10,14 +10,11 @@ import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.codec.ByteReader;
-import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /** Access to replicas on other nodes, for a process that has none. */
 final class RemoteAccess implements Access {
-  private static final Duration LOG_TIMEOUT = Duration.ofSeconds(2);
-
   private final RaftClient<StoreCommand, StoreResult> client;
   private final Hosts hosts;
   private final KeptValues kept;
@@ -99,7 +96,7 @@ final class RemoteAccess implements Access {
 
   @Override
   public void decline(Turn turn) {
-    hosts.request(turn.request(StoreService.DECLINED, hosts.group()), Turn.TIMEOUT);
+    hosts.request(turn.request(StoreService.DECLINED, hosts.group()), StoreService.AT_ONCE);
   }
 
   @Override
@@ -123,7 +120,9 @@ final class RemoteAccess implements Access {
 
   private CompletableFuture<Long> askLogId() {
     byte[] request = StoreService.header(StoreService.LOG, hosts.group()).toByteArray();
-    return hosts.request(request, LOG_TIMEOUT).thenApply(bytes -> new ByteReader(bytes).varint());
+    return hosts
+        .request(request, StoreService.AT_ONCE)
+        .thenApply(bytes -> new ByteReader(bytes).varint());
   }
 
   @Override

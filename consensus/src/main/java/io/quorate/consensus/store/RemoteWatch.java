@@ -10,15 +10,20 @@ import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.codec.ByteReader;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 
 /**
  * Queries the members of a store for changes, one page after another. A member answers when there
- * are some. Members of earlier releases answer at once, and are polled.
+ * are some. Members of earlier releases answer at once, and are polled; so is a member at which too
+ * many watchers of this process wait already.
  */
 final class RemoteWatch implements Registration {
   /** The interval of queries to a member that is busy with other keys. */
   private static final long PAUSE_NANOS = 20_000_000;
+
+  /** The interval of queries to a member at which too many watchers wait. */
+  private static final long CROWDED_PAUSE_NANOS = 1_000_000_000;
 
   /** A member answers earlier, even if there are no changes. */
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
@@ -36,6 +41,9 @@ final class RemoteWatch implements Registration {
 
   /** The identity of the log to which {@link #next} belongs; -1 if unknown. */
   private long logId = -1;
+
+  /** The latest query; null before the first. */
+  private volatile CompletableFuture<byte[]> query;
 
   private volatile boolean closed;
 
@@ -61,6 +69,10 @@ final class RemoteWatch implements Registration {
   @Override
   public void close() {
     closed = true;
+    CompletableFuture<byte[]> last = query;
+    if (last != null) {
+      last.cancel(false);
+    }
   }
 
   private void ask() {
@@ -68,33 +80,44 @@ final class RemoteWatch implements Registration {
       return;
     }
     NodeId host = hosts.host();
-    hosts
-        .watch(Question.watch(hosts.group(), logId, next, filter), TIMEOUT)
-        .whenCompleteAsync(
-            (bytes, error) -> {
-              if (error == null) {
-                ByteReader in = new ByteReader(bytes);
-                logId = in.varint();
-                told(Question.readChanges(in), host);
-              } else if (Failures.cause(error) instanceof RefusedException) {
-                poll();
-              } else {
-                later();
-              }
-            },
-            client.environment().callbackExecutor());
+    boolean crowded = hosts.isCrowded();
+    CompletableFuture<byte[]> asked =
+        hosts.watch(
+            Question.watch(hosts.group(), logId, next, filter),
+            crowded ? StoreService.AT_ONCE : TIMEOUT);
+    query = asked;
+    if (closed) {
+      asked.cancel(false);
+    }
+    asked.whenCompleteAsync(
+        (bytes, error) -> {
+          if (error == null) {
+            ByteReader in = new ByteReader(bytes);
+            logId = in.varint();
+            told(Question.readChanges(in), host, crowded);
+          } else if (Failures.cause(error) instanceof RefusedException) {
+            poll();
+          } else {
+            later();
+          }
+        },
+        client.environment().callbackExecutor());
   }
 
   /** Runs where users' listeners may block. */
-  private void told(Question.Changes page, NodeId host) {
+  private void told(Question.Changes page, NodeId host, boolean crowded) {
     reader.page(page.gap(), page.changes(), () -> closed);
     next = page.next();
-    if (page.changes().isEmpty() && !page.more()) {
+    if (!page.changes().isEmpty() || page.more()) {
+      ask();
+    } else if (crowded) {
+      later(CROWDED_PAUSE_NANOS);
+    } else {
       // A member that has unknowingly lost its connection to the others would never report a
       // change.
       hosts.leave(host);
+      ask();
     }
-    ask();
   }
 
   /** As {@link #ask}, for members that answer at once, with or without changes. */
@@ -125,8 +148,12 @@ final class RemoteWatch implements Registration {
   }
 
   private void later() {
+    later(PAUSE_NANOS);
+  }
+
+  private void later(long delayNanos) {
     try {
-      loop.schedule(PAUSE_NANOS, this::ask);
+      loop.schedule(delayNanos, this::ask);
     } catch (RejectedExecutionException e) {
       // The environment is closed.
       closed = true;

@@ -225,8 +225,12 @@ final class StoreMember {
     }
     ParkedWatch watch = new ParkedWatch(request, knownLog, fromIndex, filter);
     watches.add(watch);
-    watch.look(false);
-    later((long) (request.remainingNanos() * IDLE_PART), () -> watch.look(true));
+    if (request.remainingNanos() <= StoreService.AT_ONCE.toNanos()) {
+      watch.look(true);
+    } else {
+      watch.look(false);
+      later((long) (request.remainingNanos() * IDLE_PART), () -> watch.look(true));
+    }
   }
 
   /** A request for changes that is answered when there are some. */

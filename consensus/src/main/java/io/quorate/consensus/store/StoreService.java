@@ -8,6 +8,7 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
@@ -30,7 +31,8 @@ import java.util.concurrent.atomic.AtomicLong;
  * n      5: the identity of the log, the changes as in {@link Question}; 6: the identity
  * </pre>
  *
- * <p>Earlier releases have no such service.
+ * <p>A request for changes with at most {@link #AT_ONCE} left is answered at once, even if there
+ * are none. Earlier releases have no such service.
  */
 final class StoreService {
   static final String LOOP = "store";
@@ -40,10 +42,12 @@ final class StoreService {
   static final int DECLINED_PASSED_ON = 4;
   static final int CHANGES = 5;
   static final int LOG = 6;
+  static final Duration AT_ONCE = Duration.ofSeconds(2);
   private static final String SERVICE = "stores";
   private static final int VERSION = 1;
 
   private final Endpoint endpoint;
+  private final LongRequests longRequests;
   private final Map<Long, StoreMember> members = new ConcurrentHashMap<>();
 
   /** Different for all callers of all processes, with high probability. */
@@ -62,6 +66,9 @@ final class StoreService {
                 requested(request);
               }
             });
+    this.longRequests =
+        new LongRequests(
+            endpoint, environment.eventLoop(LOOP), environment.clock()::monotonicNanos);
   }
 
   /** Returns the service of {@code environment}; opens it if necessary. */
@@ -72,6 +79,10 @@ final class StoreService {
   /** The endpoint for requests to members; answers arrive on the loop {@value #LOOP}. */
   Endpoint endpoint() {
     return endpoint;
+  }
+
+  LongRequests longRequests() {
+    return longRequests;
   }
 
   long newCallerId() {
