@@ -5,6 +5,7 @@ import io.quorate.consensus.replica.Ends;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 
 /** Queries a store, and repeats the query until there is an answer. */
 final class Asking {
@@ -17,16 +18,38 @@ final class Asking {
    * @param givenUp whether no caller waits for the result any more
    */
   static CompletableFuture<Long> index(Access access, BooleanSupplier givenUp) {
-    return access
-        .scan(
-            new Access.Range(StoreMachine.lowest(), null, 1),
-            Read.LINEARIZABLE,
-            Access.Stretch::index)
+    return repeated(() -> present(access), givenUp);
+  }
+
+  /** An index, and the identity of its log. */
+  record Position(long index, long logId) {}
+
+  /** As {@link #index}, with the identity of the log. */
+  static CompletableFuture<Position> position(Access access, BooleanSupplier givenUp) {
+    return repeated(() -> presentPosition(access), givenUp);
+  }
+
+  /** Queries the position once. The read comes first: a node that has just started knows no log. */
+  static CompletableFuture<Position> presentPosition(Access access) {
+    return present(access)
+        .thenCompose(
+            index -> access.logId().thenApply(logId -> new Position(index, Math.max(0, logId))));
+  }
+
+  private static CompletableFuture<Long> present(Access access) {
+    return access.scan(
+        new Access.Range(StoreMachine.lowest(), null, 1), Read.LINEARIZABLE, Access.Stretch::index);
+  }
+
+  private static <T> CompletableFuture<T> repeated(
+      Supplier<CompletableFuture<T>> query, BooleanSupplier givenUp) {
+    return query
+        .get()
         .handle(
-            (index, error) ->
+            (answer, error) ->
                 error == null || Ends.isHopeless(error) || givenUp.getAsBoolean()
-                    ? result(index, error)
-                    : index(access, givenUp))
+                    ? result(answer, error)
+                    : repeated(query, givenUp))
         .thenCompose(next -> next);
   }
 
@@ -41,9 +64,9 @@ final class Asking {
             index -> access.timeMillis(index).thenApply(millis -> new LogTime(index, millis)));
   }
 
-  private static CompletableFuture<Long> result(Long index, Throwable error) {
+  private static <T> CompletableFuture<T> result(T answer, Throwable error) {
     return error == null
-        ? CompletableFuture.completedFuture(index)
+        ? CompletableFuture.completedFuture(answer)
         : CompletableFuture.failedFuture(error);
   }
 }

@@ -277,9 +277,11 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
    * The identity of the store's log. It changes when the store is set up again and restored: then
    * indexes and versions begin at 1 again. Programs that remember an index for {@link
    * WatchOptions#from(long)} should remember the identity too, see {@link WatchOptions#inLog}.
+   * Fails as {@link #get} does.
    */
   public CompletableFuture<Long> logId() {
-    return Reply.of(environment(), access.logId().thenApply(id -> Math.max(0, id)));
+    return Reply.of(
+        environment(), Asking.presentPosition(access).thenApply(Asking.Position::logId));
   }
 
   /**

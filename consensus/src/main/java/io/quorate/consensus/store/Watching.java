@@ -42,12 +42,10 @@ final class Watching implements StoreWatch {
       return begin(fromIndex);
     }
     // All changes of another log are new to the watcher, which first receives a gap.
-    Asking.index(access, this::isClosed)
-        .thenCombine(
-            access.logId(),
-            (index, logId) ->
-                fromIndex > index + 1
-                        || knownLog.isPresent() && knownLog.getAsLong() != Math.max(0, logId)
+    Asking.position(access, this::isClosed)
+        .thenApply(
+            now ->
+                fromIndex > now.index() + 1 || knownLog.orElse(now.logId()) != now.logId()
                     ? 0
                     : fromIndex)
         .whenComplete(this::begin);
