@@ -328,14 +328,39 @@ final class Keeping implements Kept, Releasable {
       goOn(ttlNanos / ATTEMPTS_PER_TTL);
     } else if (isKept()
         && found.isPresent()
+        && found.get().version() > version
         && Arrays.equals(found.get().value(), changes.get(0).value())) {
-      // No other process can have written the value, since it has not expired.
-      uncertain = false;
-      version = found.get().version();
-      renew();
+      adopt(found.get().version());
     } else {
       end(false);
     }
+  }
+
+  /**
+   * Continues with {@code found}, unless the key was deleted before that version. The value has not
+   * expired, but an operator may have deleted it, and its successor may be equal.
+   */
+  private void adopt(long found) {
+    CompletableFuture<Boolean> search =
+        DeletionSearch.between(access, changes.get(0).key(), version, found);
+    renewal = () -> search.cancel(false);
+    // A member that does not answer must not cost the lock.
+    later(ttlNanos / ATTEMPTS_PER_TTL, () -> search.complete(false));
+    search.whenComplete(
+        (deleted, cancelled) ->
+            onLoop(
+                () -> {
+                  if (cancelled != null) {
+                    return;
+                  }
+                  if (deleted) {
+                    end(false);
+                  } else {
+                    uncertain = false;
+                    version = found;
+                    renewNow();
+                  }
+                }));
   }
 
   private void goOn(long delayNanos) {

@@ -21,6 +21,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Stores, locks and elections for processes outside the group. */
 class OutsideTest {
@@ -519,6 +521,49 @@ class OutsideTest {
     simulation.run(Duration.ofSeconds(5));
 
     assertThat(await(guest.get("k", Read.LOCAL)).orElseThrow().value()).isEqualTo("new");
+  }
+
+  @Test
+  void a_watch_that_is_resumed_before_the_store_answers_has_no_gap() {
+    startMembers();
+    long seen = await(members.get(0).service().put("k", "1"));
+    long logId = await(members.get(0).service().logId());
+    long missed = await(members.get(0).service().put("k", "2"));
+    members.forEach(SimNode::stop);
+    members.get(0).restart();
+    WatchOptions<String> resumed = WatchOptions.key("k").from(seen + 1).inLog(logId);
+    List<StoreEvent<String, String>> events = new ArrayList<>();
+
+    members.get(0).service().watch(resumed, events::add);
+    guest("g").service().watch(resumed, events::add);
+    simulation.run(Duration.ofSeconds(20));
+    members.get(1).restart();
+    simulation.run(Duration.ofSeconds(10));
+
+    assertThat(events).hasSize(2).containsOnly(new StoreEvent.Put<>("k", "2", missed));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void a_holder_that_missed_a_renewal_tells_its_own_value_from_an_equal_one(boolean replaced) {
+    startMembers();
+    ConsistentStore<String, String> member = members.get(0).service();
+    await(member.ready());
+    Duration ttl = Duration.ofSeconds(60);
+    Kept first = await(guest("g").service().keep("k", "worker", ttl));
+    simulation.run(Duration.ofMillis(19_900));
+    MEMBERS.forEach(id -> simulation.network().clog(id, id("g"), Duration.ofSeconds(7)));
+    simulation.run(Duration.ofSeconds(1));
+
+    Kept last = first;
+    if (replaced) {
+      await(member.delete("k"));
+      last = await(member.keepIfAbsent("k", "worker", ttl, LIMIT)).orElseThrow();
+    }
+    simulation.run(Duration.ofMinutes(2));
+
+    assertThat(last.isKept()).isTrue();
+    assertThat(first.isKept()).isEqualTo(!replaced);
   }
 
   private static DistributedLock lock(ConsistentStore<String, String> store, String owner) {

@@ -1,0 +1,35 @@
+package io.quorate.consensus.store;
+
+import io.quorate.core.Registration;
+import java.util.concurrent.CompletableFuture;
+
+/** Finds out from the recent changes of a store whether a key was deleted between two versions. */
+final class DeletionSearch implements Access.PageReader {
+  private final long laterVersion;
+  private final CompletableFuture<Boolean> deleted = new CompletableFuture<>();
+
+  private DeletionSearch(long laterVersion) {
+    this.laterVersion = laterVersion;
+  }
+
+  /** Completes with false if the changes are no longer known. Cancel it to end the search. */
+  static CompletableFuture<Boolean> between(
+      Access access, byte[] key, long version, long laterVersion) {
+    DeletionSearch search = new DeletionSearch(laterVersion);
+    Registration watch = access.watch(version + 1, new KeyFilter(key, true), search);
+    search.deleted.whenComplete((deleted, error) -> watch.close());
+    return search.deleted;
+  }
+
+  @Override
+  public void gap(long resumeIndex) {
+    deleted.complete(false);
+  }
+
+  @Override
+  public void change(Happening change) {
+    if (change.value() == null || change.index() >= laterVersion) {
+      deleted.complete(change.value() == null);
+    }
+  }
+}
