@@ -58,6 +58,9 @@ public interface Replica<C, R> {
    */
   long fitting(long bytes);
 
+  /** The size of the largest command. */
+  int maxCommandBytes();
+
   /**
    * Calls {@code follower} on {@link #loop} for each change of the status, beginning with the
    * present one.

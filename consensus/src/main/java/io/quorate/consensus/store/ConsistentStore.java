@@ -403,7 +403,9 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
       throw new IllegalArgumentException(
           "ttl must be at least " + MIN_KEPT_MILLIS + " ms, was " + ttl);
     }
-    return put(key, value, millis);
+    Change change = put(key, value, millis);
+    access.kept().requireRenewable(change);
+    return change;
   }
 
   /** The node's door to the world. */

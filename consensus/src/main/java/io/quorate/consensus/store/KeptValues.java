@@ -15,7 +15,11 @@ import java.util.concurrent.CompletableFuture;
  * the store close before it, and still hold their locks. Thread-safe.
  */
 final class KeptValues {
+  /** An upper bound for the numbers in a renewal, and for the prefixes of views. */
+  private static final int OVERHEAD_BYTES = 512;
+
   private final Environment environment;
+  private final int maxCommandBytes;
   private final Set<Keeping> open = Collections.synchronizedSet(new LinkedHashSet<>());
   private final Registration environmentEnd;
 
@@ -23,9 +27,20 @@ final class KeptValues {
   private volatile CompletableFuture<Void> end;
 
   /** Create this after the group or client of the store, which is needed to delete the values. */
-  KeptValues(Environment environment) {
+  KeptValues(Environment environment, int maxCommandBytes) {
+    this.maxCommandBytes = maxCommandBytes;
     this.environment = environment;
     this.environmentEnd = environment.onClose(this::end);
+  }
+
+  /** Rejects a value that is too large: it is written later, when the call has returned. */
+  void requireRenewable(Change change) {
+    long bytes = 2L * change.key().length + change.value().length;
+    int maxBytes = Math.max(maxCommandBytes - OVERHEAD_BYTES, maxCommandBytes / 2);
+    if (bytes > maxBytes) {
+      throw new IllegalArgumentException(
+          "the value and twice its key must have at most " + maxBytes + " bytes, had " + bytes);
+    }
   }
 
   void add(Keeping value) {

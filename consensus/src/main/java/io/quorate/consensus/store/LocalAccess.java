@@ -34,7 +34,7 @@ final class LocalAccess implements Access {
     this.machine = machine;
     this.member = member;
     this.quick = quick;
-    this.kept = new KeptValues(environment());
+    this.kept = new KeptValues(environment(), machine.replica().maxCommandBytes());
   }
 
   @Override

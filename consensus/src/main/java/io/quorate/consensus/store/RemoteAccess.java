@@ -2,6 +2,7 @@ package io.quorate.consensus.store;
 
 import io.quorate.consensus.raft.RaftClient;
 import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.Read;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
@@ -22,7 +23,7 @@ final class RemoteAccess implements Access {
   RemoteAccess(RaftClient<StoreCommand, StoreResult> client, Hosts hosts) {
     this.client = client;
     this.hosts = hosts;
-    this.kept = new KeptValues(environment());
+    this.kept = new KeptValues(environment(), RaftOptions.defaults().maxCommandBytes());
   }
 
   @Override

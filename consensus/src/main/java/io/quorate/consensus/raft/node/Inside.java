@@ -20,6 +20,7 @@ public final class Inside<C, R> implements Replica<C, R> {
   private final String group;
   private final Optional<Storage> files;
   private final Executor writer;
+  private final int maxCommandBytes;
   private final RaftDriver<C, R> driver;
 
   Inside(NodeHost host, String group, RaftDriver<C, R> driver) {
@@ -27,6 +28,7 @@ public final class Inside<C, R> implements Replica<C, R> {
     this.group = group;
     this.files = host.options().durable() ? Optional.of(host.storage()) : Optional.empty();
     this.writer = host.blocking();
+    this.maxCommandBytes = host.options().maxCommandBytes();
     this.driver = driver;
   }
 
@@ -48,6 +50,11 @@ public final class Inside<C, R> implements Replica<C, R> {
   @Override
   public String directory() {
     return SnapshotFiles.directory(group);
+  }
+
+  @Override
+  public int maxCommandBytes() {
+    return maxCommandBytes;
   }
 
   @Override
