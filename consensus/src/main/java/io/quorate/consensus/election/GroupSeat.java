@@ -33,6 +33,9 @@ final class GroupSeat implements Seat {
   private final Listeners<OptionalLong> listeners;
   private OptionalLong told = OptionalLong.empty();
 
+  /** The group closes a moment later. */
+  private volatile boolean closed;
+
   /** True if {@link #look} is scheduled; owned by the group's loop. */
   private boolean looking;
 
@@ -65,6 +68,9 @@ final class GroupSeat implements Seat {
 
   @Override
   public OptionalLong token() {
+    if (closed) {
+      return OptionalLong.empty();
+    }
     if (leaseNanos == 0) {
       RaftStatus now = node.status();
       return now.role() == Role.LEADER ? OptionalLong.of(now.term()) : OptionalLong.empty();
@@ -109,6 +115,7 @@ final class GroupSeat implements Seat {
 
   @Override
   public void close() {
+    closed = true;
     node.close();
   }
 
