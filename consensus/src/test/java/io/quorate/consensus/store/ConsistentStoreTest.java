@@ -1,6 +1,7 @@
 package io.quorate.consensus.store;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftOptions;
@@ -164,6 +165,29 @@ class ConsistentStoreTest {
 
     assertThat(before).isPresent();
     assertThat(await(store(0).get("k"))).isEmpty();
+  }
+
+  @Test
+  void a_value_expires_in_an_idle_store_whose_leader_changes_often() {
+    await(store(0).put("k", "v", Duration.ofMinutes(1)));
+
+    for (int i = 0; i < 12; i++) {
+      simulation.run(Duration.ofSeconds(10));
+      for (int node = 0; node < 3; node++) {
+        store(node).node().resign();
+      }
+    }
+
+    assertThat(await(store(0).get("k"))).isEmpty();
+  }
+
+  @Test
+  void a_kept_value_that_is_too_large_is_refused_by_the_call() {
+    String large = "x".repeat(2 << 20);
+
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> store(0).register("k", large, Duration.ofSeconds(5)))
+        .withMessageContaining("at most 1113600 bytes");
   }
 
   @Test

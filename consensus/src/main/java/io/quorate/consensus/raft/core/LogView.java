@@ -74,7 +74,7 @@ public final class LogView {
     return termAt(lastIndex);
   }
 
-  long lastTimeMillis() {
+  public long lastTimeMillis() {
     return lastIndex == baseIndex ? baseTimeMillis : ring.times[slot(lastIndex)];
   }
 

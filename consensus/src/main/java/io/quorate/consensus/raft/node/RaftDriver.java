@@ -49,6 +49,12 @@ import org.slf4j.LoggerFactory;
 public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>, ReadQueue.Asker {
   private static final Logger log = LoggerFactory.getLogger(RaftDriver.class);
 
+  /** A change of the leader delays a timer by at most this part of the time that is left. */
+  private static final int TIME_STEPS = 4;
+
+  private static final long MIN_STEP_MILLIS = 1_000;
+  private static final long MAX_STEP_MILLIS = 600_000;
+
   public final CompletableFuture<Void> started = new CompletableFuture<>();
   private final NodeHost host;
   private final Group<C, R> group;
@@ -75,6 +81,10 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   private long lastHeardNanos;
   private Optional<NodeId> lastLeader = Optional.empty();
   private boolean stopped;
+
+  /** The log time of this node's last election. */
+  private long electedMillis;
+
   private final BooleanSupplier tick = this::tick;
 
   /** Until then, a group without callers needs no tick. */
@@ -547,7 +557,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
       eligibility.handOverIfDue(core.log().configuration());
     }
     if (core.role() == Role.LEADER) {
-      if (applier.nextDeadlineMillis() <= core.logTimeMillis()) {
+      if (nextEntryMillis() <= core.logTimeMillis()) {
         step(new Input.Propose(List.of(Proposal.noop()), nowNanos()));
       } else if (hasNoWork()) {
         step(new Input.Rest(host.pulse().life(), nowNanos()));
@@ -591,6 +601,21 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
         });
   }
 
+  /**
+   * The log time at which a leader appends an entry for the state machine's next timer. It records
+   * the time on the way too, since the next leader continues with the time of the last entry.
+   */
+  private long nextEntryMillis() {
+    long deadline = applier.nextDeadlineMillis();
+    if (deadline == Long.MAX_VALUE || journal.isFull()) {
+      return deadline;
+    }
+    long last = core.log().lastTimeMillis();
+    // A new leader takes small steps, since leaders may be changing often.
+    long step = Math.min((deadline - last) / TIME_STEPS, last - electedMillis);
+    return Math.min(deadline, last + Math.max(MIN_STEP_MILLIS, Math.min(step, MAX_STEP_MILLIS)));
+  }
+
   /** Returns whether this leader would send only heartbeats. */
   private boolean hasNoWork() {
     return group.mayRest()
@@ -598,13 +623,12 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
         && reads.isIdle()
         && proposals.isIdle()
         && calls.isIdle()
-        && applier.nextDeadlineMillis() - core.logTimeMillis()
-            > options.electionTimeout().toMillis()
+        && nextEntryMillis() - core.logTimeMillis() > options.electionTimeout().toMillis()
         && applier.appliedIndex() == core.commitIndex();
   }
 
   private void noteRest() {
-    if (rest.follow(core, applier.nextDeadlineMillis())) {
+    if (rest.follow(core, nextEntryMillis())) {
       countMemory();
       if (!core.resting()) {
         awake();
@@ -675,6 +699,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
         now.term(),
         now.leader().map(NodeId::value).orElse("none"));
     if (now.role() == Role.LEADER) {
+      electedMillis = core.logTimeMillis();
       board.meters().elected();
     } else {
       proposals.leadershipLost();

@@ -30,7 +30,7 @@ final class Rest {
   /**
    * Follows {@code core}, and returns whether its rest has begun or ended.
    *
-   * @param nextDeadlineMillis the log time of the state machine's next timer
+   * @param nextDeadlineMillis the log time at which the leader has to append an entry
    */
   boolean follow(RaftCore core, long nextDeadlineMillis) {
     if (core.resting() == resting) {
