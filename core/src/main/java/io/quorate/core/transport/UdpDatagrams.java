@@ -24,6 +24,9 @@ final class UdpDatagrams implements Datagrams {
   /** Datagrams that may wait for one receiver; more are dropped. */
   private static final int MAX_WAITING = 4_096;
 
+  /** Attempts to bind the port of a socket that has just been closed, a millisecond apart. */
+  private static final int MAX_REBINDS = 100;
+
   /** By the name that Netty 4.1 knows, too. */
   @SuppressWarnings("deprecation")
   private static final ChannelOption<RecvByteBufAllocator> RECEIVE_BUFFERS =
@@ -51,20 +54,21 @@ final class UdpDatagrams implements Datagrams {
     }
     InetAddress host = background.resolveNow(local.host());
     security.checkListen(local, host);
-    UdpSocket former = closedLast;
-    if (former != null && former.address.port() == local.port()) {
-      former.awaitRelease();
-    }
     NettyLoop socketLoop = loop instanceof NettyLoop own ? own : loops.next();
     UdpSocket socket = new UdpSocket(socketLoop, loop, receiver);
-    ChannelFuture bound =
+    Bootstrap bootstrap =
         new Bootstrap()
             .group(socketLoop.netty())
             .channel(loops.kind().datagram())
             .option(RECEIVE_BUFFERS, new FixedRecvByteBufAllocator(MAX_PAYLOAD_BYTES + 1))
-            .handler(socket.handler())
-            .bind(new InetSocketAddress(host, local.port()))
-            .awaitUninterruptibly();
+            .localAddress(host, local.port());
+    ChannelFuture bound = bootstrap.handler(socket.handler()).bind().awaitUninterruptibly();
+    UdpSocket former = closedLast;
+    boolean wasOurs = former != null && former.address.port() == local.port();
+    for (int i = 0; wasOurs && !bound.isSuccess() && i < MAX_REBINDS; i++) {
+      former.awaitTurn();
+      bound = bootstrap.handler(socket.handler()).bind().awaitUninterruptibly();
+    }
     if (!bound.isSuccess()) {
       Throwable cause = bound.cause();
       throw new IllegalStateException("cannot bind " + local + ": " + cause.getMessage(), cause);
@@ -182,9 +186,8 @@ final class UdpDatagrams implements Datagrams {
       }
     }
 
-    /** NIO releases the port of a closed channel only in the next turn of its loop. */
-    private void awaitRelease() {
-      channel.closeFuture().awaitUninterruptibly();
+    /** NIO releases the port of a closed channel only in a later turn of its loop. */
+    private void awaitTurn() {
       channel.eventLoop().schedule(() -> {}, 1, TimeUnit.MILLISECONDS).awaitUninterruptibly();
     }
   }
