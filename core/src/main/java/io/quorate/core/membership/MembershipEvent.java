@@ -18,7 +18,7 @@ public record MembershipEvent(Kind kind, Member member, View view) {
     SUSPECTED,
     /** It was suspected and has shown that it is alive. */
     REFUTED,
-    /** It did not refute the suspicion in time. */
+    /** It did not refute the suspicion in time, or its environment was closed. */
     DIED,
     /** It said good-bye. */
     LEFT

@@ -267,6 +267,11 @@ final class Roster {
         || heard.incarnation() < entry.member.incarnation()) {
       return;
     }
+    if (rumor.accuser().equals(heard.id())) {
+      // The member has closed.
+      hearGone(rumor, MembershipEvent.Kind.DIED, nowNanos);
+      return;
+    }
     if (entry.member.state() == MemberState.ALIVE
         || heard.incarnation() > entry.member.incarnation()) {
       hearSuspect(heard, rumor.accuser(), nowNanos);

@@ -46,6 +46,9 @@ final class SwimCore {
   /** The user wants to leave. */
   record Leave(long nowNanos) implements Input {}
 
+  /** The node closes now, and may start again soon. */
+  record Close() implements Input {}
+
   /** An action to carry out. */
   sealed interface Effect {}
 
@@ -151,6 +154,8 @@ final class SwimCore {
       roster.renewSelf(set.metadata());
     } else if (input instanceof Leave leave) {
       leave(leave.nowNanos());
+    } else if (input instanceof Close) {
+      close();
     } else {
       throw new AssertionError("unhandled input " + input);
     }
@@ -471,6 +476,23 @@ final class SwimCore {
     goodbyesLeft = wasIn ? GOODBYE_ROUNDS : 0;
     gossipDueNanos = nowNanos;
     roster.sayGoodbye();
+  }
+
+  /**
+   * Declares this member dead in one round of gossip. It does not leave: the others keep contacting
+   * the dead, so it finds them after a restart even without seeds.
+   */
+  private void close() {
+    if (phase == Phase.IN || phase == Phase.LEAVING && goodbyesLeft > 0) {
+      Member self = roster.self();
+      Member last = phase == Phase.IN ? self.with(MemberState.DEAD) : self;
+      Datagram goodbye = datagram(new Message.Gossip(), List.of(new Rumor(last, self.id())));
+      roster
+          .randomPresent(timing.gossipFanout(), Optional.empty(), random)
+          .forEach(member -> effects.add(new Send(member.address(), goodbye)));
+    }
+    phase = Phase.OUT;
+    effects.add(new Departed());
   }
 
   /** Sends {@code message} with as many rumors as fit, the one about {@code about} first. */

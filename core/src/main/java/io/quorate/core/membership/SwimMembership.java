@@ -110,7 +110,7 @@ final class SwimMembership implements Membership {
     Registration closing =
         environment.onClose(
             () -> {
-              membership.close();
+              membership.executeOrEnd(() -> membership.step(new SwimCore.Close()));
               return membership.stopped;
             });
     membership.stopped.whenComplete((nothing, problem) -> closing.close());

@@ -362,6 +362,19 @@ class MembershipSimulationTest {
   }
 
   @Test
+  void a_node_that_closes_is_gone_within_a_second_and_found_again_without_seeds() {
+    startNodes(6);
+
+    nodes.get(0).environment().close();
+    sim.run(Duration.ofSeconds(1));
+    nodes.subList(1, 6).forEach(node -> assertThat(node.service().view().present()).hasSize(5));
+
+    nodes.get(0).restart();
+    sim.run(Duration.ofSeconds(5));
+    nodes.forEach(node -> assertThat(node.service().view().present()).hasSize(6));
+  }
+
+  @Test
   void nonsensical_options_are_refused_by_name() {
     Address bind = new Address("127.0.0.1", 0);
     MembershipOptions all = MembershipOptions.of("c", new Address("0.0.0.0", 1));
