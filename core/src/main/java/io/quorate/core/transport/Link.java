@@ -374,6 +374,9 @@ final class Link {
 
   private void writeMessage(ServiceEndpoint from, byte[] payload, long cost) {
     if (payload.length > connection.peerMaxPayloadBytes()) {
+      shared
+          .warnings()
+          .tooLarge(peer, from.service(), payload.length, connection.peerMaxPayloadBytes());
       lose(cost);
       return;
     }

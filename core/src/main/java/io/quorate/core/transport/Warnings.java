@@ -49,6 +49,18 @@ final class Warnings {
     }
   }
 
+  /** A message was dropped, since {@code peer} takes at most {@code maxBytes}. */
+  void tooLarge(NodeId peer, String service, int bytes, int maxBytes) {
+    if (isDue("large " + peer)) {
+      log.warn(
+          "message dropped, raise maxPayloadBytes on the peer peer={} service={} bytes={} limit={}",
+          peer,
+          service,
+          bytes,
+          maxBytes);
+    }
+  }
+
   /** Connections are refused for want of room. */
   void connectionRefused(String host, String limit) {
     if (isDue(limit + " " + host)) {
