@@ -106,6 +106,9 @@ public final class PeerFinder {
   private Endpoint departing;
   private int attempts;
 
+  /** The index of the configured address that is tried next. */
+  private int nextPlace;
+
   /** True if this node's own entry must be sent to the others again soon. */
   private boolean outdated;
 
@@ -118,6 +121,7 @@ public final class PeerFinder {
     this.places = places;
     this.loop = environment.eventLoop("peers");
     this.random = environment.random("peers");
+    this.nextPlace = places.size() > FEW ? random.nextInt(places.size()) : 0;
     this.self =
         new Whereabouts(
             environment.self(),
@@ -218,7 +222,7 @@ public final class PeerFinder {
   private void look() {
     attempts++;
     readvertise();
-    List<Address> searched = new ArrayList<>(some(places, FEW));
+    List<Address> searched = nextPlaces();
     if (connected.isEmpty()) {
       searched.addAll(some(remembered, FEW));
     }
@@ -236,6 +240,16 @@ public final class PeerFinder {
     long most = connected.isEmpty() ? ALONE_DELAY_NANOS : DELAY_NANOS;
     long delay = Math.min(most, FIRST_DELAY_NANOS << Math.min(attempts, 10));
     next = loop.schedule(delay - random.nextLong(delay / 4), this::look);
+  }
+
+  /** A few of the configured addresses, in turn: a single one that answers is found soon. */
+  private List<Address> nextPlaces() {
+    List<Address> some = new ArrayList<>();
+    for (int i = 0; i < Math.min(FEW, places.size()); i++) {
+      some.add(places.get(nextPlace));
+      nextPlace = (nextPlace + 1) % places.size();
+    }
+    return some;
   }
 
   /** Searches at the initial interval again: a lost node may return and know no other node. */

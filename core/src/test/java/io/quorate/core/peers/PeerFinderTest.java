@@ -201,6 +201,24 @@ class PeerFinderTest {
     }
   }
 
+  @Test
+  void the_only_node_among_twelve_configured_addresses_is_found_within_two_seconds() {
+    List<Address> places = new ArrayList<>(List.of(SimNode.addressOf(A)));
+    for (int i = 0; i < 11; i++) {
+      places.add(SimNode.addressOf(NodeId.of("gone" + i)));
+    }
+    for (int seed = 0; seed < 20; seed++) {
+      try (Simulation sim = Simulation.seeded(seed)) {
+        sim.node(A, environment -> PeerFinder.begin(environment, List.of(), Optional.empty()));
+        SimNode<PeerFinder> node =
+            sim.node(B, environment -> PeerFinder.begin(environment, places, Optional.empty()));
+        sim.run(Duration.ofSeconds(2));
+
+        assertThat(node.service().known()).as("seed " + seed).containsExactly(A);
+      }
+    }
+  }
+
   private static Endpoint listening(
       Environment environment, List<Address> places, List<String> received) {
     PeerFinder.start(environment, places, Optional.empty());
