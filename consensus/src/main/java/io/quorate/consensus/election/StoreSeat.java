@@ -28,6 +28,9 @@ final class StoreSeat implements Seat {
   private static final Duration PATIENCE = Duration.ofMinutes(10);
   private static final long RETRY_NANOS = 100_000_000;
 
+  /** The other candidates have taken over within this time after a resignation. */
+  private static final long RESIGNED_NANOS = 1_000_000_000;
+
   private final ConsistentStore<String, String> store;
   private final String key;
   private final Duration lease;
@@ -206,8 +209,7 @@ final class StoreSeat implements Seat {
       tell();
     }
     resigned.close();
-    // The other candidates have had time to take over by then.
-    later(lease.toNanos());
+    later(Math.min(lease.toNanos(), RESIGNED_NANOS));
     return resigned.lost();
   }
 

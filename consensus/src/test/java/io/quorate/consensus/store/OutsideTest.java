@@ -618,6 +618,22 @@ class OutsideTest {
     assertThat(most[0]).isEqualTo(1);
   }
 
+  @Test
+  void a_leader_that_has_resigned_follows_its_successor_without_waiting_for_a_lease() {
+    startMembers();
+    Duration lease = Duration.ofMinutes(1);
+    LeaderElection first = LeaderElection.among(guest("g").service(), "trainer", lease);
+    simulation.runUntil(first::isLeader, LIMIT);
+    LeaderElection second = LeaderElection.among(guest("h").service(), "trainer", lease);
+    simulation.run(Duration.ofSeconds(1));
+    await(first.resign());
+    simulation.runUntil(second::isLeader, LIMIT);
+
+    second.close();
+
+    simulation.runUntil(first::isLeader, Duration.ofSeconds(2));
+  }
+
   private boolean inOffice(SimNode<LeaderElection> node) {
     return node.isRunning() && node.service().isLeader();
   }
