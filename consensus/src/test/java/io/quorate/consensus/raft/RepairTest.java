@@ -3,6 +3,7 @@ package io.quorate.consensus.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.Environment;
 import io.quorate.core.OperationException;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimDisk;
@@ -217,6 +218,54 @@ class RepairTest {
       cluster.simulation.runUntil(read::isDone, LIMIT);
 
       assertThatThrownBy(read::join).hasCauseInstanceOf(OperationException.class);
+    }
+  }
+
+  @Test
+  void a_repaired_node_that_starts_slowly_wakes_a_resting_group_within_seconds() {
+    try (CounterCluster cluster = new CounterCluster(Simulation.seeded(3), 3, SNAPSHOTS)) {
+      add(cluster, 0, 60);
+      cluster.simulation.run(Duration.ofSeconds(1));
+      int damaged = follower(cluster);
+      SimNode<?> node = cluster.nodes.get(damaged);
+      damageLog(node);
+      node.restart();
+      node.disk().stall(Duration.ofSeconds(2));
+      cluster.simulation.run(Duration.ofSeconds(6));
+
+      assertThat(cluster.read(damaged, Read.LOCAL)).isEqualTo(60);
+      assertThat(cluster.counter(damaged).status().leader()).isPresent();
+    }
+  }
+
+  @Test
+  void a_single_node_that_has_only_its_snapshot_left_names_its_directory_as_the_reason() {
+    try (CounterCluster cluster = new CounterCluster(Simulation.seeded(8), 1, SNAPSHOTS)) {
+      add(cluster, 0, 60);
+      damageLog(cluster.nodes.get(0));
+      cluster.nodes.get(0).restart();
+
+      assertThatThrownBy(() -> cluster.add(0, 1))
+          .hasStackTraceContaining("[n0] have new directories");
+    }
+  }
+
+  @Test
+  void a_file_beside_the_groups_is_no_group() {
+    try (CounterCluster cluster = new CounterCluster(Simulation.seeded(8), 1, REPAIRS)) {
+      add(cluster, 0, 1);
+      SimNode<CounterCluster.Service> node = cluster.nodes.get(0);
+      Environment environment = node.environment();
+      environment
+          .blockingExecutor("operator")
+          .execute(() -> environment.storage().replace("raft/notes.txt", new byte[1]));
+      cluster.simulation.run(Duration.ofSeconds(1));
+      node.stop();
+      node.restart();
+
+      assertThat(cluster.add(0, 1)).isEqualTo(2);
+      assertThat(cluster.simulation.await(node.service().raft().stored(), LIMIT))
+          .containsExactly("counter");
     }
   }
 

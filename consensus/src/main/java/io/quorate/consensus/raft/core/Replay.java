@@ -62,7 +62,9 @@ public final class Replay {
     if (firstIndex > 0) {
       if (mark.index() + 1 < firstIndex) {
         throw new IllegalStateException(
-            "the log begins at " + firstIndex + ", the snapshot ends at " + mark.index());
+            "the log begins at " + firstIndex + ", the snapshot ends at " + mark.index()
+                + "; restore the missing snapshot file or, if other members have the data, start"
+                + " this node with an empty directory");
       }
       boolean joins =
           mark.index() + 1 == firstIndex

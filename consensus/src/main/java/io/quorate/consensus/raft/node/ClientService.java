@@ -171,6 +171,7 @@ public final class ClientService {
       } else if (kind == MEMBERS) {
         MemberRequest.answer(driver, request, in);
       } else if (kind == HOSTS) {
+        driver.askedForMembers(request.from());
         request.respond(roster(driver));
       } else if (kind == FILE) {
         driver.snapshots().sendPart(request, in);

@@ -124,6 +124,7 @@ public final class Contacts {
                 + ": check that they run the group and know the address of "
                 + self
                 + ", and that no other process runs as "
-                + self);
+                + self
+                + "; failed connections are logged");
   }
 }

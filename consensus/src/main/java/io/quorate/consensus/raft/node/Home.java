@@ -2,6 +2,7 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
+import io.quorate.core.storage.StorageException;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedSet;
@@ -45,7 +46,7 @@ public final class Home {
   /** The groups that must get what they had here from the others. */
   SortedSet<String> fetching() {
     SortedSet<String> fetching = new TreeSet<>();
-    for (String group : groups()) {
+    for (String group : names()) {
       if (storage.exists(marker(group))) {
         fetching.add(group);
       }
@@ -105,7 +106,7 @@ public final class Home {
   private int generation() {
     int newest = 1;
     for (String name : storage.list(ROOT)) {
-      if (name.startsWith(LATER_LOGS)) {
+      if (name.startsWith(LATER_LOGS) && name.substring(LATER_LOGS.length()).matches("\\d+")) {
         newest = Math.max(newest, Integer.parseInt(name.substring(LATER_LOGS.length())));
       }
     }
@@ -117,7 +118,21 @@ public final class Home {
    * node.
    */
   List<String> groups() {
+    return names().stream().filter(name -> !isFile(ROOT + "/" + name)).toList();
+  }
+
+  private List<String> names() {
     return storage.list(ROOT).stream().filter(name -> !name.startsWith(LATER_LOGS)).toList();
+  }
+
+  /** Operators leave notes and archives beside the groups. A directory cannot be opened. */
+  private boolean isFile(String path) {
+    try {
+      storage.openToRead(path).close();
+      return true;
+    } catch (StorageException e) {
+      return false;
+    }
   }
 
   private static String marker(String group) {

@@ -487,6 +487,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     core = recovered;
     calmUntilNanos = nowNanos();
     sender.begin(core.member().birth());
+    contacts.heard(core.member().id(), core.member().birth(), nowNanos());
     log.info(
         "raft started group={} term={} lastIndex={}",
         group.name(),
@@ -640,6 +641,18 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   void endRest() {
     if (core.resting()) {
       step(new Input.Wake(false, nowNanos()));
+    }
+  }
+
+  /**
+   * A member asks for the voters while it has no leader. With a new directory it does not campaign,
+   * so a group that rests without it would not notice it otherwise.
+   */
+  void askedForMembers(NodeId from) {
+    if (leads()
+        && core.log().configuration().votes(from)
+        && !core.restingMembers().contains(from)) {
+      endRest();
     }
   }
 
