@@ -124,6 +124,11 @@ public final class Leadership {
         && agreedAge(Replication::contactAge) >= -silenceNanos();
   }
 
+  /** Records the directories of members that have caught up, which must precede a rest. */
+  void admit() {
+    reconfiguration.admit();
+  }
+
   /** Lets the group rest, and returns the members that rest too. */
   SortedSet<NodeId> rest(long life) {
     SortedSet<NodeId> resting = new TreeSet<>();
@@ -164,6 +169,11 @@ public final class Leadership {
       refuse(Refusal.OVERLOADED);
     } else {
       state.out.add(new Accepted(state.log.lastIndex() + 1, state.term));
+      if (readers.isEmpty() && replication.isAnswered()) {
+        // The entries replace the next heartbeat. Their answers wait for the disks, so this happens
+        // only while the disks keep up.
+        beginRound();
+      }
       append(batch);
     }
   }

@@ -126,6 +126,11 @@ public final class RaftCore {
     return resting;
   }
 
+  /** Returns whether this node leads a group that is awake and has no work. */
+  public boolean mayRest() {
+    return leadership != null && !resting && leadership.mayRest();
+  }
+
   /**
    * The time from the last input on in which this node needs no {@link Input.Tick}, unless there is
    * other input. At most one heartbeat interval, and 0 or less during elections.
@@ -242,7 +247,10 @@ public final class RaftCore {
     } else if (input instanceof Input.ForceConfiguration i) {
       force(i.target());
     } else if (input instanceof Input.Rest i) {
-      if (leadership != null && !resting && leadership.mayRest()) {
+      if (mayRest()) {
+        leadership.admit();
+      }
+      if (mayRest()) {
         restingMembers = leadership.rest(i.life());
         resting = true;
         state.log.trim();

@@ -90,6 +90,16 @@ public final class Replication {
     return true;
   }
 
+  /** Returns whether all peers have the whole log and have answered the latest round. */
+  boolean isAnswered() {
+    for (Progress peer : peers.values()) {
+      if (peer.matchIndex != state.log.lastIndex() || peer.ackedRound != rounds.current()) {
+        return false;
+      }
+    }
+    return true;
+  }
+
   /** Makes the silent voters absent, and returns the other peers. */
   List<Progress> restingPeers(long awakeNanos) {
     List<Progress> resting = new ArrayList<>();

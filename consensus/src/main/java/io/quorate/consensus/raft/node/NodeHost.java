@@ -25,12 +25,12 @@ import io.quorate.core.transport.Request;
 import io.quorate.core.wal.DurabilityListener;
 import io.quorate.core.wal.LogicalLog;
 import io.quorate.core.wal.WriteAheadLog;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.SortedMap;
 import java.util.SortedSet;
-import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -72,7 +72,7 @@ public final class NodeHost {
   private final GroupMemory memory;
 
   /** The drivers by group id. Written by the loop. */
-  private final SortedMap<Long, RaftDriver<?, ?>> drivers = new TreeMap<>();
+  private final Map<Long, RaftDriver<?, ?>> drivers = new LinkedHashMap<>();
 
   /** The drivers with an open {@link RaftNode}, by group name. */
   private final ConcurrentMap<String, RaftDriver<?, ?>> running = new ConcurrentHashMap<>();

@@ -363,6 +363,12 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     step(new Input.Receive(new Member(from, birth), message, nowNanos()));
     if (message instanceof Message.Append && from.equals(core.leader().orElse(null))) {
       lastHeardNanos = nowNanos();
+    } else if (message instanceof Message.AppendReply && core.mayRest() && hasNoWork()) {
+      // The next tick would send another heartbeat first.
+      step(new Input.Rest(host.pulse().life(), nowNanos()));
+      if (!stopped) {
+        work();
+      }
     }
   }
 
