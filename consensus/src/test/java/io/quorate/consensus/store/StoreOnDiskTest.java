@@ -11,14 +11,18 @@ import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.DiskOptions;
 import io.quorate.core.sim.SimDisk;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
+import io.quorate.core.sim.SimulationOptions;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -30,7 +34,7 @@ class StoreOnDiskTest {
   private static final Duration LIMIT = Duration.ofMinutes(2);
   private static final String VALUE = "v".repeat(800);
 
-  private final Simulation simulation = Simulation.seeded(5);
+  private Simulation simulation = Simulation.seeded(5);
   private final List<SimNode<ConsistentStore<String, String>>> nodes = new ArrayList<>();
   private boolean onDisk = true;
   private boolean repair;
@@ -120,6 +124,29 @@ class StoreOnDiskTest {
 
     writes.forEach(this::await);
     assertThat(await(store(2).get(key(39)))).isPresent();
+  }
+
+  @Test
+  void a_slow_merge_delays_no_heartbeat() {
+    simulation.close();
+    // Only merges read the disk, and each takes several election time-outs.
+    Duration quick = Duration.ofMillis(1);
+    DiskOptions disk = DiskOptions.defaults().withLatency(Duration.ofMillis(500), quick, quick);
+    simulation = Simulation.of(SimulationOptions.seeded(5).withDisk(disk));
+    start();
+    simulation.run(Duration.ofSeconds(30));
+    long term = store(0).node().status().term();
+    Set<String> runs = new TreeSet<>();
+
+    for (int i = 0; i < 600; i++) {
+      simulation.await(store(0).put(key(i), VALUE + i), Duration.ofSeconds(1));
+      simulation.run(Duration.ofMillis(200));
+      nodes.get(0).disk().paths().stream().filter(path -> path.contains("run-")).forEach(runs::add);
+    }
+
+    runs.removeAll(nodes.get(0).disk().paths());
+    assertThat(runs).as("merged runs").isNotEmpty();
+    assertThat(store(0).node().status().term()).isEqualTo(term);
   }
 
   @Test
