@@ -363,12 +363,17 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     step(new Input.Receive(new Member(from, birth), message, nowNanos()));
     if (message instanceof Message.Append && from.equals(core.leader().orElse(null))) {
       lastHeardNanos = nowNanos();
-    } else if (message instanceof Message.AppendReply && core.mayRest() && hasNoWork()) {
-      // The next tick would send another heartbeat first.
+    } else if (message instanceof Message.AppendReply && core.mayRest()) {
+      restAtOnce();
+    }
+  }
+
+  /** Does not wait for the next tick, which would send another heartbeat first. */
+  private void restAtOnce() {
+    if (!stopped && hasNoWork() && eligibility.obstacle().isEmpty()) {
+      // Before the rest, which this may end.
+      limitMemory();
       step(new Input.Rest(host.pulse().life(), nowNanos()));
-      if (!stopped) {
-        work();
-      }
     }
   }
 
@@ -570,13 +575,17 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
         step(new Input.Rest(host.pulse().life(), nowNanos()));
       }
     }
+    limitMemory();
+    calmUntilNanos = nowNanos() + core.calmNanos();
+  }
+
+  private void limitMemory() {
     snapshots.takeIfDue(snapshots.dueBytes(group.snapshotLogBytes(options.snapshotLogBytes())));
     countMemory();
     if (!host.memory().shortage().isEmpty()) {
       snapshots.compactAgain();
     }
     host.relieveMemory();
-    calmUntilNanos = nowNanos() + core.calmNanos();
   }
 
   void countMemory() {

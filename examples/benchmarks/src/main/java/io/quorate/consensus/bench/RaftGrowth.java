@@ -8,6 +8,7 @@ import io.quorate.core.codec.Codec;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.SplittableRandom;
@@ -15,9 +16,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 
 /**
- * Measures the cost of a write as a strong store grows: {@code RaftGrowth DIRECTORY SECONDS}. One
- * parameter grows at a time; the others stay at 20,000 keys, values of 100 B, three members and one
- * group. All members are in this JVM, so the work of a write grows with their number.
+ * Measures the cost of a write as a strong store grows: {@code RaftGrowth DIRECTORY SECONDS
+ * [GROUPS..]}. One parameter grows at a time; the others stay at 20,000 keys, values of 100 B,
+ * three members and one group. All members are in this JVM, so the work of a write grows with their
+ * number. If numbers of groups are given, only these are measured.
  */
 public final class RaftGrowth {
   private static final int DEPTH = 256;
@@ -38,20 +40,27 @@ public final class RaftGrowth {
     run.measure(3, 1, USUAL_KEYS, USUAL_BYTES);
     System.out.println("| | | puts/s | p50 ms | CPU us a put |");
     System.out.println("| --- | --- | --- | --- | --- |");
-    for (int keys : new int[] {2_000, USUAL_KEYS, 200_000, 2_000_000}) {
-      run.print("keys", keys, run.measure(3, 1, keys, USUAL_BYTES));
+    int[] chosen = Arrays.stream(arguments).skip(2).mapToInt(Integer::parseInt).toArray();
+    if (chosen.length == 0) {
+      run.growOneGroup();
     }
-    for (int bytes : new int[] {USUAL_BYTES, 1_000, 10_000, 100_000}) {
-      run.print("bytes of a value", bytes, run.measure(3, 1, 2_000, bytes));
-    }
-    for (int members : new int[] {1, 3, 5, 7}) {
-      run.print("members", members, run.measure(members, 1, USUAL_KEYS, USUAL_BYTES));
-    }
-    for (int groups : new int[] {1, 10, 100, 1_000}) {
+    for (int groups : chosen.length == 0 ? new int[] {1, 10, 100, 1_000} : chosen) {
       run.print("groups", groups, run.measure(3, groups, USUAL_KEYS, USUAL_BYTES));
     }
     Disk.delete(run.directory);
     System.exit(0);
+  }
+
+  private void growOneGroup() throws Exception {
+    for (int keys : new int[] {2_000, USUAL_KEYS, 200_000, 2_000_000}) {
+      print("keys", keys, measure(3, 1, keys, USUAL_BYTES));
+    }
+    for (int bytes : new int[] {USUAL_BYTES, 1_000, 10_000, 100_000}) {
+      print("bytes of a value", bytes, measure(3, 1, 2_000, bytes));
+    }
+    for (int members : new int[] {1, 3, 5, 7}) {
+      print("members", members, measure(members, 1, USUAL_KEYS, USUAL_BYTES));
+    }
   }
 
   private void print(String what, int size, Load.Outcome outcome) {
@@ -72,10 +81,13 @@ public final class RaftGrowth {
     List<Environment> environments = Environment.local(directory, names);
     List<NodeId> ids = environments.stream().map(Environment::self).toList();
     try {
+      List<List<ConsistentStore<Long, byte[]>>> all =
+          IntStream.range(0, groups).mapToObj(i -> open(environments, ids, "g" + i)).toList();
       List<ConsistentStore<Long, byte[]>> leaders = new ArrayList<>();
-      for (int group = 0; group < groups; group++) {
-        leaders.add(leader(environments, ids, "g" + group));
+      for (List<ConsistentStore<Long, byte[]>> group : all) {
+        group.get(0).put(0L, new byte[1]).get(30, TimeUnit.SECONDS);
       }
+      all.forEach(group -> leaders.add(Mesh.leader(group)));
       SplittableRandom random = new SplittableRandom(1);
       byte[] value = new byte[bytes];
       random.nextBytes(value);
@@ -94,13 +106,12 @@ public final class RaftGrowth {
     }
   }
 
-  private static ConsistentStore<Long, byte[]> leader(
-      List<Environment> environments, List<NodeId> ids, String group) throws Exception {
+  private static List<ConsistentStore<Long, byte[]>> open(
+      List<Environment> environments, List<NodeId> ids, String group) {
     List<ConsistentStore<Long, byte[]>> stores = new ArrayList<>();
     for (Environment environment : environments) {
       stores.add(ConsistentStore.open(Raft.open(environment), group, ids, Codec.LONG, Codec.BYTES));
     }
-    stores.get(0).put(0L, new byte[1]).get(30, TimeUnit.SECONDS);
-    return Mesh.leader(stores);
+    return stores;
   }
 }

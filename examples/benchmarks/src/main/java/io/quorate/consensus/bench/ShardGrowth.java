@@ -4,6 +4,7 @@ import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
@@ -23,25 +24,34 @@ import java.util.stream.IntStream;
 /**
  * Counts the messages and log bytes for a put, and the shards that each node leads, as the cluster
  * of a {@link ShardedStore} grows. On virtual time, so the results do not depend on the machine.
+ *
+ * <p>Puts that arrive together share messages, so each shard gets the same load at all sizes. The
+ * writers are outside the cluster, since a request to the writer's own node is no message.
  */
 public final class ShardGrowth {
   private static final Duration LIMIT = Duration.ofMinutes(5);
-  private static final int PUTS_PER_NODE = 150;
-  private static final long STEP_MILLIS = 20;
-
-  /** The time for all puts and the wait after them. */
-  private static final long SECONDS = PUTS_PER_NODE * STEP_MILLIS / 1_000 + 1;
+  private static final int WRITERS = 3;
+  private static final int PUTS_PER_SHARD_AND_SECOND = 5;
+  private static final int SECONDS = 5;
 
   private final List<NodeId> ids;
   private final Simulation simulation =
       Simulation.of(SimulationOptions.seeded(5).withMaxEvents(Long.MAX_VALUE));
   private final List<SimNode<ShardedStore<Long, String>>> nodes;
+  private final List<SimNode<ShardedStore<Long, String>>> writers;
+  private final Random random = new Random(1);
   private long messages;
+
+  private record Cost(double messages, long logBytes) {}
 
   private ShardGrowth(int size) {
     ids = IntStream.range(0, size).mapToObj(i -> NodeId.of("n" + i)).toList();
     simulation.trace(line -> messages += line.contains(" NETWORK ") ? 1 : 0);
     nodes = ids.stream().map(id -> simulation.node(id, this::open)).toList();
+    writers =
+        IntStream.range(0, WRITERS)
+            .mapToObj(i -> simulation.node(NodeId.of("w" + i), this::open))
+            .toList();
   }
 
   /**
@@ -52,21 +62,25 @@ public final class ShardGrowth {
   public static void main(String[] args) {
     System.out.println(
         "| nodes | shards | led by a node | after a restart of all | messages for a put"
-            + " | log bytes for a put | idle messages a second to a node |");
-    System.out.println("| --- | --- | --- | --- | --- | --- | --- |");
+            + " | log bytes for a put | the same for the first puts"
+            + " | idle messages a second to a node |");
+    System.out.println("| --- | --- | --- | --- | --- | --- | --- | --- |");
     for (String size : args) {
       new ShardGrowth(Integer.parseInt(size)).measure();
     }
   }
 
   private ShardedStore<Long, String> open(Environment environment) {
-    Raft raft = Raft.open(environment);
     List<NodeId> three = ids.subList(0, 3);
     ConsistentStore<String, byte[]> agreed =
         three.contains(environment.self())
-            ? ConsistentStore.open(raft, "agreed", three, Codec.STRING, Codec.BYTES)
+            ? ConsistentStore.open(
+                Raft.open(environment), "agreed", three, Codec.STRING, Codec.BYTES)
             : ConsistentStore.remote(environment, "agreed", three, Codec.STRING, Codec.BYTES);
-    return ShardedStore.open(raft, "store", agreed.item("store"), Codec.LONG, Codec.STRING);
+    AgreedValue<byte[]> layout = agreed.item("store");
+    return ids.contains(environment.self())
+        ? ShardedStore.open(Raft.open(environment), "store", layout, Codec.LONG, Codec.STRING)
+        : ShardedStore.remote(environment, "store", layout, Codec.LONG, Codec.STRING);
   }
 
   private void measure() {
@@ -75,27 +89,25 @@ public final class ShardGrowth {
     simulation.run(Duration.ofMinutes(1));
     String led = led();
     long idle = idleMessages();
-    long bytesBefore = logBytes();
-    double perPut = (double) (messagesOfPuts() - idle) / puts();
-    long bytesPerPut = (logBytes() - bytesBefore) / puts();
+    Cost first = cost(options.shards(), 1, idle);
+    cost(options.shards(), SECONDS, idle);
+    Cost usual = cost(options.shards(), SECONDS, idle);
     nodes.forEach(SimNode::stop);
     nodes.forEach(SimNode::restart);
     simulation.run(Duration.ofMinutes(1));
     System.out.printf(
         Locale.ROOT,
-        "| %d | %,d | %s | %s | %.1f | %d | %,d |%n",
+        "| %d | %,d | %s | %s | %.1f | %d | %.1f, %d | %,d |%n",
         ids.size(),
         options.shards(),
         led,
         led(),
-        perPut,
-        bytesPerPut,
-        idle / SECONDS / ids.size());
+        usual.messages,
+        usual.logBytes,
+        first.messages,
+        first.logBytes,
+        idle / ids.size());
     simulation.close();
-  }
-
-  private int puts() {
-    return PUTS_PER_NODE * ids.size();
   }
 
   private long logBytes() {
@@ -108,24 +120,28 @@ public final class ShardGrowth {
         .sum();
   }
 
+  /** The messages in a second without puts. */
   private long idleMessages() {
     messages = 0;
     simulation.run(Duration.ofSeconds(SECONDS));
-    return messages;
+    return messages / SECONDS;
   }
 
-  /** Puts from all nodes, 50 a second each, and waits for a second. */
-  private long messagesOfPuts() {
+  /** Puts random keys for {@code seconds}, and waits for another second. */
+  private Cost cost(int shards, int seconds, long idle) {
     messages = 0;
-    Random random = new Random(1);
+    long bytesBefore = logBytes();
+    int perSecond = shards * PUTS_PER_SHARD_AND_SECOND;
     List<CompletableFuture<Long>> puts = new ArrayList<>();
-    for (int i = 0; i < PUTS_PER_NODE; i++) {
-      nodes.forEach(node -> puts.add(node.service().put(random.nextLong(), "value")));
-      simulation.run(Duration.ofMillis(STEP_MILLIS));
+    for (int i = 0; i < seconds * perSecond; i++) {
+      puts.add(writers.get(i % WRITERS).service().put(random.nextLong(), "value"));
+      simulation.run(Duration.ofSeconds(1).dividedBy(perSecond));
     }
     simulation.run(Duration.ofSeconds(1));
-    puts.forEach(CompletableFuture::join);
-    return messages;
+    puts.forEach(put -> simulation.await(put, LIMIT));
+    return new Cost(
+        (double) (messages - idle * (seconds + 1)) / puts.size(),
+        (logBytes() - bytesBefore) / puts.size());
   }
 
   /** The smallest and the largest number of shards that a node leads. */
