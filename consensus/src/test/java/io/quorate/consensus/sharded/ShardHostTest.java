@@ -324,6 +324,23 @@ class ShardHostTest {
   }
 
   @Test
+  void values_of_idle_shards_expire_in_time_although_their_leaders_change() {
+    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(1))) {
+      for (int i = 0; i < 20; i++) {
+        three.await(three.store(0).put("k" + i, 1L, Duration.ofSeconds(200)));
+      }
+      three.simulation.run(Duration.ofSeconds(150));
+      three.nodes.forEach(SimNode::crash);
+      three.nodes.forEach(SimNode::restart);
+
+      three.simulation.run(Duration.ofSeconds(49));
+      assertThat(three.await(three.store(0).forEach(item -> {}))).isEqualTo(20);
+      three.simulation.run(Duration.ofSeconds(15));
+      assertThat(three.await(three.store(0).forEach(item -> {}))).isZero();
+    }
+  }
+
+  @Test
   void leaders_are_spread_evenly_a_minute_after_all_nodes_restart() {
     try (ShardCluster cluster = new ShardCluster(7, 4).form(4, options(16, 3))) {
       cluster.nodes.forEach(SimNode::crash);
