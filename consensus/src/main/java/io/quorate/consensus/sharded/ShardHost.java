@@ -316,8 +316,21 @@ final class ShardHost {
       // Each attempt waits for a few seconds, so the next one needs no pause.
       begin(replica, clients.endForming(layout).exceptionally(notYet -> null));
     } else if (!owners.get(0).equals(raft.self())) {
-      begin(replica, node.transferTo(owners.get(0)));
+      transfer(shard, replica, owners.get(0));
     }
+  }
+
+  /** A shard accepts no writes during a transfer, so one to a dead node must not be tried. */
+  private void transfer(int shard, Replica replica, NodeId successor) {
+    begin(
+        replica,
+        members
+            .followsSelf(shard, successor)
+            .thenCompose(
+                follows ->
+                    follows
+                        ? replica.store.node().transferTo(successor)
+                        : CompletableFuture.completedFuture(null)));
   }
 
   /** Changes the members of a shard, unless this node leads enough moves already. */

@@ -3,6 +3,7 @@ package io.quorate.consensus.sharded;
 import io.quorate.consensus.raft.node.ClientService;
 import io.quorate.consensus.raft.node.MemberRequest;
 import io.quorate.consensus.raft.node.NodeHost;
+import io.quorate.consensus.raft.node.Roster;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import java.time.Duration;
@@ -63,6 +64,13 @@ final class ShardMembers {
     return first;
   }
 
+  /** Returns whether {@code node} answers, and knows this node as the leader of {@code shard}. */
+  CompletableFuture<Boolean> followsSelf(int shard, NodeId node) {
+    return roster(shard, node)
+        .thenApply(roster -> roster.leader().equals(Optional.of(environment.self())))
+        .exceptionally(unreachable -> false);
+  }
+
   /** Those of {@code nodes} that have opened their replicas of {@code shard}. */
   CompletableFuture<SortedSet<NodeId>> openedBy(int shard, Collection<NodeId> nodes) {
     SortedSet<NodeId> opened = new ConcurrentSkipListSet<>();
@@ -97,7 +105,9 @@ final class ShardMembers {
             done
                 ? ""
                 : "shards are still moving, and continue to do so"
-                    + (silent.isEmpty() ? "" : "; no answer from " + silent));
+                    + (silent.isEmpty()
+                        ? ""
+                        : "; no answer from " + silent + ": start or remove these nodes"));
   }
 
   private CompletableFuture<Boolean> areCommitted(ShardLayout layout) {
@@ -142,8 +152,12 @@ final class ShardMembers {
 
   /** Asks {@code node} for the voters; fails if it has not opened the shard. */
   private CompletableFuture<SortedSet<NodeId>> request(int shard, NodeId node) {
+    return roster(shard, node).thenApply(Roster::voters);
+  }
+
+  private CompletableFuture<Roster> roster(int shard, NodeId node) {
     return request(node, ClientService.header(ClientService.HOSTS, idOf(shard)).toByteArray())
-        .thenApply(MemberRequest::readIds);
+        .thenApply(Roster::read);
   }
 
   private long idOf(int shard) {

@@ -341,6 +341,19 @@ class ShardHostTest {
   }
 
   @Test
+  void a_dead_node_that_should_lead_shards_does_not_delay_their_writes() {
+    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(1))) {
+      three.nodes.get(2).crash();
+      three.simulation.run(Duration.ofSeconds(5));
+
+      for (int i = 0; i < 700; i++) {
+        three.simulation.await(three.store(0).put("k" + i, 1L), Duration.ofMillis(200));
+        three.simulation.run(Duration.ofMillis(50));
+      }
+    }
+  }
+
+  @Test
   void leaders_are_spread_evenly_a_minute_after_all_nodes_restart() {
     try (ShardCluster cluster = new ShardCluster(7, 4).form(4, options(16, 3))) {
       cluster.nodes.forEach(SimNode::crash);
