@@ -205,11 +205,9 @@ public final class RaftClient<C, R> implements AutoCloseable {
               "no answer within " + options.operationTimeout() + ": " + guest.whyNoLeader()));
       return;
     }
-    NodeId host = guest.host();
+    NodeId host = guest.choose();
     byte[] payload = guest.header(ClientService.QUESTION, host).bytes(query.body()).toByteArray();
-    service
-        .endpoint()
-        .request(host, payload, Duration.ofNanos(Math.min(leftNanos, patienceNanos)))
+    request(host, payload, Duration.ofNanos(Math.min(leftNanos, patienceNanos)))
         .whenComplete(
             (answer, error) -> {
               if (error != null) {
@@ -228,6 +226,19 @@ public final class RaftClient<C, R> implements AutoCloseable {
                 reply.settle(null, e);
               } catch (MalformedException e) {
                 reply.settle(null, new RefusedException("answer of a member is not readable", e));
+              }
+            });
+  }
+
+  private CompletableFuture<byte[]> request(NodeId member, byte[] payload, Duration timeout) {
+    long lateNanos = guest.nowNanos() + options.electionTimeout().toNanos();
+    return service
+        .endpoint()
+        .request(member, payload, timeout)
+        .whenComplete(
+            (answer, error) -> {
+              if (error == null || guest.nowNanos() - lateNanos > 0) {
+                service.noteContact(member, error == null);
               }
             });
   }
@@ -277,6 +288,9 @@ public final class RaftClient<C, R> implements AutoCloseable {
     /** True once this client has sent a command. */
     private boolean writes;
 
+    /** True from a failure until the next answer. */
+    private boolean searching;
+
     private final long tickNanos = options.electionTimeout().toNanos() / TICKS_PER_TIMEOUT;
     private int at;
     private String failure = "";
@@ -293,6 +307,17 @@ public final class RaftClient<C, R> implements AutoCloseable {
       return members.get(at);
     }
 
+    /**
+     * Returns the member for a request. Skips members that other clients have waited for in vain,
+     * unless this client is trying all members itself.
+     */
+    NodeId choose() {
+      for (int i = 0; i < members.size() && !searching && service.isSilent(host()); i++) {
+        at = (at + 1) % members.size();
+      }
+      return host();
+    }
+
     ByteWriter header(int kind, NodeId host) {
       return announcing.contains(host)
           ? ClientService.header(kind, groupId, digest)
@@ -305,6 +330,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
      * @param current whether the answer shows that {@code host} is in contact with a leader
      */
     void answered(NodeId host, boolean current) {
+      searching = false;
       if (!learned || !announcing.contains(host)) {
         refresh(host, current);
       }
@@ -361,10 +387,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
 
     private CompletableFuture<Roster> rosterOf(NodeId member) {
       byte[] request = ClientService.header(ClientService.HOSTS, groupId).toByteArray();
-      return service
-          .endpoint()
-          .request(member, request, options.operationTimeout())
-          .thenApply(Roster::read);
+      return request(member, request, options.operationTimeout()).thenApply(Roster::read);
     }
 
     private void learn(NodeId member, Roster roster, boolean current) {
@@ -399,6 +422,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
     /** Continues with the next member, if {@code host} is still the present one. */
     void failed(NodeId host, Throwable error) {
       failure = NodeHost.operationFailure(error).getMessage();
+      searching = true;
       // The member may have been restarted with an earlier release.
       announcing.remove(host);
       if (host.equals(leader)) {
@@ -435,7 +459,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
 
     @Override
     public Optional<NodeId> leader() {
-      return Optional.of(leader != null ? leader : host());
+      return Optional.of(leader != null && !service.isSilent(leader) ? leader : choose());
     }
 
     @Override
@@ -475,9 +499,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
       }
       ByteWriter out = header(ClientService.COMMANDS, host);
       Forwarding.writeBatch(out, batch);
-      service
-          .endpoint()
-          .request(host, out.toByteArray(), options.electionTimeout().multipliedBy(4))
+      request(host, out.toByteArray(), options.electionTimeout().multipliedBy(4))
           .whenComplete(
               (answer, error) -> {
                 if (error != null) {

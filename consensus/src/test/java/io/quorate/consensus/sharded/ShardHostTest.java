@@ -354,6 +354,28 @@ class ShardHostTest {
   }
 
   @Test
+  void a_client_waits_for_a_silent_node_once_and_not_for_each_of_its_shards() {
+    try (ShardCluster four = new ShardCluster(2, 4).form(4, ShardOptions.forNodes(4))) {
+      ShardedStore<String, Long> client = four.client("client").service();
+      for (int i = 0; i < 200; i++) {
+        four.await(client.put("k" + i, 1L));
+      }
+      four.simulation.run(Duration.ofSeconds(5));
+      four.simulation.network().isolate(four.ids.get(3));
+      four.simulation.run(Duration.ofSeconds(1));
+      long before = four.simulation.nowNanos();
+
+      for (int i = 0; i < 200; i++) {
+        four.await(client.put("k" + i, 2L));
+        four.await(client.get("k" + i));
+      }
+
+      assertThat(Duration.ofNanos(four.simulation.nowNanos() - before))
+          .isLessThan(Duration.ofSeconds(4));
+    }
+  }
+
+  @Test
   void leaders_are_spread_evenly_a_minute_after_all_nodes_restart() {
     try (ShardCluster cluster = new ShardCluster(7, 4).form(4, options(16, 3))) {
       cluster.nodes.forEach(SimNode::crash);

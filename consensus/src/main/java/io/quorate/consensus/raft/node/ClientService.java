@@ -2,6 +2,7 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.replica.LoopbackEndpoint;
+import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
@@ -13,6 +14,8 @@ import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 
@@ -47,11 +50,14 @@ public final class ClientService {
   static final int FULL = 6;
   private static final int VERSION = 1;
   private static final int VERSION_WITH_DIGEST = 2;
+  private static final long SILENT_NANOS = 30_000_000_000L;
 
   private record Follower(long group, Consumer<NodeId> listener) {}
 
   private final NodeId self;
+  private final Clock clock;
   private final Endpoint endpoint;
+  private final Map<NodeId, Long> silentSinceNanos = new ConcurrentSkipListMap<>();
   private final List<Follower> followers = new CopyOnWriteArrayList<>();
 
   /** Null while this node is in no group. */
@@ -59,6 +65,7 @@ public final class ClientService {
 
   private ClientService(Environment environment, EventLoop loop) {
     this.self = environment.self();
+    this.clock = environment.clock();
     this.endpoint =
         LoopbackEndpoint.open(
             environment,
@@ -113,6 +120,21 @@ public final class ClientService {
         follower.listener().accept(member);
       }
     }
+  }
+
+  /** Records whether {@code node} has answered a client, or has let it wait in vain. */
+  public void noteContact(NodeId node, boolean answered) {
+    if (answered) {
+      silentSinceNanos.remove(node);
+    } else {
+      silentSinceNanos.put(node, clock.monotonicNanos());
+    }
+  }
+
+  /** Returns whether {@code node} has recently let a client of any group wait in vain. */
+  public boolean isSilent(NodeId node) {
+    Long since = silentSinceNanos.get(node);
+    return since != null && clock.monotonicNanos() - since < SILENT_NANOS;
   }
 
   /** Makes {@code raft} answer requests. */
