@@ -273,7 +273,12 @@ final class ShardHost {
             .filter(shard -> layout.owners(shard).contains(raft.self()))
             .filter(shard -> !replicas.containsKey(shard) || !replicas.get(shard).caughtUp)
             .count();
-    backlog = behind == 0 ? "" : behind + " shards have not caught up on this node";
+    backlog =
+        replicas.values().stream()
+            .flatMap(replica -> replica.store.node().failure().stream())
+            .map(failure -> "a shard has stopped on this node: " + failure.getMessage())
+            .findFirst()
+            .orElse(behind == 0 ? "" : behind + " shards have not caught up on this node");
   }
 
   /**

@@ -376,6 +376,22 @@ class ShardHostTest {
   }
 
   @Test
+  void a_node_whose_shards_have_stopped_is_not_ready_and_names_the_cause() {
+    try (ShardCluster four = new ShardCluster(2, 4).form(4, ShardOptions.forNodes(1))) {
+      four.await(four.store(3).ready());
+      four.nodes.get(3).disk().failNextSync();
+      for (int i = 0; i < 20; i++) {
+        four.await(four.store(0).put("k" + i, 1L));
+      }
+      four.simulation.run(Duration.ofSeconds(2));
+
+      assertThatThrownBy(() -> four.await(four.store(3).ready()))
+          .hasMessageContaining("a shard has stopped on this node: accounts.")
+          .hasMessageContaining("the log has stopped");
+    }
+  }
+
+  @Test
   void leaders_are_spread_evenly_a_minute_after_all_nodes_restart() {
     try (ShardCluster cluster = new ShardCluster(7, 4).form(4, options(16, 3))) {
       cluster.nodes.forEach(SimNode::crash);
