@@ -37,6 +37,9 @@ final class AgreedLayout implements Registration {
   /** The reason why the layout could not be read last time; null if it could. */
   private volatile Throwable unreadable;
 
+  /** True if the agreed layout is that of another store than {@link #newest}. */
+  private volatile boolean replaced;
+
   private volatile boolean closed;
 
   /**
@@ -108,8 +111,24 @@ final class AgreedLayout implements Registration {
     }
   }
 
+  /**
+   * Checks that this node finds keys in the same shards as other nodes do.
+   *
+   * @throws RefusedException if the store was formed again with other shards
+   */
+  ShardLayout requireCurrent(ShardLayout known) {
+    if (replaced) {
+      throw new RefusedException(
+          "store " + name + " was formed again with other options: close it and open it again");
+    }
+    return known;
+  }
+
   private void follow(ShardLayout next) {
-    if (!closed && (newest == null || next.isAfter(newest))) {
+    replaced =
+        newest != null
+            && (next.shards() != newest.shards() || next.separator() != newest.separator());
+    if (!replaced && !closed && (newest == null || next.isAfter(newest))) {
       newest = next;
       follower.accept(next);
       first.complete(next);

@@ -185,7 +185,10 @@ public final class ShardedStore<K, V> implements AutoCloseable {
     return get(key, Read.LINEARIZABLE);
   }
 
-  /** As {@link ConsistentStore#get(Object, Read)}. */
+  /**
+   * As {@link ConsistentStore#get(Object, Read)}. Each shard has its own versions, so {@link
+   * Read#atLeast} needs a version of this key or of its group.
+   */
   public CompletableFuture<Optional<Versioned<V>>> get(K key, Read mode) {
     byte[] bytes = encode(key);
     Objects.requireNonNull(mode, "mode");
@@ -479,6 +482,7 @@ public final class ShardedStore<K, V> implements AutoCloseable {
             .newest()
             .map(CompletableFuture::completedFuture)
             .orElseGet(layout::known)
+            .thenApply(layout::requireCurrent)
             .thenCompose(operation));
   }
 }

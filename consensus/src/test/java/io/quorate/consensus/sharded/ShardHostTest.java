@@ -392,6 +392,22 @@ class ShardHostTest {
   }
 
   @Test
+  void a_client_of_a_store_that_was_formed_again_with_other_shards_writes_nothing() {
+    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(1))) {
+      ShardedStore<String, Long> client = three.client("client").service();
+      three.await(client.put("k", 1L));
+      three.nodes.forEach(SimNode::crash);
+      three.nodes.forEach(SimNode::wipe);
+      three.nodes.forEach(SimNode::restart);
+      three.form(3, ShardOptions.forNodes(2));
+      three.simulation.run(Duration.ofSeconds(5));
+
+      assertThatThrownBy(() -> three.await(client.put("k", 2L)))
+          .hasMessageContaining("formed again with other options");
+    }
+  }
+
+  @Test
   void leaders_are_spread_evenly_a_minute_after_all_nodes_restart() {
     try (ShardCluster cluster = new ShardCluster(7, 4).form(4, options(16, 3))) {
       cluster.nodes.forEach(SimNode::crash);
