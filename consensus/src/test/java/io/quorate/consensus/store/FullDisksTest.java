@@ -141,6 +141,20 @@ class FullDisksTest {
   }
 
   @Test
+  void an_idle_group_sends_few_messages_while_the_memory_is_full() {
+    await(nodes.get(0).service().put("old", new byte[10]));
+    nodes.forEach(node -> await(node.service().node().snapshot()));
+    nodes.forEach(node -> MemoryBudget.of(node.environment()).account("other").add(MEMORY_BYTES));
+    await(nodes.get(0).service().delete("old"));
+    int[] messages = {0};
+    simulation.trace(line -> messages[0] += line.contains(" NETWORK ") ? 1 : 0);
+
+    simulation.run(Duration.ofSeconds(2));
+
+    assertThat(messages[0]).isLessThan(500);
+  }
+
+  @Test
   void logs_make_room_for_data() {
     for (SimNode<?> node : nodes) {
       MemoryBudget.of(node.environment()).account("other data").add(MEMORY_BYTES / 10 * 6);
