@@ -37,10 +37,10 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
   private final Lines lines = new Lines();
 
   /**
-   * The memory that expiries have taken since the last snapshot. On disk, each leaves tombstones in
-   * the heap, although the log does not grow.
+   * The space that a snapshot would free although the log has hardly grown. On disk, each expiry
+   * leaves tombstones in the heap, and removed values stay in their files.
    */
-  private final AtomicLong expiredBytes = new AtomicLong();
+  private final AtomicLong removedBytes = new AtomicLong();
 
   private long index;
   private long logId;
@@ -119,7 +119,7 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
   public long snapshotLogBytes(long configured) {
     long budget = MemoryBudget.of(replica.environment()).limitBytes();
     return executor.isPresent()
-        ? Math.max(0, Math.min(configured, budget / PARTS_OF_BUDGET) - expiredBytes.get())
+        ? Math.max(0, Math.min(configured, budget / PARTS_OF_BUDGET) - removedBytes.get())
         : configured;
   }
 
@@ -151,8 +151,7 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
       if (change.value() != null) {
         put(at, change);
         effective++;
-      } else if (records.get(change.key()) != null) {
-        delete(at.index(), change.key(), false);
+      } else if (delete(at.index(), change.key(), false)) {
         effective++;
       }
     }
@@ -189,7 +188,7 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
         key = records.firstExpired(timeMillis)) {
       index = at.index();
       delete(at.index(), key, true);
-      expiredBytes.addAndGet(2L * (key.length + TOMBSTONE_BYTES));
+      removedBytes.addAndGet(2L * (key.length + TOMBSTONE_BYTES));
     }
     settleLines();
   }
@@ -207,7 +206,7 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
 
   @Override
   public Frozen freeze() {
-    expiredBytes.set(0);
+    removedBytes.set(0);
     return records.snapshot(index);
   }
 
@@ -235,12 +234,19 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
     recent.add(new Happening(at.index(), change.key(), change.value(), false));
   }
 
-  private void delete(long at, byte[] key, boolean expired) {
+  /** Returns false if {@code key} has no value. */
+  private boolean delete(long at, byte[] key, boolean expired) {
+    Record removed = records.get(key);
+    if (removed == null) {
+      return false;
+    }
+    removedBytes.addAndGet(removed.value().length);
     records.remove(key);
     if (!lines.isEmpty()) {
       lines.changed(key, false);
     }
     recent.add(new Happening(at, key, null, expired));
+    return true;
   }
 
   /** The lowest key of all. */

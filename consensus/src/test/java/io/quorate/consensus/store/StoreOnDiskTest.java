@@ -150,6 +150,28 @@ class StoreOnDiskTest {
   }
 
   @Test
+  void deleted_values_leave_the_disk_without_further_writes() {
+    start();
+    for (int i = 0; i < 100; i++) {
+      await(store(0).put(key(i), "v".repeat(10_000)));
+    }
+
+    for (int i = 0; i < 100; i++) {
+      await(store(0).delete(key(i)));
+      simulation.run(Duration.ofMillis(100));
+    }
+    simulation.run(Duration.ofSeconds(10));
+
+    SimDisk disk = nodes.get(0).disk();
+    assertThat(
+            disk.paths().stream()
+                .filter(path -> path.contains("run-"))
+                .mapToInt(path -> disk.visible(path).length)
+                .sum())
+        .isLessThan(300_000);
+  }
+
+  @Test
   void the_same_data_does_not_fit_into_the_heap() {
     onDisk = false;
     start();
