@@ -40,6 +40,9 @@ final class AgreedLayout implements Registration {
   /** True if the agreed layout is that of another store than {@link #newest}. */
   private volatile boolean replaced;
 
+  /** True once a read of the layout has ended. */
+  private volatile boolean answered;
+
   private volatile boolean closed;
 
   /**
@@ -79,9 +82,17 @@ final class AgreedLayout implements Registration {
   }
 
   private String whyNone() {
-    return unreadable == null
-        ? "store " + name + " is not formed: call form on one node"
-        : "the layout of store " + name + " cannot be read: " + unreadable.getMessage();
+    Throwable failure = unreadable;
+    return failure == null && answered
+        ? notFormed()
+        : "the layout of store "
+            + name
+            + " cannot be read: "
+            + (failure == null ? "the store with its item does not answer" : failure.getMessage());
+  }
+
+  private String notFormed() {
+    return "store " + name + " is not formed: call form on one node";
   }
 
   /**
@@ -94,6 +105,7 @@ final class AgreedLayout implements Registration {
         .whenCompleteAsync(
             (present, failure) -> {
               unreadable = Failures.cause(failure);
+              answered = true;
               if (failure != null && !closed) {
                 loop.schedule(POLL_NANOS, this::look);
               } else if (failure == null && present.isPresent()) {
@@ -197,7 +209,7 @@ final class AgreedLayout implements Registration {
             present -> {
               ShardLayout now =
                   ShardLayout.decode(
-                      present.orElseThrow(() -> new RefusedException(whyNone())).value());
+                      present.orElseThrow(() -> new RefusedException(notFormed())).value());
               if (now.forming()) {
                 throw new RefusedException("store " + name + " is still being formed");
               }
@@ -207,18 +219,19 @@ final class AgreedLayout implements Registration {
                   .thenCompose(
                       written ->
                           written
-                              ? until(patience, () -> obstacle(changed, members))
+                              ? until(patience, () -> obstacle(now, changed, members))
                               // Another change came first; this one is made on top of it.
                               : change(next, patience, members));
             });
   }
 
   /** Returns the reason why shards are not where this or a later change wants them. */
-  private CompletableFuture<String> obstacle(ShardLayout changed, ShardMembers members) {
+  private CompletableFuture<String> obstacle(
+      ShardLayout before, ShardLayout changed, ShardMembers members) {
     ShardLayout now = newest;
     return now == null || changed.isAfter(now)
         ? CompletableFuture.completedFuture("this node does not know the change yet")
-        : members.obstacle(now);
+        : members.obstacle(before, now);
   }
 
   /** Waits a few seconds for {@code obstacle} to be empty, or is refused with its last text. */

@@ -157,7 +157,13 @@ final class ShardHost {
     } else {
       for (int shard = 0; shard < layout.shards() && !closed; shard++) {
         if (groups.contains(group(name, shard))) {
-          open(shard, layout.forming() ? layout.owners(shard) : List.of(), false);
+          try {
+            open(shard, layout.forming() ? layout.owners(shard) : List.of(), false);
+          } catch (IllegalStateException e) {
+            log.warn("shards not opened store={} reason={}", name, e.getMessage());
+            backlog = "the shards of this node cannot be opened: " + e.getMessage();
+            return;
+          }
         }
       }
     }

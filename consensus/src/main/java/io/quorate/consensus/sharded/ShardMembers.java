@@ -85,7 +85,7 @@ final class ShardMembers {
    * Returns the reason why the members of some shard are not those of {@code layout} yet; empty if
    * all are.
    */
-  CompletableFuture<String> obstacle(ShardLayout layout) {
+  CompletableFuture<String> obstacle(ShardLayout before, ShardLayout layout) {
     SortedSet<NodeId> silent = new ConcurrentSkipListSet<>();
     CompletableFuture<Boolean> all = CompletableFuture.completedFuture(true);
     for (int i = 0; i < layout.shards(); i++) {
@@ -95,7 +95,16 @@ final class ShardMembers {
       for (NodeId owner : owners) {
         agreeing = agreeing.thenCombine(agrees(i, owner, owners, silent), Integer::sum);
       }
-      all = all.thenCombine(agreeing, (before, count) -> before && count >= needed);
+      int shard = i;
+      CompletableFuture<Integer> searched =
+          agreeing.thenCompose(
+              count ->
+                  count != 0
+                      ? CompletableFuture.completedFuture(count)
+                      // No new owner knows the voters, so only the former layout names them.
+                      : findSilent(shard, new TreeSet<>(before.owners(shard)), silent)
+                          .thenApply(done -> count));
+      all = all.thenCombine(searched, (others, count) -> others && count >= needed);
     }
     all =
         all.thenCompose(

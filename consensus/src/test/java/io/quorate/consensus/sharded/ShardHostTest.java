@@ -4,10 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.StoreEvent;
 import io.quorate.consensus.store.WatchOptions;
+import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNetwork;
 import io.quorate.core.sim.SimNode;
 import java.time.Duration;
@@ -404,6 +407,47 @@ class ShardHostTest {
 
       assertThatThrownBy(() -> three.await(client.put("k", 2L)))
           .hasMessageContaining("formed again with other options");
+    }
+  }
+
+  @Test
+  void a_store_that_is_opened_twice_on_a_node_says_so() {
+    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(1))) {
+      Environment environment = three.nodes.get(0).environment();
+      var agreed =
+          ConsistentStore.remote(environment, "agreed", three.ids, Codec.STRING, Codec.BYTES);
+      var second =
+          ShardedStore.open(
+              Raft.open(environment),
+              "accounts",
+              agreed.item("accounts"),
+              Codec.STRING,
+              Codec.LONG);
+
+      assertThatThrownBy(() -> three.await(second.ready())).hasMessageContaining("already open");
+    }
+  }
+
+  @Test
+  void a_layout_without_a_quorum_is_not_mistaken_for_a_store_that_is_not_formed() {
+    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(1))) {
+      three.nodes.forEach(SimNode::crash);
+      three.nodes.get(0).restart();
+
+      assertThatThrownBy(() -> three.await(three.store(0).get("k")))
+          .hasMessageContaining("cannot be read");
+    }
+  }
+
+  @Test
+  void the_removal_of_a_dead_node_with_the_only_replicas_names_that_node() {
+    ShardOptions options = ShardOptions.forNodes(1).withReplicas(1);
+    try (ShardCluster four = new ShardCluster(2, 4).form(4, options)) {
+      four.nodes.get(3).crash();
+
+      assertThatThrownBy(
+              () -> four.await(four.store(0).removeMember(four.ids.get(3), Duration.ofSeconds(20))))
+          .hasMessageContaining("no answer from [n3]");
     }
   }
 
