@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
@@ -261,7 +262,7 @@ public final class ShardedStore<K, V> implements AutoCloseable {
    * <p>If other operations change its keys first, the function runs again, so it must have no other
    * effects. After a few attempts, its keys are locked before it runs. It may block. A transaction
    * over keys of one {@linkplain ShardOptions#groupedBy group} costs as much as one write, others
-   * about three times as much.
+   * about three times as much. No further attempt begins once the caller has cancelled the future.
    *
    * @param work returns a future that completes after all reads and writes of the transaction
    * @return the result of {@code work}, once the writes are durable; fails with its exception,
@@ -271,15 +272,19 @@ public final class ShardedStore<K, V> implements AutoCloseable {
   public <T> CompletableFuture<T> transact(
       Function<? super ShardTransaction<K, V>, ? extends CompletableFuture<T>> work) {
     Objects.requireNonNull(work, "work");
-    return on(
-        now ->
-            new TransactionCall<K, V, T>(
-                    environment,
-                    loop,
-                    transactions,
-                    hold -> new ShardTransaction<>(transactions, keys, values, hold),
-                    work)
-                .run());
+    AtomicBoolean abandoned = new AtomicBoolean();
+    CompletableFuture<T> result =
+        on(
+            now ->
+                new TransactionCall<K, V, T>(
+                        environment,
+                        loop,
+                        transactions,
+                        hold -> new ShardTransaction<>(transactions, keys, values, hold),
+                        work)
+                    .run(abandoned::get));
+    result.whenComplete((value, failure) -> abandoned.set(true));
+    return result;
   }
 
   /**

@@ -7,6 +7,7 @@ import io.quorate.core.callback.Failures;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.random.RandomGenerator;
 
@@ -30,6 +31,9 @@ final class TransactionCall<K, V, T> {
   private final long startNanos;
   private int attempts;
 
+  /** Returns whether the caller has stopped waiting. */
+  private BooleanSupplier abandoned;
+
   TransactionCall(
       Environment environment,
       EventLoop loop,
@@ -45,7 +49,8 @@ final class TransactionCall<K, V, T> {
     this.startNanos = environment.clock().monotonicNanos();
   }
 
-  CompletableFuture<T> run() {
+  CompletableFuture<T> run(BooleanSupplier isAbandoned) {
+    abandoned = isAbandoned;
     return run(Hold.NONE);
   }
 
@@ -95,6 +100,12 @@ final class TransactionCall<K, V, T> {
     CompletableFuture<Void> pause = new CompletableFuture<>();
     loop.schedule(random.nextLong(mostNanos), () -> pause.complete(null));
     return pause
+        .thenRun(
+            () -> {
+              if (abandoned.getAsBoolean()) {
+                throw new RefusedException("the caller has stopped waiting for the transaction");
+              }
+            })
         .thenCompose(
             done ->
                 attempts < FREE_ATTEMPTS

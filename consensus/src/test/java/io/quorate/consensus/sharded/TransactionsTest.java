@@ -379,6 +379,27 @@ class TransactionsTest {
     }
   }
 
+  @Test
+  void a_transaction_that_the_caller_has_cancelled_does_not_run_again() {
+    int[] runs = {0};
+    CompletableFuture<Void> conflicting =
+        cluster
+            .store(0)
+            .transact(
+                tx -> {
+                  runs[0]++;
+                  return tx.get("ada")
+                      .thenCompose(ada -> cluster.store(1).put("ada", 1L))
+                      .thenAccept(version -> tx.put("bob", 1L));
+                });
+    cluster.simulation.runUntil(() -> runs[0] == 1, ShardCluster.LIMIT);
+
+    conflicting.cancel(false);
+    cluster.simulation.run(Duration.ofSeconds(5));
+
+    assertThat(runs[0]).isEqualTo(1);
+  }
+
   private int size(String prefix) {
     return cluster.await(cluster.store(0).scan(prefix, 1_000, Read.LINEARIZABLE)).items().size();
   }
