@@ -2,6 +2,7 @@ package io.quorate.core.pubsub;
 
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import java.util.Arrays;
 import java.util.Optional;
 
 /**
@@ -34,6 +35,11 @@ public interface BrokerHistory extends AutoCloseable {
      * @throws io.quorate.core.storage.StorageException if the bytes cannot be read, or are damaged
      */
     byte[] read();
+
+    /** Reads {@code length} bytes from {@code offset} on, which the caller checks for damage. */
+    default byte[] read(int offset, int length) {
+      return Arrays.copyOfRange(read(), offset, offset + length);
+    }
 
     /** Pins the bytes for another thread, even if the block is released meanwhile. */
     Pinned pin();

@@ -8,11 +8,15 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.lsm.RunFile;
 import io.quorate.core.lsm.RunFolder;
 import io.quorate.core.pubsub.host.HistoryFiles;
+import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
+import io.quorate.core.storage.StorageFile;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
@@ -111,7 +115,35 @@ class HistoryFilesTest {
     restart(first);
     snapshot();
 
-    assertThat(files()).hasSize(1).doesNotContain(first.files.get(0).name());
+    assertThat(files()).containsExactly(first.files.get(0).name());
+  }
+
+  @Test
+  void a_snapshot_refers_to_messages_for_later_and_restores_those_that_wait() throws IOException {
+    List<String> late = new ArrayList<>();
+    for (int i = 0; i < MESSAGES; i++) {
+      String text = i + "x".repeat(1_000);
+      // Most of the first half is delivered before the snapshot, so that chunks are merged.
+      boolean soon = i % 3 == 0 || i < MESSAGES / 2 && i % 20 > 0;
+      Message later =
+          Message.of(text).withDeliverAt(Instant.ofEpochMilli(soon ? 5_000 : 9_000 - i));
+      bench.step(new BrokerCommand.Schedule("t", Optional.empty(), List.of(later)));
+      if (!soon) {
+        late.add(0, text);
+      }
+    }
+    bench.pass(5_000);
+    Snapshot snapshot = snapshot();
+
+    restart(snapshot);
+    bench.one(new BrokerCommand.OpenSession("s", 60_000));
+    bench.subscribe("s", 1, "t", "g", MESSAGES);
+    assertThat(bench.deliveries()).hasSize(MESSAGES - late.size());
+    bench.pass(5_000);
+
+    assertThat(snapshot.state).hasSizeLessThan(MESSAGES * 100);
+    assertThat(CoreBench.texts(bench.deliveries())).isEqualTo(late);
+    assertThat(bench.core.scheduledMessages()).containsEntry("t", 0L);
   }
 
   @Test
@@ -129,5 +161,20 @@ class HistoryFilesTest {
                 + ("00" + "01" + "00" + "e807" + "e807" + "f929" + "8927")
                 + ("14" + name + "00" + "9227" + "a2b07314")
                 + ("00000000" + "00000000"));
+  }
+
+  @Test
+  void a_message_for_later_that_was_damaged_on_the_disk_is_not_delivered() {
+    for (int i = 0; i < MESSAGES; i++) {
+      Message later = Message.of("x".repeat(1_000)).withDeliverAt(Instant.ofEpochSecond(2 + i));
+      bench.step(new BrokerCommand.Schedule("t", Optional.empty(), List.of(later)));
+    }
+    bench.pass(1_000);
+
+    try (StorageFile file = storage.open("history/" + files().get(0))) {
+      file.write(1_500, ByteBuffer.wrap(new byte[1]));
+    }
+
+    assertThatThrownBy(() -> bench.pass(1_000)).isInstanceOf(CorruptionException.class);
   }
 }

@@ -27,7 +27,8 @@ import java.util.zip.CRC32C;
  * </pre>
  *
  * <p>A block with a negative length has a {@link Chunk#describe description} of entries, and a
- * {@linkplain BrokerHistory.Pinned#refer reference} to them. Releases up to 8c4e70f refuse it.
+ * {@linkplain BrokerHistory.Pinned#refer reference} to them. Releases up to 8c4e70f refuse it. For
+ * waiting messages, the bits of the delivered entries come first.
  *
  * <p>Version 2 is used once messages with a later delivery time have been published; releases up to
  * 8c4e70f cannot read it.
@@ -90,15 +91,13 @@ public final class FrozenState {
     ByteWriter block = new ByteWriter(BLOCK_BYTES + (1 << 12));
     for (PartitionLog.Slice slice : slices) {
       Entry[] entries = slice.entries();
-      if (entries == null && slice.description() != null) {
+      if (entries == null) {
         ByteWriter reference = new ByteWriter().bytes(slice.description());
         if (slice.block().refer(reference)) {
           flush(out, block);
           writeBlock(out, reference.array(), reference.size(), true);
           continue;
         }
-      }
-      if (entries == null) {
         byte[] bytes = slice.block().read();
         if (slice.from() == 0 && slice.without().isEmpty()) {
           // These blocks have the same format.
@@ -185,8 +184,12 @@ public final class FrozenState {
   private static void readWaiting(InputStream in, Waiting waiting, Turn turn) throws IOException {
     long next = waiting.next();
     long retryAtMillis = waiting.retryAtMillis();
-    for (byte[] block = readBlock(in); block.length > 0; block = readBlock(in)) {
-      ByteReader reader = new ByteReader(block);
+    for (Block block = Block.read(in); block.bytes.length > 0; block = Block.read(in)) {
+      ByteReader reader = new ByteReader(block.bytes);
+      if (block.isReference) {
+        waiting.restoreBlock(reader);
+        continue;
+      }
       while (reader.remaining() > 0) {
         waiting.restore(Entry.read(reader, turn.messages));
       }

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Supplier;
 
 /**
  * The messages of one partition, in chunks: reading, appending and dropping the oldest cost O(log
@@ -20,7 +21,7 @@ final class PartitionLog {
    * Part of a captured log: entries {@code [from, to)} of an array, or of a block.
    *
    * @param without indexes of entries that are gone
-   * @param description of a chunk that a snapshot may refer to, see {@link Chunk#describe}; or null
+   * @param description of a block, to which a snapshot may refer; null for an array
    */
   record Slice(
       Entry[] entries,
@@ -29,17 +30,17 @@ final class PartitionLog {
       int to,
       BitSet without,
       byte[] description) {
-    /** {@code chunk} as it is now, but for {@code without}. */
-    static Slice of(Chunk chunk, BitSet without) {
+    /**
+     * {@code chunk} as it is now, but for {@code without}.
+     *
+     * @param description called if the chunk is in a block
+     */
+    static Slice of(Chunk chunk, BitSet without, Supplier<byte[]> description) {
+      if (!chunk.isInHeap()) {
+        return new Slice(null, chunk.block.pin(), chunk.from, chunk.to, without, description.get());
+      }
       chunk.shared = true;
-      BrokerHistory.Pinned block = chunk.isInHeap() ? null : chunk.block.pin();
-      return new Slice(chunk.entries, block, chunk.from, chunk.to, without, null);
-    }
-
-    private static Slice ofLog(Chunk chunk, BitSet nothing) {
-      return chunk.isInHeap()
-          ? of(chunk, nothing)
-          : new Slice(null, chunk.block.pin(), chunk.from, chunk.to, nothing, chunk.describe());
+      return new Slice(chunk.entries, null, chunk.from, chunk.to, without, null);
     }
   }
 
@@ -312,7 +313,7 @@ final class PartitionLog {
   List<Slice> capture() {
     List<Slice> slices = new ArrayList<>(chunks.size());
     BitSet nothing = new BitSet();
-    chunks.values().forEach(chunk -> slices.add(Slice.ofLog(chunk, nothing)));
+    chunks.values().forEach(chunk -> slices.add(Slice.of(chunk, nothing, chunk::describe)));
     return slices;
   }
 }

@@ -1,5 +1,7 @@
 package io.quorate.core.pubsub.broker;
 
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.pubsub.Message;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -30,6 +32,9 @@ final class Waiting extends Timed {
 
     /** The indexes of delivered entries. */
     final BitSet gone = new BitSet();
+
+    /** Null until an entry is read from the chunk's block. */
+    BlockIndex places;
 
     Shelf(Chunk chunk) {
       this.chunk = chunk;
@@ -113,6 +118,36 @@ final class Waiting extends Timed {
     }
     last.chunk.append(entry);
     memory.changed(true, last.chunk, Chunk.heapBytes(entry));
+    enqueue(entry);
+  }
+
+  /**
+   * Restores the entries of a block, whose numbers are at least {@link #next}, from a description
+   * by {@link #describe} and the reference to the block. Reads the block for the delivery times.
+   */
+  void restoreBlock(ByteReader in) {
+    BitSet gone = BitSet.valueOf(in.block());
+    Shelf shelf = new Shelf(memory.readChunk(in));
+    shelf.gone.or(gone);
+    memory.restored();
+    Entry[] entries = memory.entriesOf(shelf.chunk);
+    shelves.put(entries[shelf.chunk.from].sequence(), shelf);
+    for (int i = shelf.chunk.from; i < shelf.chunk.to; i++) {
+      if (!gone.get(i)) {
+        enqueue(entries[i]);
+      }
+    }
+  }
+
+  /** {@code block of bits for the delivered entries | } {@link Chunk#describe}. */
+  private static byte[] describe(Shelf shelf) {
+    return new ByteWriter()
+        .block(shelf.gone.toByteArray())
+        .bytes(shelf.chunk.describe())
+        .toByteArray();
+  }
+
+  private void enqueue(Entry entry) {
     memory.changedIndex(INDEX_BYTES);
     queues
         .computeIfAbsent(queueOf(entry), partition -> new DueQueue())
@@ -133,9 +168,10 @@ final class Waiting extends Timed {
     for (int moved = 0; moved < MAX_MOVED && !due.isEmpty(); ) {
       DueQueue queue = due.poll();
       Shelf shelf = shelves.floorEntry(queue.first()).getValue();
-      Entry[] entries = memory.entriesOf(shelf.chunk);
-      int index = indexOf(entries, shelf.chunk, queue.first());
-      Entry entry = entries[index];
+      boolean inHeap = shelf.chunk.isInHeap();
+      int index =
+          inHeap ? shelf.chunk.indexOf(queue.first()) : placesOf(shelf).indexOf(queue.first());
+      Entry entry = inHeap ? shelf.chunk.entries[index] : shelf.places.read(index);
       if (!topic.storeWaiting(entry.message())) {
         // Later messages of this queue must not overtake this one.
         stuck = true;
@@ -155,18 +191,19 @@ final class Waiting extends Timed {
     }
   }
 
-  private static int indexOf(Entry[] entries, Chunk chunk, long number) {
-    int low = chunk.from;
-    int high = chunk.to - 1;
-    while (low < high) {
-      int middle = (low + high) >>> 1;
-      if (entries[middle].sequence() < number) {
-        low = middle + 1;
-      } else {
-        high = middle;
-      }
+  private BlockIndex placesOf(Shelf shelf) {
+    if (shelf.places == null) {
+      shelf.places = new BlockIndex(shelf.chunk, topic.turn.messages);
+      memory.changedIndex(shelf.places.bytes());
     }
-    return low;
+    return shelf.places;
+  }
+
+  private void forget(Shelf shelf) {
+    memory.forget(shelf.chunk);
+    if (shelf.places != null) {
+      memory.changedIndex(-shelf.places.bytes());
+    }
   }
 
   private void remove(Shelf shelf, int index, long number) {
@@ -174,7 +211,7 @@ final class Waiting extends Timed {
     shelf.gone.set(index);
     int left = shelf.left();
     if (left == 0) {
-      memory.forget(shelf.chunk);
+      forget(shelf);
       shelves.remove(shelves.floorKey(number));
     } else if (left <= shelf.chunk.count() / 4) {
       shrink(shelf);
@@ -199,7 +236,7 @@ final class Waiting extends Timed {
           dense.chunk.append(entries[i]);
         }
       }
-      memory.forget(each.chunk);
+      forget(each);
     }
     memory.changed(true, dense.chunk, dense.chunk.heapBytes);
     shelves.put(key, dense);
@@ -207,7 +244,7 @@ final class Waiting extends Timed {
 
   /** Removes all messages. */
   void clear() {
-    shelves.values().forEach(shelf -> memory.forget(shelf.chunk));
+    shelves.values().forEach(this::forget);
     queues.values().forEach(queue -> memory.changedIndex(-INDEX_BYTES * (long) queue.size()));
     queues.clear();
     shelves.clear();
@@ -217,7 +254,8 @@ final class Waiting extends Timed {
   List<PartitionLog.Slice> capture() {
     List<PartitionLog.Slice> slices = new ArrayList<>(shelves.size());
     for (Shelf shelf : shelves.values()) {
-      slices.add(PartitionLog.Slice.of(shelf.chunk, (BitSet) shelf.gone.clone()));
+      BitSet gone = (BitSet) shelf.gone.clone();
+      slices.add(PartitionLog.Slice.of(shelf.chunk, gone, () -> describe(shelf)));
     }
     return slices;
   }

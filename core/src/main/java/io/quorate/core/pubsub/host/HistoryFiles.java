@@ -162,6 +162,13 @@ public final class HistoryFiles implements BrokerHistory {
     }
 
     @Override
+    public byte[] read(int offset, int partLength) {
+      byte[] part = new byte[partLength];
+      segment.file.read(position + offset, ByteBuffer.wrap(part));
+      return part;
+    }
+
+    @Override
     public Pinned pin() {
       Segment pinned = segment;
       long at = position;
