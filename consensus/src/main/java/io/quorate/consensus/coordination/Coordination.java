@@ -161,7 +161,8 @@ public final class Coordination implements AutoCloseable {
   /**
    * Joins the limit called {@code name}: all processes together use at most {@code permits} permits
    * in any {@code period}. Calls with the same arguments return the same object, which stays open
-   * until it has been closed once for each call.
+   * until it has been closed once for each call. An open limit writes to the group every few
+   * seconds even while it is idle, so limits suit providers or tenants, but not single users.
    *
    * @param permits if processes name different numbers, as during a rolling update, the number of
    *     the process that started last applies to all

@@ -27,6 +27,9 @@ final class GroupClock {
   /** The interval while other clocks may be set as well, or a missing clock would decide. */
   private static final long SOON_NANOS = TimeUnit.SECONDS.toNanos(5);
 
+  /** An entry that takes longer is repeated soon. */
+  private static final long SLOW_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
   private final RaftBroker broker;
   private final Releases releases;
   private long toldTerm = -1;
@@ -51,26 +54,37 @@ final class GroupClock {
     toldTerm = term;
     toldOffsetMillis = offsetMillis;
     tellAgainNanos = nowNanos + (stepped ? SOON_NANOS : INTERVAL_NANOS);
-    tell()
+    releases
+        .clocks()
+        .thenCompose(clocks -> logInTime(clocks, clock))
         .whenComplete(
-            (clocks, failure) -> {
+            (exact, failure) -> {
               if (failure != null) {
                 tellAgainNanos = nowNanos + RETRY_NANOS;
-              } else if (isDoubtful(clocks)) {
+              } else if (!exact) {
                 tellAgainNanos = nowNanos + SOON_NANOS;
               }
             });
   }
 
-  /** Logs the present time; returns the clocks that have answered. */
-  CompletableFuture<List<Long>> tell() {
-    return releases
-        .clocks()
-        .thenCompose(
-            clocks ->
-                broker
-                    .submitNow(new BrokerCommand.Clock(median(clocks)))
-                    .thenApply(done -> clocks));
+  /** Logs the present time. */
+  CompletableFuture<?> tell() {
+    return releases.clocks().thenCompose(this::log);
+  }
+
+  private CompletableFuture<?> log(List<Long> clocks) {
+    return broker.submitNow(new BrokerCommand.Clock(median(clocks)));
+  }
+
+  /**
+   * Logs the time, and returns whether it can be relied on. If the entry has waited behind others,
+   * all messages are late by that wait until the next entry.
+   */
+  private CompletableFuture<Boolean> logInTime(List<Long> clocks, Clock clock) {
+    long beganNanos = clock.monotonicNanos();
+    return log(clocks)
+        .thenApply(
+            done -> clock.monotonicNanos() - beganNanos <= SLOW_NANOS && !isDoubtful(clocks));
   }
 
   private static boolean isDoubtful(List<Long> clocks) {

@@ -96,7 +96,8 @@ final class RaftBroker implements Broker {
     if (knowsTime) {
       return submitNow(command, patience);
     }
-    return node.read(machine -> machine.core().level(), Read.LOCAL)
+    // A replica that has just started has not applied its log yet.
+    return node.read(machine -> machine.core().level(), Read.LINEARIZABLE)
         .thenCompose(
             level ->
                 level > 1

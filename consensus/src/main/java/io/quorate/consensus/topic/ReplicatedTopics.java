@@ -146,6 +146,8 @@ public final class ReplicatedTopics extends TopicsBus {
    * @param members some members of the group: as many as may be down at a time, and one; this
    *     node's transport must know where they are. Messages come only from members that have this
    *     method as well
+   * @throws IllegalStateException if {@code environment} has an open bus for these topics: share
+   *     that bus, which is thread-safe
    */
   public static MessageBus remote(
       Environment environment, String name, Collection<NodeId> members) {

@@ -1,6 +1,7 @@
 package io.quorate.consensus.topic;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
@@ -23,6 +24,7 @@ import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.sim.NetworkOptions;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.io.IOException;
@@ -563,5 +565,82 @@ class ReplicatedTopicsTest {
               return ReplicatedTopics.remote(environment, "topics", ids, options);
             })
         .service();
+  }
+
+  private Message inAnHour(String text) {
+    long millis = nodes.get(0).clock().wallMillis();
+    return Message.of(text).withDeliverAt(Instant.ofEpochMilli(millis).plusSeconds(3_600));
+  }
+
+  @Test
+  void a_starting_member_accepts_messages_for_later_while_another_is_down() {
+    start(RaftOptions.defaults());
+    await(topics(0).create("t", TopicOptions.of(TopicKind.DURABLE)));
+    await(topics(0).publish("t", inAnHour("first")));
+    nodes.forEach(SimNode::crash);
+    nodes.subList(0, 2).forEach(SimNode::restart);
+
+    await(topics(0).publish("t", inAnHour("second")));
+  }
+
+  @Test
+  void messages_for_now_and_for_later_share_batches_and_keep_their_order() {
+    start(RaftOptions.defaults());
+    await(topics(0).create("t", TopicOptions.of(TopicKind.DURABLE)));
+    long before = topics(0).node().status().commitIndex();
+    List<CompletableFuture<Receipt>> receipts = new ArrayList<>();
+    for (int i = 0; i < 300; i++) {
+      Message now = Message.of("" + i).withKey("key");
+      receipts.add(topics(0).publish("t", i % 2 == 0 ? now : now.withDeliverAt(Instant.EPOCH)));
+      receipts.add(topics(0).publish("t", inAnHour("later")));
+    }
+    receipts.forEach(this::await);
+    assertThat(topics(0).node().status().commitIndex() - before).isLessThan(20);
+
+    Inbox inbox = new Inbox();
+    await(topics(1).subscribe("t", SubscribeOptions.group("g"), inbox));
+    simulation.run(Duration.ofSeconds(2));
+    assertThat(inbox.texts()).isEqualTo(numbers(0, 300));
+  }
+
+  @Test
+  void a_backlog_while_the_time_is_logged_delays_no_later_message() {
+    start(RaftOptions.defaults());
+    int leader = leader();
+    for (int i = 0; i < 40; i++) {
+      await(topics(leader).create("t" + i, TopicOptions.of(TopicKind.DURABLE)));
+    }
+    Inbox inbox = new Inbox();
+    await(topics(leader).subscribe("t0", SubscribeOptions.group("g"), inbox));
+    Instant due = Instant.ofEpochMilli(nodes.get(0).clock().wallMillis()).plusSeconds(330);
+    await(topics(leader).publish("t0", Message.of("later").withDeliverAt(due)));
+
+    // The leader logs the time every five minutes.
+    simulation.run(Duration.ofSeconds(299));
+    simulation
+        .network()
+        .options(NetworkOptions.lan().withLatency(Duration.ofMillis(100), Duration.ofMillis(1)));
+    for (int i = 1; i < 80; i++) {
+      topics(leader).publish("t" + (1 + i % 39), Message.of(new byte[120_000]));
+    }
+    simulation.run(Duration.ofSeconds(10));
+    simulation.network().options(NetworkOptions.lan());
+    simulation.runUntil(() -> !inbox.deliveries.isEmpty(), LIMIT);
+
+    assertThat(nodes.get(0).clock().wallMillis() - due.toEpochMilli()).isBetween(0L, 250L);
+  }
+
+  @Test
+  void an_answer_with_a_delivery_time_is_refused() {
+    start(RaftOptions.defaults());
+    await(topics(0).create("t", TopicOptions.of(TopicKind.DURABLE)));
+    Inbox inbox = new Inbox();
+    await(topics(1).subscribe("t", SubscribeOptions.group("g"), inbox));
+    topics(0).request("t", Message.of("question"), LIMIT);
+    simulation.runUntil(() -> !inbox.deliveries.isEmpty(), LIMIT);
+
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> inbox.deliveries.get(0).reply(inAnHour("answer")))
+        .withMessageContaining("delivery time");
   }
 }

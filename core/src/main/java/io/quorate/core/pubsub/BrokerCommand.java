@@ -84,8 +84,9 @@ public sealed interface BrokerCommand {
   }
 
   /**
-   * Keeps messages until the time of their {@link Message#deliverAt}; one outcome for each. May be
-   * repeated on DEDUP topics. As {@link Delete}, for members of the present release alone.
+   * Keeps messages until the time of their {@link Message#deliverAt}, and stores those without
+   * such a time at once; one outcome for each. May be repeated on DEDUP topics. As {@link Delete},
+   * for members of the present release alone.
    *
    * @param stamp as in {@link Publish}
    */
@@ -95,11 +96,6 @@ public sealed interface BrokerCommand {
       TopicPattern.requireTopic(topic);
       Objects.requireNonNull(stamp, "stamp");
       messages = List.copyOf(messages);
-      for (Message message : messages) {
-        if (message.deliverAt().isEmpty()) {
-          throw new IllegalArgumentException("a message without a time of delivery: " + message);
-        }
-      }
     }
   }
 

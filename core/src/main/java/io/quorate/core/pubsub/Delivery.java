@@ -69,6 +69,7 @@ public interface Delivery {
    * Answers the publisher. The future tells whether the broker has taken the answer.
    *
    * @throws IllegalStateException if it does not {@linkplain #wantsReply want} one
+   * @throws IllegalArgumentException if {@code answer} has a delivery time
    */
   CompletableFuture<Void> reply(Message answer);
 }

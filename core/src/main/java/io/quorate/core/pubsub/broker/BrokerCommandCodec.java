@@ -35,7 +35,7 @@ import java.util.List;
  * 16 Delete      text topic
  * 17 Change      text topic | Options
  * 18 Schedule    text topic | bool stamp? | [text producer | varint sequence]
- *                | varint messages | (varint deliverAtMillis | Message)*
+ *                | varint messages | (varint deliverAtMillis, or 0 for none | Message)*
  * 19 Clock       varint wallMillis
  * </pre>
  *
@@ -98,7 +98,7 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
       Fields.write(out.int8(18).text(schedule.topic()), schedule.stamp());
       out.varint(schedule.messages().size());
       for (Message message : schedule.messages()) {
-        out.varint(message.deliverAt().orElseThrow().toEpochMilli());
+        out.varint(message.deliverAt().map(Instant::toEpochMilli).orElse(0L));
         messages.write(out, message);
       }
     } else if (command instanceof BrokerCommand.Clock clock) {
@@ -214,8 +214,10 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
     int count = in.count(MIN_MESSAGE_BYTES + 1, "messages");
     List<Message> scheduled = new ArrayList<>(count);
     for (int i = 0; i < count; i++) {
-      Instant at = Instant.ofEpochMilli(in.varint());
-      scheduled.add(messages.read(in).withDeliverAt(at));
+      long atMillis = in.varint();
+      Message message = messages.read(in);
+      scheduled.add(
+          atMillis == 0 ? message : message.withDeliverAt(Instant.ofEpochMilli(atMillis)));
     }
     return scheduled;
   }

@@ -380,13 +380,7 @@ public final class BrokerMachine {
 
   private List<Outcome> schedule(BrokerCommand.Schedule schedule) {
     turn.level = 2;
-    List<Outcome> outcomes =
-        each(schedule.topic(), schedule.stamp(), schedule.messages(), Topic::schedule);
-    Topic topic = turn.topics.get(schedule.topic());
-    if (topic != null && topic.waiting != null && topic.waiting.dueMillis() <= turn.nowMillis) {
-      timePassed(topic.waiting);
-    }
-    return outcomes;
+    return each(schedule.topic(), schedule.stamp(), schedule.messages(), Topic::schedule);
   }
 
   private interface Storing {

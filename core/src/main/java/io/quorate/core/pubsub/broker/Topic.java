@@ -13,7 +13,6 @@ import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicStatus;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -256,9 +255,12 @@ final class Topic {
 
   /**
    * Keeps {@code message} until its time has come, unless it is stored already or refused. The
-   * receipt has its place among the messages that wait.
+   * receipt has its place among the messages that wait. Stores a message without a time at once.
    */
   Outcome schedule(Message message, ProducerSequence stamp) {
+    if (message.deliverAt().isEmpty()) {
+      return store(message, stamp, null);
+    }
     ProducerSequence id = message.producer().orElse(stamp);
     boolean recognise = options.kind() == TopicKind.DEDUP && id != null;
     Outcome former = recognise ? dedup.former(id) : null;
@@ -271,10 +273,15 @@ final class Topic {
     if (waiting == null) {
       waiting = new Waiting(turn.serial(), this);
     }
-    long atMillis = message.deliverAt().map(Instant::toEpochMilli).orElse(0L);
+    long atMillis = message.deliverAt().orElseThrow().toEpochMilli();
+    boolean othersAreDue = waiting.isDue();
     long number = waiting.add(atMillis, turn.messages.asStored(message));
-    turn.agenda.update(waiting);
     Receipt receipt = new Receipt(partitionOf(message), number, false);
+    if (!othersAreDue && waiting.isDue()) {
+      // Its time has passed, so the next message of the command must not overtake it.
+      waiting.timePassed(turn.nowMillis);
+    }
+    turn.agenda.update(waiting);
     if (recognise) {
       dedup.remember(id, receipt);
     }

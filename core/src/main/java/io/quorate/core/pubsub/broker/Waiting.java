@@ -99,6 +99,11 @@ final class Waiting extends Timed {
         : Math.max(retryAtMillis, firstMillis - topic.turn.clockOffsetMillis);
   }
 
+  /** Returns whether messages can move to their partitions now. */
+  boolean isDue() {
+    return dueMillis() <= topic.turn.nowMillis;
+  }
+
   /** Stores {@code message} until {@code atMillis}; returns its number. */
   long add(long atMillis, Message message) {
     restore(new Entry(next, atMillis, message, null));

@@ -40,6 +40,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A message bus on any broker. All state is owned by one event loop; each subscription has a thread
@@ -50,6 +52,8 @@ import java.util.random.RandomGenerator;
  * subscriber.
  */
 public final class BrokerBus implements MessageBus {
+  private static final Logger log = LoggerFactory.getLogger(BrokerBus.class);
+
   /** Time for subscribers to finish when the environment closes, which waits no longer. */
   private static final long HASTE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -282,6 +286,7 @@ public final class BrokerBus implements MessageBus {
               if (failure == null && outcomes.get(0) == Outcome.DONE) {
                 publisher.know(topic, topicOptions.kind());
                 know(topic, topicOptions);
+                checkDeadLetters(topic, topicOptions);
               }
               finish(future, outcomes, failure);
             });
@@ -291,6 +296,28 @@ public final class BrokerBus implements MessageBus {
   @Override
   public CompletableFuture<Void> change(String topic, TopicOptions wish) {
     return since02(new BrokerCommand.Change(topic, wish), topic);
+  }
+
+  /** On the loop: warns if failed messages of {@code topic} may not fit its dead-letter topic. */
+  private void checkDeadLetters(String topic, TopicOptions wish) {
+    String target = wish.redelivery().deadLetterTopic().orElse("");
+    if (target.isEmpty()) {
+      return;
+    }
+    describe(
+        target,
+        found -> {
+          if (found.isPresent() && found.get().maxMessageBytes() < wish.maxMessageBytes()) {
+            log.warn(
+                "failed messages that are too large for the dead-letter topic are delivered again"
+                    + " until you raise its maxMessageBytes topic={} maxMessageBytes={}"
+                    + " deadLetterTopic={} itsMaxMessageBytes={}",
+                topic,
+                wish.maxMessageBytes(),
+                target,
+                found.get().maxMessageBytes());
+          }
+        });
   }
 
   @Override
@@ -314,6 +341,11 @@ public final class BrokerBus implements MessageBus {
                   .whenComplete(
                       (outcomes, failure) -> {
                         forget(topic);
+                        if (failure == null
+                            && outcomes.get(0) == Outcome.DONE
+                            && command instanceof BrokerCommand.Change change) {
+                          checkDeadLetters(topic, change.options());
+                        }
                         finish(future, outcomes, failure);
                       });
             });

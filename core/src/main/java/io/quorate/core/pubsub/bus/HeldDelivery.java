@@ -273,6 +273,9 @@ final class HeldDelivery implements Delivery {
   @Override
   public CompletableFuture<Void> reply(Message answer) {
     answer.requirePublishable();
+    if (answer.deliverAt().isPresent()) {
+      throw new IllegalArgumentException("an answer cannot have a delivery time, was " + answer);
+    }
     ReplyTo replyTo =
         effect
             .replyTo()

@@ -74,6 +74,12 @@ final class Publisher {
   /** Of topics that were published to. */
   private final SortedMap<String, TopicKind> kinds = new TreeMap<>();
 
+  /**
+   * True once the broker has stored a message for later. Until then such messages have batches of
+   * their own, so that a broker that does not support them refuses no other message.
+   */
+  private boolean takesLater;
+
   private long nextSequence;
   private EventLoop.Timer timer;
 
@@ -163,7 +169,7 @@ final class Publisher {
     boolean later = lane.queue.peek().message().deliverAt().isPresent();
     while (!lane.queue.isEmpty()
         && batch.size() < options.maxBatch()
-        && lane.queue.peek().message().deliverAt().isPresent() == later) {
+        && (takesLater || lane.queue.peek().message().deliverAt().isPresent() == later)) {
       bytes += lane.queue.peek().message().sizeBytes();
       if (!batch.isEmpty() && bytes > options.maxBatchBytes()) {
         break;
@@ -179,7 +185,7 @@ final class Publisher {
     List<Message> messages = batch.stream().map(Waiting::message).toList();
     send(
         lane,
-        later
+        messages.stream().anyMatch(message -> message.deliverAt().isPresent())
             ? new BrokerCommand.Schedule(lane.topic, Optional.of(stamp), messages)
             : new BrokerCommand.Publish(lane.topic, Optional.of(stamp), messages));
   }
@@ -267,6 +273,7 @@ final class Publisher {
       Waiting each = lane.inFlight.get(i);
       Outcome outcome = outcomes.get(i);
       if (outcome instanceof Outcome.Stored stored) {
+        takesLater |= each.message().deliverAt().isPresent();
         release(each);
         each.future().settle(stored.receipt(), null);
       } else if (outcome instanceof Outcome.Refused refused) {
