@@ -80,8 +80,9 @@ public final class DistributedLock {
    */
   public CompletableFuture<Optional<Held>> acquire(Duration patience) {
     Claim<Optional<Held>> claim = new Claim<>(store.environment());
-    store
-        .keepIfAbsent(name, owner, ttl, patience)
+    CompletableFuture<Optional<Kept>> waiting = store.keepIfAbsent(name, owner, ttl, patience);
+    claim.waitsFor(waiting);
+    waiting
         .whenComplete(
             (kept, error) -> {
               Optional<Held> held = error == null ? kept.map(Held::new) : Optional.empty();

@@ -3,6 +3,7 @@ package io.quorate.consensus.replica;
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Reply;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -16,13 +17,59 @@ public final class Claim<T> extends Reply<T> {
   /** True if a thread has stopped waiting. */
   private volatile boolean timedOut;
 
+  /** The claim to which this one passes its resource; null if it is the caller's. */
+  private volatile Claim<?> outer;
+
+  private volatile Runnable abandoned = () -> {};
+
   public Claim(Environment environment) {
     super(environment);
   }
 
   /** Returns whether no caller would receive the resource now. */
   public boolean isGivenUp() {
-    return isDone() || timedOut && getNumberOfDependents() == 0;
+    Claim<?> receiver = outer;
+    return isDone()
+        || timedOut && getNumberOfDependents() == 0
+        || receiver != null && receiver.isGivenUp();
+  }
+
+  /**
+   * Runs {@code task} when the caller completes or cancels this future. Unlike a dependent action,
+   * it does not count as a caller that waits.
+   */
+  public void whenAbandoned(Runnable task) {
+    abandoned = task;
+  }
+
+  /** Gives up {@code source}, from which this claim gets its resource, together with this one. */
+  public void waitsFor(CompletableFuture<?> source) {
+    if (source instanceof Claim<?> inner) {
+      inner.outer = this;
+    }
+    whenAbandoned(() -> source.cancel(false));
+  }
+
+  @Override
+  public boolean complete(T value) {
+    return abandonedIf(super.complete(value));
+  }
+
+  @Override
+  public boolean completeExceptionally(Throwable failure) {
+    return abandonedIf(super.completeExceptionally(failure));
+  }
+
+  @Override
+  public boolean cancel(boolean mayInterruptIfRunning) {
+    return abandonedIf(super.cancel(mayInterruptIfRunning));
+  }
+
+  private boolean abandonedIf(boolean completed) {
+    if (completed) {
+      abandoned.run();
+    }
+    return completed;
   }
 
   /**

@@ -92,6 +92,7 @@ final class Taking<T extends Registration> implements Access.PageReader {
   }
 
   CompletableFuture<Optional<T>> begin() {
+    claim.whenAbandoned(() -> onLoop(this::giveUp));
     onLoop(
         () -> {
           if (turn.patient()) {

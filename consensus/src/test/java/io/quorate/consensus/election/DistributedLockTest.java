@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -87,6 +88,25 @@ class DistributedLockTest {
     simulation.run(Duration.ofSeconds(2));
 
     assertThat(simulation.await(lock(2, Duration.ofMinutes(1)).tryAcquire(), LIMIT)).isPresent();
+  }
+
+  @Test
+  void callers_that_have_stopped_waiting_leave_the_line_without_taking_the_lock() {
+    DistributedLock.Held held = take(0, Duration.ofMinutes(1));
+    DistributedLock lock = lock(1, Duration.ofMinutes(1));
+    for (int i = 0; i < 100; i++) {
+      CompletableFuture<?> abandoned = lock.acquire(Duration.ofHours(1));
+      simulation.run(Duration.ofMillis(10));
+      abandoned.completeExceptionally(new TimeoutException());
+    }
+    CompletableFuture<Optional<DistributedLock.Held>> next = lock.acquire(LIMIT);
+    simulation.run(Duration.ofSeconds(1));
+
+    held.close();
+
+    // One entry deletes the key, and the next one writes it.
+    assertThat(simulation.await(next, LIMIT).orElseThrow().fencingToken())
+        .isLessThan(held.fencingToken() + 10);
   }
 
   @Test
