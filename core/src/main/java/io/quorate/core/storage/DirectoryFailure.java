@@ -4,6 +4,7 @@ import io.quorate.core.storage.StorageException.Problem;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -37,6 +38,9 @@ final class DirectoryFailure {
   }
 
   private static String reason(IOException cause) {
+    if (cause instanceof DirectoryNotEmptyException) {
+      return "it contains other files";
+    }
     return cause instanceof NoSuchFileException
         ? "it does not exist"
         : cause instanceof FileAlreadyExistsException

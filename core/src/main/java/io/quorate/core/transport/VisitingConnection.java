@@ -80,7 +80,10 @@ final class VisitingConnection extends Connection {
     shared.metrics().closed(reason).increment();
     shared.warnings().connectionEnded(reason, address.toString(), detail);
     boolean plain = !(shared.options().security() instanceof Security.Tls);
-    String hint = plain && reason == CloseReason.CLOSED_BY_PEER ? "it may expect TLS" : detail;
+    String hint =
+        plain && reason == CloseReason.CLOSED_BY_PEER
+            ? "it may expect TLS, or have reached maxConnections"
+            : detail;
     failed(hint.isEmpty() ? reason.label() : reason.label() + ": " + hint);
   }
 }
