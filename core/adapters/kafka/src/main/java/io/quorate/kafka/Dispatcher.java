@@ -103,6 +103,8 @@ final class Dispatcher {
       } else if (next instanceof Runnable call) {
         call.run();
       }
+      // An interrupt concerns only the call that has ended.
+      Thread.interrupted();
       caller = null;
       more = next != null;
     }

@@ -5,6 +5,7 @@ import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
+import org.apache.kafka.clients.producer.BufferExhaustedException;
 import org.apache.kafka.common.InvalidRecordException;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.config.ConfigException;
@@ -66,6 +67,7 @@ final class Failures {
     boolean refused =
         cause instanceof RecordTooLargeException
             || cause instanceof RecordBatchTooLargeException
+            || cause instanceof BufferExhaustedException
             || cause instanceof InvalidRecordException
             || cause instanceof UnknownTopicOrPartitionException
             || cause instanceof InvalidTopicException

@@ -7,6 +7,7 @@ import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -22,7 +23,9 @@ import org.apache.kafka.clients.admin.ListGroupsOptions;
 import org.apache.kafka.clients.admin.ListOffsetsOptions;
 import org.apache.kafka.clients.admin.ListOffsetsResult;
 import org.apache.kafka.clients.admin.OffsetSpec;
+import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.common.IsolationLevel;
 import org.apache.kafka.common.KafkaFuture;
 import org.apache.kafka.common.Node;
 import org.apache.kafka.common.TopicPartition;
@@ -159,7 +162,7 @@ final class Groups {
       Collection<TopicPartition> compacted,
       long nowMillis) {
     Map<TopicPartition, Long> first = offsets(partitions, OffsetSpec.earliest());
-    Map<TopicPartition, Long> ends = offsets(partitions, OffsetSpec.latest());
+    Map<TopicPartition, Long> ends = visibleEnds(partitions);
     ends.keySet().retainAll(first.keySet());
     if (start instanceof StartPosition.Since since) {
       Map<TopicPartition, Long> places =
@@ -184,16 +187,46 @@ final class Groups {
   }
 
   /**
+   * The ends of partitions for the application's consumers. With {@code read_committed} a partition
+   * ends before an open transaction, and only a consumer knows that setting.
+   */
+  private Map<TopicPartition, Long> visibleEnds(Collection<TopicPartition> partitions) {
+    Map<TopicPartition, Long> ends = offsets(partitions, OffsetSpec.latest());
+    Map<TopicPartition, Long> open =
+        offsets(ends.keySet(), OffsetSpec.latest(), IsolationLevel.READ_COMMITTED);
+    open.entrySet().removeIf(stable -> stable.getValue() >= ends.get(stable.getKey()));
+    if (!open.isEmpty()) {
+      Consumer<?, ?> consumer =
+          clients
+              .consumers()
+              .open(Map.of("enable.auto.commit", "false", "allow.auto.create.topics", "false"));
+      try {
+        ends.putAll(consumer.endOffsets(open.keySet(), Duration.ofMillis(OFFSET_MILLIS)));
+      } finally {
+        KafkaClients.close(consumer, Duration.ZERO);
+      }
+    }
+    return ends;
+  }
+
+  private Map<TopicPartition, Long> offsets(
+      Collection<TopicPartition> partitions, OffsetSpec spec) {
+    return offsets(partitions, spec, IsolationLevel.READ_UNCOMMITTED);
+  }
+
+  /**
    * Offsets in those of {@code partitions} that answer.
    *
    * @throws OperationException if none answers
    */
   private Map<TopicPartition, Long> offsets(
-      Collection<TopicPartition> partitions, OffsetSpec spec) {
+      Collection<TopicPartition> partitions, OffsetSpec spec, IsolationLevel isolation) {
     Map<TopicPartition, OffsetSpec> asked = new HashMap<>();
     partitions.stream().filter(topics::isOnline).forEach(each -> asked.put(each, spec));
     ListOffsetsResult answers =
-        clients.admin().listOffsets(asked, new ListOffsetsOptions().timeoutMs(OFFSET_MILLIS));
+        clients
+            .admin()
+            .listOffsets(asked, new ListOffsetsOptions(isolation).timeoutMs(OFFSET_MILLIS));
     Map<TopicPartition, Long> offsets = new HashMap<>();
     OperationException failure = null;
     for (TopicPartition each : asked.keySet()) {

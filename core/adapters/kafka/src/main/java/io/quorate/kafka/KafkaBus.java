@@ -54,7 +54,8 @@ import org.slf4j.LoggerFactory;
  * counted from 1.
  *
  * <p>A published message fails at most the producer's {@code delivery.timeout.ms} after the
- * producer has taken it, even if the bus is closed in between.
+ * producer has taken it, even if the bus is closed in between. {@link #close} passes all published
+ * messages to the producer, for up to {@link KafkaBusOptions#timeout}.
  */
 public final class KafkaBus implements MessageBus {
   private static final Logger log = LoggerFactory.getLogger(KafkaBus.class);
@@ -80,6 +81,9 @@ public final class KafkaBus implements MessageBus {
   private final String name;
 
   private volatile boolean closed;
+
+  /** After this time a closing bus passes no more messages to the producer. */
+  private volatile long closeByNanos;
 
   /** Guarded by this; null while the bus is open. */
   private CompletableFuture<Void> ending;
@@ -170,8 +174,9 @@ public final class KafkaBus implements MessageBus {
     return requests;
   }
 
-  boolean isClosed() {
-    return closed;
+  /** Returns whether the bus has been closing for longer than its time-out. */
+  boolean isOverdue() {
+    return closed && nowNanos() - closeByNanos >= 0;
   }
 
   long nowNanos() {
@@ -335,6 +340,7 @@ public final class KafkaBus implements MessageBus {
     if (ending != null) {
       return ending;
     }
+    closeByNanos = nowNanos() + options.timeout().toNanos();
     closed = true;
     requests.close();
     List<Reader> all = List.copyOf(readers);
@@ -342,6 +348,8 @@ public final class KafkaBus implements MessageBus {
     ending =
         CompletableFuture.allOf(
                 all.stream().map(reader -> reader.over).toArray(CompletableFuture[]::new))
+            // Subscribers may publish until their last call returns.
+            .thenCompose(over -> outbox.close())
             .thenRunAsync(topics::close, admin)
             .whenComplete((over, failure) -> names.release(name));
     return ending;

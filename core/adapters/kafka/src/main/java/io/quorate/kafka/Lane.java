@@ -13,6 +13,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
+import org.apache.kafka.common.errors.RetriableException;
 
 /**
  * The messages for one topic that wait for the producer, and the thread that passes them on.
@@ -33,7 +34,8 @@ final class Lane {
   /** The number of messages that are counted at once. */
   private static final int BATCH = 64;
 
-  private record Waiting(Outbox.Outgoing outgoing, CompletableFuture<Receipt> future) {}
+  private record Waiting(
+      Outbox.Outgoing outgoing, CompletableFuture<Receipt> future, long addedNanos) {}
 
   final String topic;
   final int number;
@@ -57,6 +59,9 @@ final class Lane {
 
   private volatile long sentNanos;
 
+  /** The last failure to reach Kafka; null after an answer. */
+  private volatile Throwable outage;
+
   Lane(KafkaBus bus, Outbox outbox, String topic, int number) {
     this.bus = bus;
     this.outbox = outbox;
@@ -67,7 +72,7 @@ final class Lane {
   }
 
   void add(Outbox.Outgoing outgoing, CompletableFuture<Receipt> future) {
-    queue.add(new Waiting(outgoing, future));
+    queue.add(new Waiting(outgoing, future, bus.nowNanos()));
     if (!filled.wake()) {
       // The environment is closed: the futures complete here.
       drain();
@@ -89,9 +94,10 @@ final class Lane {
 
   private void pass(Waiting next) {
     try {
-      if (bus.isClosed()) {
+      if (bus.isOverdue()) {
         throw new RefusedException("bus is closed");
       }
+      refuseIfLate(next);
       TopicOptions there = requireTopic();
       long beganNanos = sentNanos;
       bus.clients()
@@ -99,12 +105,29 @@ final class Lane {
           .send(
               toRecord(next.outgoing(), there),
               (stored, failure) -> complete(next.future(), beganNanos, stored, failure));
-    } catch (OperationException e) {
+    } catch (RefusedException e) {
       bus.complete(next.future(), null, e);
+    } catch (OperationException e) {
+      // A query about the topic has failed, so the producer has not seen the message.
+      outage = e;
+      bus.complete(next.future(), null, notSent(e));
     } catch (Throwable e) {
       // The application has closed the producer, or the client lacks a class, such as a codec.
       bus.complete(next.future(), null, new RefusedException("producer rejects messages: " + e, e));
     }
+  }
+
+  /** During an outage each message would otherwise add its time-out to those before it. */
+  private void refuseIfLate(Waiting next) {
+    Throwable cause = outage;
+    if (cause != null && bus.nowNanos() - next.addedNanos() >= bus.options().timeout().toNanos()) {
+      throw notSent(cause);
+    }
+  }
+
+  private RefusedException notSent(Throwable cause) {
+    return new RefusedException(
+        "message for topic " + topic + " was not sent: " + cause.getMessage(), cause);
   }
 
   private TopicOptions requireTopic() {
@@ -159,8 +182,14 @@ final class Lane {
     if (failure != null) {
       // The topic may be gone, or have other options by now.
       options = null;
+      if (failure instanceof RetriableException) {
+        outage = failure;
+      }
       bus.complete(future, null, Failures.ofSending(failure));
       return;
+    }
+    if (outage != null) {
+      outage = null;
     }
     long now = bus.nowNanos();
     bus.completions().answeredAfter(now - beganNanos);

@@ -1,5 +1,6 @@
 package io.quorate.kafka;
 
+import io.quorate.core.codec.MalformedException;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.TopicOptions;
 import java.nio.charset.StandardCharsets;
@@ -86,14 +87,26 @@ final class OptionsLog {
     long end = reader.endOffsets(List.of(where), timeout).get(where);
     while (reader.position(where, timeout) < end) {
       for (ConsumerRecord<byte[], byte[]> record : reader.poll(POLL)) {
-        String topic = Records.key(record);
-        if (record.value() == null) {
-          written.remove(topic);
-        } else if (BrokerCommand.CODEC.decode(record.value())
-            instanceof BrokerCommand.Create create) {
-          written.put(topic, create.options());
-        }
+        apply(record);
       }
+    }
+  }
+
+  private void apply(ConsumerRecord<byte[], byte[]> record) {
+    String topic = Records.key(record);
+    try {
+      if (record.value() == null) {
+        written.remove(topic);
+      } else if (BrokerCommand.CODEC.decode(record.value())
+          instanceof BrokerCommand.Create create) {
+        written.put(topic, create.options());
+      }
+    } catch (MalformedException e) {
+      log.warn(
+          "record holds no options and is skipped topic={} offset={} reason={}",
+          where.topic(),
+          record.offset(),
+          e.getMessage());
     }
   }
 

@@ -36,6 +36,8 @@ final class Outbox {
   private final Map<String, Lane> lanes = new ConcurrentHashMap<>();
   private final Numbers numbers = new Numbers();
   private final AtomicInteger pending = new AtomicInteger();
+  private final CompletableFuture<Void> emptied = new CompletableFuture<>();
+  private volatile boolean closed;
 
   Outbox(KafkaBus bus, int maxPending) {
     this.bus = bus;
@@ -72,15 +74,21 @@ final class Outbox {
     Lane lane = topic == null ? null : lanes.get(topic);
     if (lane == null) {
       TopicPattern.requireTopic(topic);
+    }
+    if (closed) {
+      return CompletableFuture.failedFuture(new RefusedException("bus is closed"));
+    }
+    if (lane == null) {
       lane = lanes.computeIfAbsent(topic, name -> new Lane(bus, this, name, numbers.take()));
     }
     // One topic that waits leaves room for the others.
     int most = maxPending - maxPending / 2;
     int waiting = lane.pending.incrementAndGet();
     if (waiting > most || pending.incrementAndGet() > maxPending) {
-      lane.pending.decrementAndGet();
       if (waiting <= most) {
-        pending.decrementAndGet();
+        sent(lane, 1);
+      } else {
+        lane.pending.decrementAndGet();
       }
       return CompletableFuture.failedFuture(
           new RefusedException(
@@ -102,7 +110,18 @@ final class Outbox {
   /** The producer has taken or refused {@code count} messages of {@code lane}. */
   void sent(Lane lane, int count) {
     lane.pending.addAndGet(-count);
-    pending.addAndGet(-count);
+    if (pending.addAndGet(-count) == 0 && closed) {
+      emptied.complete(null);
+    }
+  }
+
+  /** Refuses further messages; completes when the producer has taken or refused all others. */
+  CompletableFuture<Void> close() {
+    closed = true;
+    if (pending.get() == 0) {
+      emptied.complete(null);
+    }
+    return emptied;
   }
 
   /** The topic does not exist; a later message opens another lane. */

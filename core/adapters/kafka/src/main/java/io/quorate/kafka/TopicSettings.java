@@ -66,12 +66,13 @@ final class TopicSettings {
         }
       }
     }
-    int fits = (int) Math.min(maxMessageBytes, retention.maxBytes());
+    // Kafka accepts messages that exceed retention.bytes, which operators lower to purge a topic.
+    retention = retention.withMaxBytes(Math.max(retention.maxBytes(), maxMessageBytes));
     return declared
         .withPartitions(Math.min(1_024, partitions))
         .withMaxMessageBytes(1)
         .withRetention(retention)
-        .withMaxMessageBytes(fits);
+        .withMaxMessageBytes(maxMessageBytes);
   }
 
   private static Duration age(String millis) {

@@ -12,17 +12,20 @@ import io.quorate.core.pubsub.Delivery;
 import io.quorate.core.pubsub.FencedException;
 import io.quorate.core.pubsub.Gap;
 import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.Receipt;
 import io.quorate.core.pubsub.Redelivery;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.Subscriber;
 import io.quorate.core.pubsub.Subscription;
+import io.quorate.core.pubsub.TopicOptions;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -35,6 +38,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewPartitions;
@@ -486,5 +490,112 @@ class KafkaOperationsTest {
     for (long id = 0; id < 256; id++) {
       assertThat(ByteBuffer.wrap(KafkaBus.record(got.take()).key()).getLong()).isEqualTo(id);
     }
+  }
+
+  @Test
+  void closing_passes_published_messages_to_the_producer() throws Exception {
+    KafkaBus bus = bus();
+    get(bus.create("mails", KafkaBus.topicOptions()));
+    List<CompletableFuture<Receipt>> published = new ArrayList<>();
+    for (int i = 0; i < 1_000; i++) {
+      published.add(bus.publish("mails", Message.of("m" + i)));
+    }
+
+    bus.close();
+
+    get(CompletableFuture.allOf(published.toArray(CompletableFuture[]::new)));
+    assertThatThrownBy(() -> get(bus.publish("mails", Message.of("late"))))
+        .hasCauseInstanceOf(RefusedException.class);
+  }
+
+  @Test
+  void the_time_outs_of_waiting_messages_do_not_add_up_during_an_outage() throws Exception {
+    get(bus().create("mails", KafkaBus.topicOptions()));
+    AtomicInteger queries = new AtomicInteger();
+    Admin counting = watched(Admin.class, admin, method -> queries.incrementAndGet());
+    Producer<byte[], byte[]> producer = server.producer(Map.of());
+    opened.add(() -> producer.close(Duration.ZERO));
+    KafkaBus bus =
+        KafkaBus.open(
+            node,
+            new KafkaClients(counting, producer, server::consumer),
+            KafkaBusOptions.of(prefix).withTimeout(Duration.ofSeconds(1)));
+    List<CompletableFuture<Receipt>> published = new ArrayList<>();
+
+    server.process.pause();
+    try {
+      for (int i = 0; i < 20; i++) {
+        published.add(bus.publish("mails", Message.of("m" + i)));
+      }
+      for (CompletableFuture<Receipt> each : published) {
+        assertThatThrownBy(() -> get(each))
+            .hasCauseInstanceOf(RefusedException.class)
+            .hasMessageContaining("was not sent");
+      }
+    } finally {
+      server.process.resume();
+    }
+
+    assertThat(queries).hasValueLessThan(10);
+  }
+
+  @Test
+  void a_foreign_record_in_the_options_topic_is_skipped() throws Exception {
+    KafkaBus bus = bus();
+    get(bus.create("first", KafkaBus.topicOptions()));
+    try (Producer<byte[], byte[]> theirs = server.producer(Map.of())) {
+      theirs
+          .send(
+              new ProducerRecord<>(prefix + ".quorate-options", new byte[] {'k'}, new byte[] {'x'}))
+          .get();
+    }
+    TopicOptions options =
+        KafkaBus.topicOptions().withRedelivery(Redelivery.defaults().withMaxDeliveries(2));
+
+    get(bus.create("second", options));
+
+    assertThat(get(bus().topics("second")).get(0).options()).isEqualTo(options);
+  }
+
+  @Test
+  void an_interrupt_does_not_reach_the_next_call_of_a_subscriber() throws Exception {
+    KafkaBus bus = bus();
+    get(bus.create("jobs", KafkaBus.topicOptions().withPartitions(1)));
+    get(bus.publish("jobs", Message.of("a")));
+    get(bus.publish("jobs", Message.of("b")));
+    BlockingQueue<Boolean> interrupted = new LinkedBlockingQueue<>();
+
+    get(
+        bus.subscribe(
+            "jobs",
+            SubscribeOptions.defaults().withStart(StartPosition.EARLIEST),
+            delivery -> {
+              interrupted.add(Thread.currentThread().isInterrupted());
+              Thread.currentThread().interrupt();
+            }));
+
+    assertThat(List.of(interrupted.take(), interrupted.take())).containsOnly(false);
+  }
+
+  @Test
+  void a_transaction_that_commits_after_a_subscription_began_is_delivered() throws Exception {
+    KafkaClients.Consumers committed =
+        settings -> {
+          Map<String, Object> all = new HashMap<>(settings);
+          all.put("isolation.level", "read_committed");
+          return server.consumer(all);
+        };
+    KafkaBus bus = bus(new KafkaClients(server.admin(), server.producer(Map.of()), committed));
+    get(bus.create("orders", KafkaBus.topicOptions().withPartitions(1)));
+    try (Producer<byte[], byte[]> theirs = server.producer(Map.of("transactional.id", prefix))) {
+      theirs.initTransactions();
+      theirs.beginTransaction();
+      theirs.send(new ProducerRecord<>(prefix + ".orders", new byte[] {'1'})).get();
+      get(bus.subscribe("orders", SubscribeOptions.defaults(), got::add));
+      theirs.commitTransaction();
+    }
+    get(bus.publish("orders", Message.of("2")));
+
+    assertThat(takeText()).isEqualTo("1");
   }
 }

@@ -24,7 +24,7 @@ class TopicSettingsTest {
     Map<String, String> changed = new HashMap<>(TopicSettings.of(declared));
     changed.put(TopicConfig.CLEANUP_POLICY_CONFIG, "compact,delete");
     changed.put(TopicConfig.RETENTION_MS_CONFIG, "-1");
-    changed.put(TopicConfig.RETENTION_BYTES_CONFIG, "1000");
+    changed.put(TopicConfig.RETENTION_BYTES_CONFIG, "100000");
     changed.put(TopicConfig.MAX_MESSAGE_BYTES_CONFIG, "70000");
 
     TopicOptions merged = TopicSettings.merge(declared, 7, changed);
@@ -32,7 +32,14 @@ class TopicSettingsTest {
     assertThat(merged.partitions()).isEqualTo(7);
     assertThat(merged.retention().compacted()).isTrue();
     assertThat(merged.retention().maxAge()).isEqualTo(Duration.ofDays(36_500));
-    assertThat(merged.retention().maxBytes()).isEqualTo(1_000);
-    assertThat(merged.maxMessageBytes()).isEqualTo(1_000);
+    assertThat(merged.retention().maxBytes()).isEqualTo(100_000);
+    assertThat(merged.maxMessageBytes()).isEqualTo(70_000);
+  }
+
+  @Test
+  void a_small_retention_does_not_limit_the_size_of_messages() {
+    TopicOptions purged = TopicSettings.merge(declared, 4, Map.of("retention.bytes", "1"));
+
+    assertThat(purged.maxMessageBytes()).isEqualTo(declared.maxMessageBytes());
   }
 }
