@@ -165,8 +165,9 @@ final class Groups {
     Map<TopicPartition, Long> ends = visibleEnds(partitions);
     ends.keySet().retainAll(first.keySet());
     if (start instanceof StartPosition.Since since) {
-      Map<TopicPartition, Long> places =
-          offsets(ends.keySet(), OffsetSpec.forTimestamp(nowMillis - since.age().toMillis()));
+      // Negative timestamps have special meanings in Kafka.
+      long millis = Math.max(0, nowMillis - since.age().toMillis());
+      Map<TopicPartition, Long> places = offsets(ends.keySet(), OffsetSpec.forTimestamp(millis));
       places.replaceAll((where, found) -> found < 0 ? ends.get(where) : found);
       return places;
     }

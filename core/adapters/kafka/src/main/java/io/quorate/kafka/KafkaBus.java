@@ -274,6 +274,9 @@ public final class KafkaBus implements MessageBus {
   /** Subscribes; the future completes on a thread of the bus. */
   CompletableFuture<Subscription> open(
       String pattern, SubscribeOptions wish, Subscriber subscriber) {
+    if (closed) {
+      return CompletableFuture.failedFuture(new RefusedException("bus is closed"));
+    }
     int number = threads.take();
     Reader reader =
         new Reader(
@@ -332,6 +335,9 @@ public final class KafkaBus implements MessageBus {
     Objects.requireNonNull(message, "message");
     if (deadline.isNegative() || deadline.isZero()) {
       throw new IllegalArgumentException("deadline must be positive, was " + deadline);
+    }
+    if (closed) {
+      return CompletableFuture.failedFuture(new RefusedException("bus is closed"));
     }
     return requests.ask(topic, message, deadline);
   }

@@ -179,6 +179,8 @@ final class Reader implements Subscription {
   private void leave() {
     shelf.partitions().forEach(shelf::revoke);
     commits.end();
+    // Has an effect only if the subscription ends before its member has joined the group.
+    ready.completeExceptionally(new RefusedException(end));
     dispatcher.tell("onClosed", subscriber -> subscriber.onClosed(end));
     shelf.add(() -> over.complete(null));
     dispatcher.begin();

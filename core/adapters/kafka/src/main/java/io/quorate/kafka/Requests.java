@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 
@@ -28,6 +29,7 @@ final class Requests {
   private final String asker;
 
   private final AtomicLong numbers = new AtomicLong();
+  private final AtomicBoolean checking = new AtomicBoolean();
   private final Map<String, CompletableFuture<Message>> waiting = new ConcurrentHashMap<>();
 
   /** Guarded by this; null before the first request. */
@@ -46,10 +48,12 @@ final class Requests {
     EventLoop.Timer timer =
         loop.schedule(
             deadline.toNanos(),
-            () ->
-                fail(
-                    id,
-                    new IndeterminateException("no answer from " + topic + " within " + deadline)));
+            () -> {
+              fail(
+                  id,
+                  new IndeterminateException("no answer from " + topic + " within " + deadline));
+              checkTopic();
+            });
     future.whenComplete((answer, failure) -> timer.cancel());
     answers()
         .thenCompose(
@@ -75,15 +79,36 @@ final class Requests {
   private synchronized CompletableFuture<Subscription> answers() {
     if (answers == null || hasEnded(answers)) {
       answers =
-          bus.onAdmin(
-                  () -> {
-                    bus.topics().createOwn(ANSWERS, Map.of("retention.ms", "3600000"));
-                    return null;
-                  })
+          bus.onAdmin(this::createTopic)
               .thenCompose(
                   created -> bus.open(ANSWERS, SubscribeOptions.defaults(), this::answered));
     }
     return answers;
+  }
+
+  private Void createTopic() {
+    bus.topics().createOwn(ANSWERS, Map.of("retention.ms", "3600000"));
+    return null;
+  }
+
+  /** Answers may be missing because their topic was deleted: the next request then creates it. */
+  private void checkTopic() {
+    if (checking.compareAndSet(false, true)) {
+      bus.onAdmin(() -> bus.topics().mayExist(ANSWERS, Duration.ofSeconds(1)))
+          .whenComplete(
+              (exists, failure) -> {
+                if (failure == null && !exists) {
+                  unsubscribe();
+                }
+                checking.set(false);
+              });
+    }
+  }
+
+  private synchronized void unsubscribe() {
+    if (answers != null && answers.isDone() && !hasEnded(answers)) {
+      answers.join().close();
+    }
   }
 
   private static boolean hasEnded(CompletableFuture<Subscription> answers) {

@@ -29,6 +29,7 @@ import org.apache.kafka.clients.admin.TopicDescription;
 import org.apache.kafka.common.KafkaFuture;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.TopicPartitionInfo;
+import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.config.TopicConfig;
 import org.apache.kafka.common.errors.AuthorizationException;
@@ -65,7 +66,8 @@ final class Topics implements AutoCloseable {
   /** Guarded by this, as are the next two. */
   private final OptionsLog declared;
 
-  private boolean hasOptions;
+  /** Kafka's id of the topic with the options, which changes if that topic is created again. */
+  private Uuid optionsId;
 
   /** Time of the last answer about each topic that is {@link #known}. */
   private final Map<String, Long> askedNanos = new HashMap<>();
@@ -223,7 +225,13 @@ final class Topics implements AutoCloseable {
     Map<String, Integer> counted = new HashMap<>();
     for (String topic : topics) {
       try {
-        List<TopicPartitionInfo> found = get(asked.get(names.outside(topic))).partitions();
+        TopicDescription description = get(asked.get(names.outside(topic)));
+        if (topic.equals(OPTIONS) && !description.topicId().equals(optionsId)) {
+          optionsId = description.topicId();
+          // The next read starts at the beginning.
+          declared.close();
+        }
+        List<TopicPartitionInfo> found = description.partitions();
         found.forEach(each -> setOnline(topic, each));
         counted.put(topic, found.size());
         askedNanos.put(topic, nowNanos.getAsLong());
@@ -255,8 +263,7 @@ final class Topics implements AutoCloseable {
     if (counted.isEmpty()) {
       return;
     }
-    hasOptions = hasOptions || exists(OPTIONS);
-    if (hasOptions) {
+    if (exists(OPTIONS)) {
       declared.read();
     }
     Map<ConfigResource, KafkaFuture<Config>> settings =

@@ -598,4 +598,57 @@ class KafkaOperationsTest {
 
     assertThat(takeText()).isEqualTo("1");
   }
+
+  @Test
+  void subscriptions_and_requests_fail_while_and_after_the_environment_closes() throws Exception {
+    KafkaBus bus = bus();
+    get(bus.create("jobs", KafkaBus.topicOptions()));
+    CompletableFuture<?> joining = bus.subscribe("jobs", SubscribeOptions.group("g"), got::add);
+
+    node.close();
+
+    get(joining.handle((subscription, failure) -> "completed"));
+    CompletableFuture<?> late = bus.subscribe("jobs", SubscribeOptions.defaults(), got::add);
+    assertThatThrownBy(() -> get(late)).hasCauseInstanceOf(RefusedException.class);
+    CompletableFuture<?> asked = bus.request("jobs", Message.of("?"), Duration.ofSeconds(1));
+    assertThatThrownBy(() -> get(asked)).hasCauseInstanceOf(RefusedException.class);
+  }
+
+  @Test
+  void the_topics_of_the_bus_are_created_again_after_a_deletion() throws Exception {
+    KafkaBus bus = bus();
+    get(bus.create("jobs", KafkaBus.topicOptions()));
+    get(bus.subscribe("jobs", SubscribeOptions.defaults(), job -> job.reply(Message.of("!"))));
+    get(bus.request("jobs", Message.of("?"), Duration.ofMinutes(1)));
+
+    admin
+        .deleteTopics(List.of(prefix + ".quorate-answers", prefix + ".quorate-options"))
+        .all()
+        .get();
+
+    boolean answered = false;
+    for (int i = 0; i < 15 && !answered; i++) {
+      answered =
+          get(
+              bus.request("jobs", Message.of("?"), Duration.ofSeconds(2))
+                  .handle((answer, failure) -> failure == null));
+    }
+    assertThat(answered).isTrue();
+    TopicOptions options =
+        KafkaBus.topicOptions().withRedelivery(Redelivery.defaults().withMaxDeliveries(2));
+    get(bus.create("mails", options));
+    assertThat(get(bus.topics("mails")).get(0).options()).isEqualTo(options);
+  }
+
+  @Test
+  void a_replay_may_reach_back_before_1970() throws Exception {
+    KafkaBus bus = bus();
+    get(bus.create("jobs", KafkaBus.topicOptions()));
+    get(bus.publish("jobs", Message.of("a")));
+    StartPosition century = new StartPosition.Since(Duration.ofDays(36_500));
+
+    get(bus.subscribe("jobs", SubscribeOptions.defaults().withStart(century), got::add));
+
+    assertThat(takeText()).isEqualTo("a");
+  }
 }
