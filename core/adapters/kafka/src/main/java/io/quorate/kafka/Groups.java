@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Function;
 import org.apache.kafka.clients.admin.ConsumerGroupDescription;
 import org.apache.kafka.clients.admin.ListConsumerGroupOffsetsSpec;
 import org.apache.kafka.clients.admin.ListGroupsOptions;
@@ -172,6 +173,7 @@ final class Groups {
       return places;
     }
     Map<TopicPartition, Long> places = new HashMap<>();
+    Map<TopicPartition, Long> searched = new HashMap<>();
     for (TopicPartition each : ends.keySet()) {
       long end = ends.get(each);
       if (start instanceof StartPosition.Latest) {
@@ -179,10 +181,18 @@ final class Groups {
       } else if (start instanceof StartPosition.FromSequence from) {
         places.put(each, Math.min(from.sequence(), end));
       } else if (start instanceof StartPosition.Retained && !compacted.contains(each)) {
-        places.put(each, Math.max(first.get(each), end - 1));
+        places.put(each, end);
+        if (end > first.get(each)) {
+          searched.put(each, end);
+        }
       } else {
         places.put(each, first.get(each));
       }
+    }
+    if (!searched.isEmpty()) {
+      places.putAll(
+          withConsumer(
+              consumer -> new LastMessages(consumer, topics.timeOut()).find(first, searched)));
     }
     return places;
   }
@@ -197,17 +207,32 @@ final class Groups {
         offsets(ends.keySet(), OffsetSpec.latest(), IsolationLevel.READ_COMMITTED);
     open.entrySet().removeIf(stable -> stable.getValue() >= ends.get(stable.getKey()));
     if (!open.isEmpty()) {
-      Consumer<?, ?> consumer =
-          clients
-              .consumers()
-              .open(Map.of("enable.auto.commit", "false", "allow.auto.create.topics", "false"));
-      try {
-        ends.putAll(consumer.endOffsets(open.keySet(), Duration.ofMillis(OFFSET_MILLIS)));
-      } finally {
-        KafkaClients.close(consumer, Duration.ZERO);
-      }
+      ends.putAll(
+          withConsumer(
+              consumer -> consumer.endOffsets(open.keySet(), Duration.ofMillis(OFFSET_MILLIS))));
     }
     return ends;
+  }
+
+  private <T> T withConsumer(Function<Consumer<?, ?>, T> query) {
+    Consumer<?, ?> consumer =
+        clients
+            .consumers()
+            .open(
+                Map.of(
+                    "enable.auto.commit",
+                    "false",
+                    "auto.offset.reset",
+                    "earliest",
+                    "allow.auto.create.topics",
+                    "false",
+                    "fetch.max.wait.ms",
+                    "20"));
+    try {
+      return query.apply(consumer);
+    } finally {
+      KafkaClients.close(consumer, Duration.ZERO);
+    }
   }
 
   private Map<TopicPartition, Long> offsets(

@@ -18,7 +18,8 @@ import org.slf4j.LoggerFactory;
  * @param admin closed by the application, after the bus
  * @param producer closed by the application, after the bus. With {@code acks=all}, Kafka's default,
  *     acknowledged messages survive the loss of a broker
- * @param consumers creates one for each subscription, and two for the bus itself
+ * @param consumers creates one for each subscription, two for the bus itself, and one for a moment
+ *     to find some start positions
  */
 public record KafkaClients(Admin admin, Producer<byte[], byte[]> producer, Consumers consumers) {
   private static final Logger log = LoggerFactory.getLogger(KafkaClients.class);

@@ -20,6 +20,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Config;
@@ -334,10 +335,16 @@ final class Topics implements AutoCloseable {
     }
   }
 
+  /** Returns a test for whether the bus's time-out has passed since this call. */
+  BooleanSupplier timeOut() {
+    long end = nowNanos.getAsLong() + options.timeout().toNanos();
+    return () -> nowNanos.getAsLong() - end >= 0;
+  }
+
   /** A new topic is unknown to the brokers for some milliseconds. */
   private void awaitVisible(String name) {
-    long end = nowNanos.getAsLong() + options.timeout().toNanos();
-    while (!mayExistInKafka(name, options.timeout()) && nowNanos.getAsLong() - end < 0) {
+    BooleanSupplier isLate = timeOut();
+    while (!mayExistInKafka(name, options.timeout()) && !isLate.getAsBoolean()) {
       try {
         Thread.sleep(LOOK_MILLIS);
       } catch (InterruptedException e) {

@@ -43,9 +43,11 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewPartitions;
 import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.producer.Producer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.TopicAuthorizationException;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -650,5 +652,35 @@ class KafkaOperationsTest {
     get(bus.subscribe("jobs", SubscribeOptions.defaults().withStart(century), got::add));
 
     assertThat(takeText()).isEqualTo("a");
+  }
+
+  @Test
+  void the_retained_message_is_found_before_the_marker_of_its_transaction() throws Exception {
+    KafkaBus bus = bus();
+    get(bus.create("model", KafkaBus.topicOptions().withPartitions(1)));
+    TopicPartition where = new TopicPartition(prefix + ".model", 0);
+    try (Producer<byte[], byte[]> theirs = server.producer(Map.of("transactional.id", prefix))) {
+      theirs.initTransactions();
+      theirs.beginTransaction();
+      theirs.send(new ProducerRecord<>(where.topic(), new byte[] {'1'}));
+      theirs.send(new ProducerRecord<>(where.topic(), new byte[] {'2'}));
+      theirs.commitTransaction();
+    }
+    long end = 0;
+    while (end < 3) {
+      end =
+          admin
+              .listOffsets(Map.of(where, OffsetSpec.latest()))
+              .partitionResult(where)
+              .get()
+              .offset();
+    }
+
+    get(
+        bus.subscribe(
+            "model", SubscribeOptions.defaults().withStart(StartPosition.RETAINED), got::add));
+    get(bus.publish("model", Message.of("3")));
+
+    assertThat(takeText()).isEqualTo("2");
   }
 }
