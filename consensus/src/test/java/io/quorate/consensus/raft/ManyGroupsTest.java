@@ -38,8 +38,7 @@ class ManyGroupsTest {
           Raft raft = Raft.open(environment, options);
           return IntStream.range(0, groups)
               .mapToObj(
-                  i ->
-                      raft.group("g" + i).members(IDS).start(machine.get(), Codec.LONG, Codec.LONG))
+                  i -> raft.group("g" + i).members(IDS).open(machine.get(), Codec.LONG, Codec.LONG))
               .toList();
         });
   }

@@ -622,9 +622,9 @@ class OutsideTest {
   void a_leader_that_has_resigned_follows_its_successor_without_waiting_for_a_lease() {
     startMembers();
     Duration lease = Duration.ofMinutes(1);
-    LeaderElection first = LeaderElection.among(guest("g").service(), "trainer", lease);
+    LeaderElection first = LeaderElection.open(guest("g").service(), "trainer", lease);
     simulation.runUntil(first::isLeader, LIMIT);
-    LeaderElection second = LeaderElection.among(guest("h").service(), "trainer", lease);
+    LeaderElection second = LeaderElection.open(guest("h").service(), "trainer", lease);
     simulation.run(Duration.ofSeconds(1));
     await(first.resign());
     simulation.runUntil(second::isLeader, LIMIT);

@@ -78,7 +78,7 @@ class MembershipUdpTest {
 
     for (int i = 0; i < 50; i++) {
       membership.close();
-      membership = Membership.join(environments.get(0), MembershipOptions.of("udp", bind));
+      membership = Membership.open(environments.get(0), MembershipOptions.of("udp", bind));
     }
 
     membership.ready().get(60, TimeUnit.SECONDS);

@@ -57,7 +57,8 @@ class GroupLagsTest {
   void the_messages_for_later_of_each_topic_are_a_gauge() throws IOException {
     try (Simulation sim = Simulation.seeded(1)) {
       Environment node = sim.<Environment>node(NodeId.of("a"), env -> env).environment();
-      MessageBus bus = MessageBus.open(node, Broker.openInMemory(node, "main"), BusOptions.defaults());
+      MessageBus bus =
+          MessageBus.open(node, Broker.openInMemory(node, "main"), BusOptions.defaults());
       String gauge = "topic_scheduled_messages{broker=\"main\",topic=\"t\"} ";
       Instant soon = Instant.ofEpochMilli(node.clock().wallMillis()).plusSeconds(15);
       sim.await(bus.create("t", TopicOptions.of(TopicKind.DURABLE)), LIMIT);
