@@ -47,6 +47,9 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
   private final Codec<K> keys;
   private final Codec<V> values;
 
+  /** The latest query of {@link #ready}; null before the first. */
+  private volatile CompletableFuture<Long> answering;
+
   ConsistentStore(Access access, Codec<K> keys, Codec<V> values) {
     this.access = access;
     this.keys = keys;
@@ -117,8 +120,17 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
    * All works before too, but may fail with what is in the way.
    */
   public CompletableFuture<Void> ready() {
-    return Reply.of(
-        environment(), Asking.index(access, () -> false).thenApply(index -> (Void) null));
+    return Reply.of(environment(), firstAnswer().thenApply(index -> (Void) null));
+  }
+
+  /** Callers share the query, or a probe would start another endless one at each call. */
+  private CompletableFuture<Long> firstAnswer() {
+    CompletableFuture<Long> pending = answering;
+    if (pending == null || pending.isDone()) {
+      pending = Asking.index(access, () -> false);
+      answering = pending;
+    }
+    return pending;
   }
 
   /** The value of {@code key}, linearizably. */
