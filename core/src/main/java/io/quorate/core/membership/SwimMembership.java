@@ -10,10 +10,11 @@ import io.quorate.core.callback.Reply;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Datagrams;
-import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -39,7 +40,7 @@ final class SwimMembership implements Membership {
   private final Metrics.Counter failedListeners;
   private final CompletableFuture<Void> joined = new CompletableFuture<>();
   private final CompletableFuture<Void> stopped = new CompletableFuture<>();
-  private final List<Listening> listeners = new ArrayList<>();
+  private final Set<Listening> listeners = new LinkedHashSet<>();
   private EventLoop.Timer timer;
 
   /** When dropped gossip is worth a warning again. */
@@ -173,7 +174,10 @@ final class SwimMembership implements Membership {
                   listening.tell(new MembershipEvent(MembershipEvent.Kind.JOINED, member, now)));
           listeners.add(listening);
         });
-    return listening;
+    return () -> {
+      listening.close();
+      executeOrEnd(() -> listeners.remove(listening));
+    };
   }
 
   @Override

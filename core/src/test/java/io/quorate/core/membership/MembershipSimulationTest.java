@@ -12,6 +12,7 @@ import io.quorate.core.sim.Simulation;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
+import java.lang.ref.WeakReference;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
@@ -372,6 +373,22 @@ class MembershipSimulationTest {
     nodes.get(0).restart();
     sim.run(Duration.ofSeconds(5));
     nodes.forEach(node -> assertThat(node.service().view().present()).hasSize(6));
+  }
+
+  @Test
+  void a_closed_listener_is_released_although_the_members_do_not_change() {
+    startNodes(1);
+    MembershipListener listener = event -> heard.add("event");
+    WeakReference<MembershipListener> reference = new WeakReference<>(listener);
+    nodes.get(0).service().listen(Runnable::run, listener).close();
+    listener = null;
+    sim.run(Duration.ofSeconds(1));
+
+    for (int i = 0; i < 10 && reference.get() != null; i++) {
+      System.gc();
+    }
+
+    assertThat(reference.get()).isNull();
   }
 
   @Test
