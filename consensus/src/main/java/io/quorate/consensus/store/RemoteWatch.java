@@ -81,10 +81,12 @@ final class RemoteWatch implements Registration {
     }
     NodeId host = hosts.host();
     boolean crowded = hosts.isCrowded();
+    // Until the first answer names the log, a new log would not be noticed.
+    boolean atOnce = crowded || logId < 0;
     CompletableFuture<byte[]> asked =
         hosts.watch(
             Question.watch(hosts.group(), logId, next, filter),
-            crowded ? StoreService.AT_ONCE : TIMEOUT);
+            atOnce ? StoreService.AT_ONCE : TIMEOUT);
     query = asked;
     if (closed) {
       asked.cancel(false);
@@ -94,7 +96,7 @@ final class RemoteWatch implements Registration {
           if (error == null) {
             ByteReader in = new ByteReader(bytes);
             logId = in.varint();
-            told(Question.readChanges(in), host, crowded);
+            told(Question.readChanges(in), host, crowded, atOnce);
           } else if (Failures.cause(error) instanceof RefusedException) {
             poll();
           } else {
@@ -105,10 +107,10 @@ final class RemoteWatch implements Registration {
   }
 
   /** Runs where users' listeners may block. */
-  private void told(Question.Changes page, NodeId host, boolean crowded) {
+  private void told(Question.Changes page, NodeId host, boolean crowded, boolean atOnce) {
     reader.page(page.gap(), page.changes(), () -> closed);
     next = page.next();
-    if (!page.changes().isEmpty() || page.more()) {
+    if (!page.changes().isEmpty() || page.more() || atOnce && !crowded) {
       ask();
     } else if (crowded) {
       later(CROWDED_PAUSE_NANOS);

@@ -85,6 +85,23 @@ class RestoredClusterTest {
   }
 
   @Test
+  void a_watcher_outside_that_has_had_no_event_yet_notices_the_new_cluster() {
+    fill();
+    List<StoreEvent<String, String>> told = new ArrayList<>();
+    await(guest.watch(WatchOptions.key("price"), told::add).begun());
+    simulation.run(Duration.ofSeconds(1));
+
+    server.stop();
+    server.wipe();
+    server.restart();
+    long version = await(server.service().put("price", "new"));
+    simulation.run(Duration.ofSeconds(10));
+
+    assertThat(told.get(0)).isInstanceOf(StoreEvent.Gap.class);
+    assertThat(told).last().isEqualTo(new StoreEvent.Put<>("price", "new", version));
+  }
+
+  @Test
   void a_remembered_index_of_the_former_log_is_reported_as_a_gap() {
     long seen = fill();
     long logId = await(server.service().logId());
