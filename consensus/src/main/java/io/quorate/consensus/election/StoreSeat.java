@@ -136,13 +136,22 @@ final class StoreSeat implements Seat {
 
   private void seen(StoreEvent<String, String> event) {
     if (event instanceof StoreEvent.Put<String, String> put) {
-      leads(Optional.of(NodeId.of(put.value())));
+      leads(nodeOf(put.value()));
     } else if (event instanceof StoreEvent.Deleted<String, String>) {
       leads(Optional.empty());
       // An operator may have deleted the value of this process.
       Handover.check(currentlyKept());
     } else {
       look();
+    }
+  }
+
+  /** Empty if an operator has written other text to the key, so that no process leads. */
+  private static Optional<NodeId> nodeOf(String value) {
+    try {
+      return Optional.of(NodeId.of(value));
+    } catch (IllegalArgumentException e) {
+      return Optional.empty();
     }
   }
 
@@ -153,7 +162,7 @@ final class StoreSeat implements Seat {
   private void look() {
     store
         .get(key)
-        .thenAccept(found -> leads(found.map(value -> NodeId.of(value.value()))))
+        .thenAccept(found -> leads(found.flatMap(value -> nodeOf(value.value()))))
         .exceptionally(error -> null);
   }
 

@@ -634,6 +634,21 @@ class OutsideTest {
     simulation.runUntil(first::isLeader, Duration.ofSeconds(2));
   }
 
+  @Test
+  void an_election_names_no_leader_while_an_operator_has_overwritten_its_key() {
+    startMembers();
+    Duration lease = Duration.ofSeconds(3);
+    LeaderElection first = LeaderElection.among(guest("g").service(), "trainer", lease);
+    simulation.runUntil(first::isLeader, LIMIT);
+    LeaderElection second = LeaderElection.among(guest("h").service(), "trainer", lease);
+    simulation.runUntil(() -> second.leader().isPresent(), LIMIT);
+
+    await(members.get(0).service().put("election/trainer", "paused for maintenance"));
+    simulation.run(Duration.ofSeconds(1));
+
+    assertThat(second.leader()).isEmpty();
+  }
+
   private boolean inOffice(SimNode<LeaderElection> node) {
     return node.isRunning() && node.service().isLeader();
   }
