@@ -23,7 +23,11 @@ final class ShardClients {
   /** The time without use after which a client is closed; much longer than any operation. */
   private static final Duration IDLE = Duration.ofMinutes(2);
 
+  /** The shortest time between two searches for one shard. */
+  private static final long SEARCH_NANOS = 2_000_000_000L;
+
   private final Environment environment;
+  private final ShardMembers members;
   private final String name;
   private final EventLoop loop;
 
@@ -44,7 +48,13 @@ final class ShardClients {
     /** True if the client was used since the last search for unused ones. */
     boolean used;
 
-    Client(List<NodeId> first, ConsistentStore<byte[], byte[]> store) {
+    /** True once one of {@link #first} knows the members of the shard. */
+    volatile boolean located;
+
+    long nextSearchNanos;
+
+    Client(List<NodeId> first, ConsistentStore<byte[], byte[]> store, long nowNanos) {
+      this.nextSearchNanos = nowNanos;
       this.first = first;
       this.store = store;
     }
@@ -58,6 +68,7 @@ final class ShardClients {
   ShardClients(Environment environment, String name) {
     this.environment = environment;
     this.name = name;
+    this.members = new ShardMembers(environment, name);
     this.loop = environment.eventLoop(ShardedStore.LOOP);
   }
 
@@ -75,6 +86,7 @@ final class ShardClients {
       throw new RefusedException("store " + name + " is closed");
     }
     List<NodeId> owners = layout.owners(shard);
+    long nowNanos = environment.clock().monotonicNanos();
     Client client = current.get(shard);
     if (client == null || !client.knowsMost(owners)) {
       if (open.isEmpty()) {
@@ -84,12 +96,23 @@ final class ShardClients {
           new Client(
               owners,
               ConsistentStore.remote(
-                  environment, ShardHost.group(name, shard), owners, Codec.BYTES, Codec.BYTES));
+                  environment, ShardHost.group(name, shard), owners, Codec.BYTES, Codec.BYTES),
+              nowNanos);
       current.put(shard, client);
       open.add(client);
     }
     client.used = true;
+    if (!client.located && layout.hasChanged() && nowNanos - client.nextSearchNanos >= 0) {
+      client.nextSearchNanos = nowNanos + SEARCH_NANOS;
+      locate(client, layout, shard);
+    }
     return client;
+  }
+
+  private void locate(Client client, ShardLayout layout, int shard) {
+    members
+        .locate(shard, layout)
+        .whenComplete((known, failure) -> client.located = failure == null && known);
   }
 
   /** Returns the client of a shard, which stays open until the result is closed. */

@@ -23,15 +23,23 @@ import java.util.List;
  * 1      separator of groups of keys, 0 for none
  * 1      wanted replicas
  * n      length of the table, then the encoded {@link SlotTable}
+ * n      only if nodes were removed: their count, then their ids as texts
  * </pre>
  *
  * @param number increases with each change
  * @param forming whether some shard may not have had a leader yet
  * @param replicas the number of owners of a shard, as soon as there are enough nodes
+ * @param removed the latest nodes that were removed, the oldest first; they may still have shards
  */
 record ShardLayout(
-    long number, boolean forming, char separator, int replicas, SlotTable<NodeId> table) {
+    long number,
+    boolean forming,
+    char separator,
+    int replicas,
+    SlotTable<NodeId> table,
+    List<NodeId> removed) {
   private static final int VERSION = 1;
+  private static final int MAX_REMOVED = 256;
 
   static ShardLayout of(Collection<NodeId> nodes, ShardOptions options) {
     if (nodes.isEmpty()) {
@@ -42,7 +50,8 @@ record ShardLayout(
         true,
         options.separator().orElse('\0'),
         options.replicas(),
-        table(nodes, options.shards(), options.replicas()));
+        table(nodes, options.shards(), options.replicas()),
+        List.of());
   }
 
   private static SlotTable<NodeId> table(Collection<NodeId> nodes, int shards, int replicas) {
@@ -52,14 +61,19 @@ record ShardLayout(
   }
 
   byte[] encode() {
-    return new ByteWriter()
-        .int8(VERSION)
-        .varint(number)
-        .bool(forming)
-        .int8(separator)
-        .int8(replicas)
-        .block(table.encode())
-        .toByteArray();
+    ByteWriter out =
+        new ByteWriter()
+            .int8(VERSION)
+            .varint(number)
+            .bool(forming)
+            .int8(separator)
+            .int8(replicas)
+            .block(table.encode());
+    if (!removed.isEmpty()) {
+      out.varint(removed.size());
+      removed.forEach(node -> out.text(node.value()));
+    }
+    return out.toByteArray();
   }
 
   static ShardLayout decode(byte[] encoded) {
@@ -70,15 +84,21 @@ record ShardLayout(
     char separator = (char) in.uint8();
     int replicas = in.uint8();
     Partitioner<NodeId> table = Partitioner.decode(in.block(), NodeId::of);
+    List<NodeId> removed = new ArrayList<>();
+    for (int left = in.remaining() == 0 ? 0 : in.varint(MAX_REMOVED, "removed nodes");
+        left > 0;
+        left--) {
+      removed.add(NodeId.of(in.text()));
+    }
     in.expectEnd();
     if (table instanceof SlotTable<NodeId> slots) {
-      return new ShardLayout(number, forming, separator, replicas, slots);
+      return new ShardLayout(number, forming, separator, replicas, slots, List.copyOf(removed));
     }
     throw in.malformed("a placement without slots");
   }
 
   ShardLayout formed() {
-    return new ShardLayout(number + 1, false, separator, replicas, table);
+    return new ShardLayout(number + 1, false, separator, replicas, table, removed);
   }
 
   List<NodeId> members() {
@@ -115,7 +135,23 @@ record ShardLayout(
   }
 
   private ShardLayout next(Partitioner<NodeId> changed) {
-    return new ShardLayout(number + 1, forming, separator, replicas, (SlotTable<NodeId>) changed);
+    List<NodeId> gone = nodes();
+    changed.members().forEach(member -> gone.remove(member.node()));
+    List<NodeId> latest = gone.subList(Math.max(0, gone.size() - MAX_REMOVED), gone.size());
+    return new ShardLayout(
+        number + 1, forming, separator, replicas, (SlotTable<NodeId>) changed, List.copyOf(latest));
+  }
+
+  /** All nodes that may have shards: the removed ones, then the members. */
+  List<NodeId> nodes() {
+    List<NodeId> nodes = new ArrayList<>(removed);
+    nodes.addAll(members());
+    return nodes;
+  }
+
+  /** Returns whether nodes were added or removed since the store was formed. */
+  boolean hasChanged() {
+    return number > 2;
   }
 
   /** Returns whether this layout replaces {@code other}. */

@@ -64,6 +64,34 @@ final class ShardMembers {
     return first;
   }
 
+  /**
+   * Leads the clients of {@code shard} on this node to its present members, if the shard has not
+   * begun to move to any of its owners.
+   *
+   * @return whether an owner knows the members, so that no search was necessary
+   */
+  CompletableFuture<Boolean> locate(int shard, ShardLayout layout) {
+    return knownBy(shard, layout.owners(shard))
+        .thenApply(
+            known -> {
+              if (known.isEmpty()) {
+                layout.nodes().forEach(node -> introduce(shard, node));
+              }
+              return !known.isEmpty();
+            });
+  }
+
+  private void introduce(int shard, NodeId node) {
+    roster(shard, node)
+        .thenAccept(
+            roster -> {
+              if (roster.leader().isPresent()) {
+                ClientService.of(environment).heard(idOf(shard), node);
+              }
+            })
+        .exceptionally(withoutShard -> null);
+  }
+
   /** Returns whether {@code node} answers, and knows this node as the leader of {@code shard}. */
   CompletableFuture<Boolean> followsSelf(int shard, NodeId node) {
     return roster(shard, node)

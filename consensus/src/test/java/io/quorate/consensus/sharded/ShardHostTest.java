@@ -452,6 +452,29 @@ class ShardHostTest {
   }
 
   @Test
+  void shards_stay_available_while_they_wait_to_move_to_owners_that_are_all_new() {
+    ShardOptions options = ShardOptions.forNodes(1).withReplicas(1);
+    try (ShardCluster four = new ShardCluster(2, 4).form(4, options)) {
+      for (int i = 0; i < 50; i++) {
+        four.await(four.store(0).put("k" + i, 1L));
+      }
+      // Some shards of the removed node wait for the node that never starts.
+      four.store(0).addMember(NodeId.of("absent"), ShardCluster.LIMIT);
+      four.simulation.run(Duration.ofSeconds(1));
+      four.store(0).removeMember(four.ids.get(3), ShardCluster.LIMIT);
+      four.simulation.run(Duration.ofSeconds(1));
+
+      for (ShardedStore<String, Long> store :
+          List.of(four.store(0), four.client("new").service())) {
+        for (int i = 0; i < 50; i++) {
+          four.await(store.put("k" + i, 2L));
+        }
+        assertThat(four.await(store.forEach(item -> {}))).isEqualTo(50);
+      }
+    }
+  }
+
+  @Test
   void leaders_are_spread_evenly_a_minute_after_all_nodes_restart() {
     try (ShardCluster cluster = new ShardCluster(7, 4).form(4, options(16, 3))) {
       cluster.nodes.forEach(SimNode::crash);

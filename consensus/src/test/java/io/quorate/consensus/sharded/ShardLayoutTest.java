@@ -75,4 +75,18 @@ class ShardLayoutTest {
     assertThatThrownBy(() -> ShardOptions.forNodes(3).groupedBy('é'))
         .hasMessage("separator must be an ASCII character, was é");
   }
+
+  @Test
+  void removed_nodes_are_remembered_until_they_are_added_again() {
+    NodeId a = NodeId.of("a");
+    NodeId b = NodeId.of("b");
+    ShardLayout layout =
+        ShardLayout.of(List.of(a, b, NodeId.of("c")), ShardOptions.forNodes(1))
+            .without(b)
+            .without(a);
+
+    assertThat(layout.encode()).endsWith(2, 1, 'b', 1, 'a');
+    assertThat(ShardLayout.decode(layout.encode()).removed()).containsExactly(b, a);
+    assertThat(layout.with(b).removed()).containsExactly(a);
+  }
 }
