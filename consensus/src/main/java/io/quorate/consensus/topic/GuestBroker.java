@@ -16,6 +16,7 @@ import io.quorate.core.pubsub.host.RemoteBroker;
 import io.quorate.core.pubsub.host.WallTimes;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
@@ -30,6 +31,7 @@ final class GuestBroker implements Broker {
   /** A member that takes four times as long to answer is avoided for a while. */
   private static final Duration ELECTION_TIMEOUT = Duration.ofMillis(150);
 
+  private static final Duration LEAST_ATTEMPT = Duration.ofSeconds(1);
   private static final long SIZES_NANOS = 500_000_000;
 
   private final EventLoop loop;
@@ -40,10 +42,11 @@ final class GuestBroker implements Broker {
 
   /** Creates the broker for a bus whose calls end within {@code timeout}. */
   GuestBroker(Environment environment, String name, Collection<NodeId> members, Duration timeout) {
-    RaftOptions options = RaftOptions.defaults().withElectionTimeout(ELECTION_TIMEOUT);
-    if (timeout.dividedBy(2).compareTo(options.operationTimeout()) < 0) {
-      options = options.withOperationTimeout(timeout.dividedBy(2));
-    }
+    // Time for a second attempt, unless the first would then be too short to find the leader.
+    Duration half = Collections.max(List.of(timeout.dividedBy(2), LEAST_ATTEMPT));
+    RaftOptions usual = RaftOptions.defaults().withElectionTimeout(ELECTION_TIMEOUT);
+    RaftOptions options =
+        usual.withOperationTimeout(Collections.min(List.of(half, usual.operationTimeout())));
     this.loop = environment.eventLoop("topics");
     this.group =
         RaftClient.open(environment, name, members, TopicCommand.CODEC, TopicResult.CODEC, options);

@@ -643,4 +643,19 @@ class ReplicatedTopicsTest {
         .isThrownBy(() -> inbox.deliveries.get(0).reply(inAnHour("answer")))
         .withMessageContaining("delivery time");
   }
+
+  @Test
+  void a_distant_process_with_a_short_time_out_can_publish() {
+    start(RaftOptions.defaults());
+    await(topics(0).create("t", TopicOptions.of(TopicKind.DURABLE)));
+    MessageBus bus = outside(ReplicatedTopics.busDefaults().withTimeout(Duration.ofMillis(300)));
+    NetworkOptions far = NetworkOptions.lan().withLatency(Duration.ofMillis(80), Duration.ZERO);
+    for (NodeId id : ids) {
+      simulation.network().options(id, NodeId.of("outside"), far);
+      simulation.network().options(NodeId.of("outside"), id, far);
+    }
+    simulation.run(Duration.ofSeconds(5));
+
+    publish(bus, 0, 3);
+  }
 }

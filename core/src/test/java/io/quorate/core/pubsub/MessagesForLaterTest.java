@@ -192,4 +192,17 @@ class MessagesForLaterTest {
     assertThat(Message.of("x").withDeliverAt(time.plusNanos(1)).deliverAt())
         .contains(time.plusMillis(1));
   }
+
+  @Test
+  void a_due_message_gets_the_next_room_in_a_full_partition() {
+    begin(TOPIC.withRetention(Retention.defaults().withMaxMessages(1)));
+    bench.publish("t", "k", "first");
+    schedule("due", 2_000);
+    bench.pass(1_000);
+
+    bench.deliveries().forEach(bench::ack);
+    bench.step(new BrokerCommand.Publish("t", Optional.empty(), List.of(Message.of("newer"))));
+
+    assertThat(heard()).containsExactly("due");
+  }
 }

@@ -390,6 +390,10 @@ public final class BrokerMachine {
   private List<Outcome> each(
       String name, Optional<ProducerSequence> first, List<Message> messages, Storing storing) {
     Topic topic = turn.topics.get(name);
+    if (topic != null && topic.waiting != null && topic.waiting.retryAtMillis() > turn.nowMillis) {
+      // Due messages wait for room, which new messages must not take from them.
+      timePassed(topic.waiting);
+    }
     List<Outcome> outcomes = new ArrayList<>(messages.size());
     ProducerSequence stamp = first.orElse(null);
     for (Message message : messages) {
