@@ -58,6 +58,9 @@ import java.util.function.BiConsumer;
  * idempotent, so that the driver's retry policy may repeat them. Thread-safe.
  */
 public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
+  /** A name in CQL; quotes preserve its case. */
+  private static final String NAME = "(\\w+|\"\\w+\")";
+
   private static final Duration SECOND = Duration.ofSeconds(1);
   private static final Duration MAX_TIME_TO_LIVE = Duration.ofSeconds(630_720_000);
 
@@ -82,12 +85,13 @@ public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
   /**
    * Opens an existing table.
    *
-   * @param table the keyspace, a dot and the name of the table
+   * @param table the keyspace, a dot and the name of the table; as in CQL, a name with capital
+   *     letters needs double quotes
    * @param writer identifies this process in the versions that it writes
    */
   public CassandraKeyValue(
       CqlSession session, String table, Codec<K> keys, Codec<V> values, NodeId writer) {
-    if (!table.matches("\\w+(\\.\\w+)?")) {
+    if (!table.matches(NAME + "(\\." + NAME + ")?")) {
       throw new IllegalArgumentException(
           "table must be KEYSPACE.TABLE of letters, digits and underscores, was \"" + table + "\"");
     }
@@ -99,9 +103,11 @@ public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
         new VersionClock(
             Objects.requireNonNull(writer, "writer"),
             () -> ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now()));
-    this.select = prepare(session, "SELECT cell, TTL(cell) FROM " + table + " WHERE key = ?");
+    this.select =
+        prepare(
+            session, "SELECT cell, TTL(cell), WRITETIME(cell) FROM " + table + " WHERE key = ?");
     String range = " FROM " + table + " WHERE token(key) > ? AND token(key) <= ?";
-    this.selectAll = prepare(session, "SELECT cell, TTL(cell), key" + range);
+    this.selectAll = prepare(session, "SELECT cell, TTL(cell), WRITETIME(cell), key" + range);
     this.selectKeys = prepare(session, "SELECT key, WRITETIME(cell)" + range);
     String inserting = "INSERT INTO " + table + " (key, cell) VALUES (?, ?) USING TIMESTAMP ?";
     this.insert = prepare(session, inserting);
@@ -197,10 +203,13 @@ public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
     if (cell == null) {
       return Versioned.absent();
     }
+    // Cassandra orders writes by this timestamp. It differs from the version after a bulk load.
+    ByteBuffer column = columnOf(key);
+    clock.saw(column, row.getLong(2));
     try {
       ByteReader in = new ByteReader(bytesOf(cell));
       Tag tag = Tag.CODEC.read(in);
-      clock.saw(columnOf(key), tag);
+      clock.saw(column, tag);
       V value = Objects.requireNonNull(values.decode(in.bytes(in.remaining())), "value");
       return new Versioned<>(
           Optional.of(value),
@@ -278,7 +287,7 @@ public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
         pages(selectAll),
         Optional.empty(),
         row -> {
-          K key = keys.decode(bytesOf(row.getByteBuffer(2)));
+          K key = keys.decode(bytesOf(row.getByteBuffer(3)));
           Versioned<V> found = versioned(key, row);
           return found.value().map(value -> () -> visitor.accept(key, found));
         });
@@ -320,8 +329,8 @@ public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
     return bytes;
   }
 
-  private static <T> CompletableFuture<T> typed(CompletionStage<T> outcome, boolean isWrite) {
-    CompletableFuture<T> result = new CompletableFuture<>();
+  private <T> CompletableFuture<T> typed(CompletionStage<T> outcome, boolean isWrite) {
+    CompletableFuture<T> result = new Answer<>(session.getName());
     outcome.whenComplete(
         (value, failure) -> {
           if (failure == null) {

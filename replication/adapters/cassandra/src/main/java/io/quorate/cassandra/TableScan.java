@@ -108,7 +108,7 @@ final class TableScan {
     tokens
         .getTokenRanges()
         .forEach(range -> range.unwrap().forEach(whole -> left.add(new Part(whole, 0))));
-    CompletableFuture<Long> result = new CompletableFuture<>();
+    CompletableFuture<Long> result = new Answer<>(session.getName());
     nextPart(result);
     return result;
   }
@@ -150,6 +150,9 @@ final class TableScan {
   }
 
   private void nextPage(Part part, ByteBuffer state, CompletableFuture<Long> result) {
+    if (result.isDone()) {
+      return;
+    }
     pages
         .page(part.range().getStart(), part.range().getEnd(), rows, state)
         .whenCompleteAsync(
@@ -201,10 +204,16 @@ final class TableScan {
       last = tokens.newToken(found.get(found.size() - 1).getBytesUnsafe("key"));
     }
     try {
-      found.forEach(this::visit);
+      // The caller may have cancelled the scan.
+      for (int i = 0; i < found.size() && !result.isDone(); i++) {
+        visit(found.get(i));
+      }
     } catch (Throwable e) {
       // The visitor has failed, which affects only this scan.
       result.completeExceptionally(e);
+      return;
+    }
+    if (result.isDone()) {
       return;
     }
     if (page.hasMorePages()) {

@@ -12,12 +12,14 @@ import java.util.function.LongSupplier;
  * Generates versions in the order in which Cassandra applies writes: by microseconds, each greater
  * than the previous one and than those that were read. Thread-safe.
  *
- * <p>A version far in the future was written with a wrong clock. Only later versions of the same
- * key must be greater; all other writes use the present time.
+ * <p>A version in the future was written with a wrong clock. Only later versions of the same key
+ * must be greater; all other writes use the present time.
  */
 final class VersionClock {
   private static final long MICROS_PER_MILLI = 1_000;
-  private static final long MAX_DRIFT_MICROS = 60_000_000;
+
+  /** A process follows other clocks this far for all keys, so its writes hide others no longer. */
+  private static final long MAX_DRIFT_MICROS = 10_000;
 
   /** Limit for remembered keys with a version from the future; the latest are kept. */
   private static final int MAX_KEYS = 10_000;
@@ -60,12 +62,18 @@ final class VersionClock {
 
   /** Records a version that was read, so that later writes to its key are newer. */
   void saw(ByteBuffer key, Tag tag) {
-    long time = microsOf(tag);
+    saw(key, microsOf(tag));
+  }
+
+  /** Records a timestamp that was read, in microseconds. */
+  void saw(ByteBuffer key, long time) {
     if (time <= micros.getAsLong() + MAX_DRIFT_MICROS) {
       last.accumulateAndGet(time, Math::max);
     } else {
       synchronized (future) {
-        future.merge(key, time, Math::max);
+        // Inserted again, so that the key is the last to be evicted.
+        Long before = future.remove(key);
+        future.put(key, before == null ? time : Math.max(before, time));
       }
     }
   }

@@ -29,6 +29,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
@@ -127,7 +128,7 @@ class CassandraKeyValueTest {
   void a_version_from_a_wrong_clock_concerns_only_its_key() {
     AtomicLong micros = new AtomicLong(1_000_000_000L);
     VersionClock clock = new VersionClock(NodeId.of("n"), micros::get);
-    Tag wrong = new VersionClock(NodeId.of("m"), () -> micros.get() + 600_000_000).next(KEY);
+    Tag wrong = new VersionClock(NodeId.of("m"), () -> micros.get() + 1_000_000).next(KEY);
 
     clock.saw(KEY, wrong);
 
@@ -414,5 +415,71 @@ class CassandraKeyValueTest {
         TimeUnit.MILLISECONDS.sleep(100);
       }
     }
+  }
+
+  @Test
+  void a_table_with_capital_letters_is_named_in_quotes() {
+    session.execute("CREATE TABLE shop.\"Users\" (key blob PRIMARY KEY, cell blob)");
+    KeyValue<String, String> store = store("shop.\"Users\"");
+
+    store.put("a", "1").join();
+
+    assertThat(store.count().join()).isEqualTo(1);
+  }
+
+  @Test
+  void a_write_after_a_read_replaces_a_row_that_was_loaded_with_a_later_timestamp() {
+    KeyValue<String, String> store = store();
+    long micros = VersionClock.microsOf(store.put("loaded", "old").join());
+    ByteBuffer key = ByteBuffer.wrap(Codec.STRING.encode("loaded"));
+    ByteBuffer cell =
+        session.execute("SELECT cell FROM shop.texts WHERE key = ?", key).one().getByteBuffer(0);
+    session.execute(
+        "INSERT INTO shop.texts (key, cell) VALUES (?, ?) USING TIMESTAMP ?",
+        key,
+        cell,
+        micros + 3_600_000_000L);
+
+    store.get("loaded").join();
+    store.put("loaded", "new").join();
+
+    assertThat(store.get("loaded").join().value()).contains("new");
+  }
+
+  @Test
+  void waiting_on_a_thread_of_the_driver_fails_with_the_remedy() throws Exception {
+    KeyValue<String, String> store = store();
+    CompletableFuture<Tag> nested;
+    server.process().pause();
+    try {
+      nested = store.get("nested").thenApply(found -> store.put("nested", "1").join());
+    } finally {
+      server.process().resume();
+    }
+
+    assertThatThrownBy(nested::join)
+        .hasCauseInstanceOf(IllegalStateException.class)
+        .hasMessageContaining("thenCompose");
+  }
+
+  @Test
+  void a_cancelled_scan_visits_no_more_keys() throws Exception {
+    KeyValue<String, String> store = store();
+    for (int i = 0; i < 50; i++) {
+      store.put("cancelled-" + i, "v").join();
+    }
+    CompletableFuture<CompletableFuture<Long>> scan = new CompletableFuture<>();
+    AtomicLong visits = new AtomicLong();
+
+    scan.complete(
+        store.forEach(
+            (key, found) -> {
+              visits.incrementAndGet();
+              scan.join().cancel(false);
+            }));
+
+    assertThatThrownBy(() -> scan.join().join()).isInstanceOf(CancellationException.class);
+    store.count().join();
+    assertThat(visits).hasValue(1);
   }
 }

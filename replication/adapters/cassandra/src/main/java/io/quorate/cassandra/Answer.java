@@ -1,0 +1,57 @@
+package io.quorate.cassandra;
+
+import io.netty.util.concurrent.FastThreadLocalThread;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/**
+ * A future that a thread of the driver completes. Such a thread cannot wait for the future: it
+ * would stop all requests of its connections until they time out.
+ */
+final class Answer<T> extends CompletableFuture<T> {
+  /** The name of the session, which begins the names of its threads. */
+  private final String session;
+
+  Answer(String session) {
+    this.session = session;
+  }
+
+  @Override
+  public <U> CompletableFuture<U> newIncompleteFuture() {
+    return new Answer<>(session);
+  }
+
+  @Override
+  public T join() {
+    requireMayWait();
+    return super.join();
+  }
+
+  @Override
+  public T get() throws InterruptedException, ExecutionException {
+    requireMayWait();
+    return super.get();
+  }
+
+  @Override
+  public T get(long timeout, TimeUnit unit)
+      throws InterruptedException, ExecutionException, TimeoutException {
+    requireMayWait();
+    return super.get(timeout, unit);
+  }
+
+  private void requireMayWait() {
+    Thread thread = Thread.currentThread();
+    if (thread instanceof FastThreadLocalThread
+        && !isDone()
+        && thread.getName().startsWith(session + "-")) {
+      throw new IllegalStateException(
+          "thread "
+              + thread.getName()
+              + " of Cassandra's driver cannot wait for an answer: use thenCompose, or an"
+              + " asynchronous action such as thenApplyAsync");
+    }
+  }
+}
