@@ -18,6 +18,20 @@ final class Answer<T> extends CompletableFuture<T> {
     this.session = session;
   }
 
+  /** Returns a future with the result of {@code inner}. */
+  static <T> Answer<T> of(String session, CompletableFuture<T> inner) {
+    Answer<T> answer = new Answer<>(session);
+    inner.whenComplete(
+        (value, failure) -> {
+          if (failure == null) {
+            answer.complete(value);
+          } else {
+            answer.completeExceptionally(failure);
+          }
+        });
+    return answer;
+  }
+
   @Override
   public <U> CompletableFuture<U> newIncompleteFuture() {
     return new Answer<>(session);

@@ -26,6 +26,8 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.Collection;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -245,7 +247,12 @@ public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
       K key, V value, ConsistencyLevel level, int seconds, Duration timeout) {
     ByteBuffer its = columnOf(key);
     byte[] bytes = values.encode(Objects.requireNonNull(value, "value"));
-    Tag tag = clock.next(its);
+    Tag tag;
+    try {
+      tag = clock.next(its);
+    } catch (RefusedException e) {
+      return CompletableFuture.failedFuture(e);
+    }
     ByteWriter cell = new ByteWriter(bytes.length + 96);
     Tag.CODEC.write(cell, tag);
     ByteBuffer whole = ByteBuffer.wrap(cell.bytes(bytes).toByteArray());
@@ -255,6 +262,22 @@ public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
             ? insert.boundStatementBuilder(its, whole, micros)
             : insertForATime.boundStatementBuilder(its, whole, micros, seconds);
     return typed(execute(statement, level, timeout).thenApply(rows -> tag), true);
+  }
+
+  @Override
+  public CompletableFuture<Void> putAll(Map<? extends K, ? extends V> entries) {
+    return Answer.of(session.getName(), KeyValue.super.putAll(entries));
+  }
+
+  @Override
+  public CompletableFuture<Void> putAll(
+      Map<? extends K, ? extends V> entries, WriteOptions options) {
+    return Answer.of(session.getName(), KeyValue.super.putAll(entries, options));
+  }
+
+  @Override
+  public CompletableFuture<Map<K, Versioned<V>>> getAll(Collection<? extends K> wanted) {
+    return Answer.of(session.getName(), KeyValue.super.getAll(wanted));
   }
 
   /** Deletes at {@code QUORUM}, within the session's time-out. */
@@ -272,7 +295,12 @@ public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
 
   private CompletableFuture<Optional<Tag>> delete(K key, ConsistencyLevel level, Duration timeout) {
     ByteBuffer its = columnOf(key);
-    Tag tag = clock.next(its);
+    Tag tag;
+    try {
+      tag = clock.next(its);
+    } catch (RefusedException e) {
+      return CompletableFuture.failedFuture(e);
+    }
     return typed(
         execute(delete.boundStatementBuilder(VersionClock.microsOf(tag), its), level, timeout)
             .thenApply(rows -> Optional.of(tag)),

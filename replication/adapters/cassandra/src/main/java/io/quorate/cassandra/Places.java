@@ -2,6 +2,7 @@ package io.quorate.cassandra;
 
 import com.datastax.oss.driver.api.core.AllNodesFailedException;
 import com.datastax.oss.driver.api.core.CqlSession;
+import com.datastax.oss.driver.api.core.NodeUnavailableException;
 import com.datastax.oss.driver.api.core.RequestThrottlingException;
 import com.datastax.oss.driver.api.core.config.DefaultDriverOption;
 import com.datastax.oss.driver.api.core.config.DriverExecutionProfile;
@@ -107,9 +108,14 @@ final class Places {
         || cause instanceof RequestThrottlingException
         || cause instanceof AllNodesFailedException all
             && !all.getAllErrors().isEmpty()
-            && all.getAllErrors().values().stream()
-                .flatMap(List::stream)
-                .allMatch(BusyConnectionException.class::isInstance);
+            && all.getAllErrors().values().stream().flatMap(List::stream).allMatch(Places::isFull);
+  }
+
+  /** The driver reports a node whose connections are all full as unavailable. */
+  private static boolean isFull(Throwable failure) {
+    return failure instanceof BusyConnectionException
+        || failure instanceof NodeUnavailableException unavailable
+            && unavailable.getNode().getOpenConnections() > 0;
   }
 
   private boolean await(Duration timeout) throws InterruptedException {

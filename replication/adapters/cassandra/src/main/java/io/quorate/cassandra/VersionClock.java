@@ -1,6 +1,7 @@
 package io.quorate.cassandra;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.replication.Tag;
 import java.nio.ByteBuffer;
 import java.util.LinkedHashMap;
@@ -20,6 +21,9 @@ final class VersionClock {
 
   /** A process follows other clocks this far for all keys, so its writes hide others no longer. */
   private static final long MAX_DRIFT_MICROS = 10_000;
+
+  /** The end of the time that a {@link Tag} can hold. */
+  private static final long MAX_MICROS = Long.MAX_VALUE / Tag.timeOf(1) * MICROS_PER_MILLI;
 
   /** Limit for remembered keys with a version from the future; the latest are kept. */
   private static final int MAX_KEYS = 10_000;
@@ -46,13 +50,24 @@ final class VersionClock {
     this.micros = micros;
   }
 
-  /** Returns the version for a write to {@code key}. */
+  /**
+   * Returns the version for a write to {@code key}.
+   *
+   * @throws RefusedException if no version is newer than the timestamp that was read
+   */
   Tag next(ByteBuffer key) {
     long now = micros.getAsLong();
     long time = last.updateAndGet(before -> Math.max(before + 1, now));
     synchronized (future) {
       Long read = future.get(key);
       if (read != null && read >= time) {
+        if (read >= MAX_MICROS) {
+          throw new RefusedException(
+              "the row has the timestamp "
+                  + read
+                  + ", which would hide this write: another program has not used microseconds."
+                  + " Change the row in CQL with a greater timestamp");
+        }
         time = read + 1;
         future.put(key, time);
       }

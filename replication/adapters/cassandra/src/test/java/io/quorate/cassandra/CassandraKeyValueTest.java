@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.datastax.oss.driver.api.core.CqlSession;
 import com.datastax.oss.driver.api.core.config.DefaultDriverOption;
 import com.datastax.oss.driver.api.core.config.DriverConfigLoader;
+import io.netty.util.concurrent.FastThreadLocalThread;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.IndeterminateException;
@@ -26,6 +27,7 @@ import io.quorate.servers.TestServer;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -450,13 +452,16 @@ class CassandraKeyValueTest {
   void waiting_on_a_thread_of_the_driver_fails_with_the_remedy() throws Exception {
     KeyValue<String, String> store = store();
     CompletableFuture<Tag> nested;
+    CompletableFuture<Void> bulk;
     server.process().pause();
     try {
       nested = store.get("nested").thenApply(found -> store.put("nested", "1").join());
+      bulk = store.get("nested").thenApply(found -> store.putAll(Map.of("nested", "2")).join());
     } finally {
       server.process().resume();
     }
 
+    assertThatThrownBy(bulk::join).hasCauseInstanceOf(IllegalStateException.class);
     assertThatThrownBy(nested::join)
         .hasCauseInstanceOf(IllegalStateException.class)
         .hasMessageContaining("thenCompose");
@@ -481,5 +486,34 @@ class CassandraKeyValueTest {
     assertThatThrownBy(() -> scan.join().join()).isInstanceOf(CancellationException.class);
     store.count().join();
     assertThat(visits).hasValue(1);
+  }
+
+  @Test
+  void a_write_is_refused_if_no_version_is_newer_than_the_row() {
+    VersionClock clock = new VersionClock(NodeId.of("n"), () -> 1_700_000_000_000_000L);
+
+    clock.saw(KEY, 1_700_000_000_000_000_000L);
+
+    assertThatThrownBy(() -> clock.next(KEY))
+        .isInstanceOf(RefusedException.class)
+        .hasMessageContaining("microseconds");
+  }
+
+  @Test
+  void writes_from_an_event_loop_are_retried_while_the_connections_are_full() throws Exception {
+    try (CqlSession narrow =
+        server.connect(
+            DriverConfigLoader.programmaticBuilder()
+                .withInt(DefaultDriverOption.CONNECTION_MAX_REQUESTS, 16))) {
+      KeyValue<String, String> store = store(narrow, CassandraServer.TABLE);
+      CompletableFuture<?>[] writes = new CompletableFuture<?>[100];
+      Thread loop =
+          new FastThreadLocalThread(() -> Arrays.setAll(writes, i -> store.put("burst-" + i, "v")));
+
+      loop.start();
+      loop.join();
+
+      CompletableFuture.allOf(writes).get(60, TimeUnit.SECONDS);
+    }
   }
 }
