@@ -204,7 +204,8 @@ public final class AdaptiveLimit implements Limiter, Measured {
 
   @Override
   public List<Figure> figures() {
-    return List.of(
+    return Figure.of(
+        this,
         Figure.gauge("resilience.limit.permits", () -> limit, "name", name),
         Figure.gauge("resilience.limit.in.use", slots::inUse, "name", name),
         Figure.gauge("resilience.limit.waiting", queue::size, "name", name),

@@ -301,7 +301,8 @@ public final class CircuitBreaker implements Measured {
 
   @Override
   public List<Figure> figures() {
-    return List.of(
+    return Figure.of(
+        this,
         Figure.gauge("resilience.breaker.state", () -> state().ordinal(), "name", name),
         Figure.gauge("resilience.breaker.window.calls", () -> stats().calls(), "name", name),
         Figure.gauge("resilience.breaker.window.failures", () -> stats().failures(), "name", name),

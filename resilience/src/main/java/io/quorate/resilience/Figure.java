@@ -1,10 +1,12 @@
 package io.quorate.resilience;
 
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.DoubleSupplier;
+import java.util.stream.Stream;
 
 /**
  * A metric of one component, which can be read at any time from any thread.
@@ -42,6 +44,31 @@ public record Figure(String name, Kind kind, Map<String, String> tags, DoubleSup
   /** Reads the current value. */
   public double read() {
     return value.getAsDouble();
+  }
+
+  /** The metrics of a component that guards may share; equal to those of its earlier calls. */
+  static List<Figure> of(Object component, Figure... figures) {
+    return Stream.of(figures)
+        .map(is -> new Figure(is.name, is.kind, is.tags, new Reading(component, is.value)))
+        .toList();
+  }
+
+  /** Equal for one component, since the figure's name and tags identify the value. */
+  private record Reading(Object component, DoubleSupplier value) implements DoubleSupplier {
+    @Override
+    public double getAsDouble() {
+      return value.getAsDouble();
+    }
+
+    @Override
+    public boolean equals(Object other) {
+      return other instanceof Reading that && component == that.component;
+    }
+
+    @Override
+    public int hashCode() {
+      return System.identityHashCode(component);
+    }
   }
 
   private static Map<String, String> paired(String[] tags) {

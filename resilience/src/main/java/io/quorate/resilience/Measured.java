@@ -10,7 +10,7 @@ public interface Measured {
   /**
    * The current metrics of this component. Each one stays readable for as long as it is kept.
    * Components with changing members (registries, balancers) return other metrics later. Shared
-   * components are reported by all their users: metrics with the same name and tags are identical.
+   * breakers and limits are reported by all their users, with metrics that are equal.
    */
   List<Figure> figures();
 }

@@ -321,7 +321,8 @@ public final class RateLimiter implements Limiter, Measured {
 
   @Override
   public List<Figure> figures() {
-    return List.of(
+    return Figure.of(
+        this,
         Figure.gauge(
             "resilience.limit.per.second", () -> 1e9 / rate.intervalNanos, "name", name),
         Figure.gauge("resilience.limit.waiting", queue::size, "name", name),

@@ -155,7 +155,8 @@ public final class Throttle implements Limiter, Measured {
 
   @Override
   public List<Figure> figures() {
-    return List.of(
+    return Figure.of(
+        this,
         Figure.counter("resilience.limit.refused", refused::sum, "name", name));
   }
 
