@@ -9,12 +9,10 @@ import io.micrometer.core.instrument.Tags;
 import io.quorate.core.HistogramReading;
 import io.quorate.core.Metrics;
 import java.util.Arrays;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.BiFunction;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -69,11 +67,11 @@ public final class MicrometerMetrics implements Metrics, AutoCloseable {
         part(
             name,
             labels,
-            (its, levels) ->
+            (target, its, levels) ->
                 io.micrometer.core.instrument.Counter.builder(spelledWithoutTotal(name))
                     .description(help.get(name))
                     .tags(its)
-                    .register(registry));
+                    .register(target));
     return ((io.micrometer.core.instrument.Counter) part.meter.meter())::increment;
   }
 
@@ -85,24 +83,25 @@ public final class MicrometerMetrics implements Metrics, AutoCloseable {
         part(
             name,
             labels,
-            (its, levels) ->
+            (target, its, levels) ->
                 Gauge.builder(spelled(name), levels, MicrometerMetrics::newest)
                     .description(help.get(name))
                     .tags(its)
                     .strongReference(true)
-                    .register(registry));
+                    .register(target));
     part.level.value = value;
     if (part.meter.sources().size() > 1 && warned.compareAndSet(false, true)) {
       log.warn(
-          "several nodes use one registry, whose gauges show only the newest node: give each"
-              + " MicrometerMetrics its own tags gauge={} tags={}",
+          "a gauge has several sources and shows only the newest: give the MicrometerMetrics of"
+              + " each node its own tags, and keep the tags that a MeterFilter drops gauge={}"
+              + " tags={}",
           name,
           tags);
     }
   }
 
-  private static double newest(List<Level> levels) {
-    return levels.stream().reduce((older, newer) -> newer).map(Level::read).orElse(0.0);
+  private static double newest(SharedMeter<Level> levels) {
+    return levels.sources().stream().reduce((older, newer) -> newer).map(Level::read).orElse(0.0);
   }
 
   @Override
@@ -111,18 +110,17 @@ public final class MicrometerMetrics implements Metrics, AutoCloseable {
         part(
             name,
             labels,
-            (its, levels) ->
+            (target, its, levels) ->
                 DistributionSummary.builder(spelled(name))
                     .description(help.get(name))
                     .tags(its)
                     .serviceLevelObjectives(bounds)
-                    .register(registry));
+                    .register(target));
     DistributionSummary summary = (DistributionSummary) part.meter.meter();
     return value -> summary.record(Math.max(0, value));
   }
 
-  private Part part(
-      String name, String[] labels, BiFunction<Tags, List<Level>, Meter> registration) {
+  private Part part(String name, String[] labels, Registration registration) {
     return parts.computeIfAbsent(
         new Named(name, tags.and(labels)),
         its -> {
@@ -133,7 +131,7 @@ public final class MicrometerMetrics implements Metrics, AutoCloseable {
                   spelled(name),
                   its.tags,
                   level,
-                  levels -> registration.apply(its.tags, levels)),
+                  (target, levels) -> registration.register(target, its.tags, levels)),
               level);
         });
   }
@@ -142,14 +140,14 @@ public final class MicrometerMetrics implements Metrics, AutoCloseable {
   public void remove(String name, String... labels) {
     Part part = parts.remove(new Named(name, tags.and(labels)));
     if (part != null) {
-      part.meter.leave(registry, part.level);
+      part.meter.leave(part.level);
     }
   }
 
   /** Removes all meters from the registry, except those to which other nodes report. */
   @Override
   public void close() {
-    parts.values().forEach(part -> part.meter.leave(registry, part.level));
+    parts.values().forEach(part -> part.meter.leave(part.level));
     parts.clear();
   }
 
@@ -160,6 +158,10 @@ public final class MicrometerMetrics implements Metrics, AutoCloseable {
   /** Removes the ending that Prometheus adds to every counter. */
   private static String spelledWithoutTotal(String name) {
     return spelled(name.endsWith(TOTAL) ? name.substring(0, name.length() - TOTAL.length()) : name);
+  }
+
+  private interface Registration {
+    Meter register(MeterRegistry target, Tags tags, SharedMeter<Level> levels);
   }
 
   private record Named(String name, Tags tags) {}

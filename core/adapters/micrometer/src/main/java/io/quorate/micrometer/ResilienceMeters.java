@@ -15,8 +15,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.stream.DoubleStream;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -24,8 +24,8 @@ import org.slf4j.LoggerFactory;
  * Publishes the metrics of breakers, guards, limits, caches, balancers and region routers to a
  * Micrometer registry.
  *
- * <p>Changes, such as new replicas, are noticed whenever the registry reads the gauge {@code
- * resilience.figures}, and appear with the next reading. Safe for use by many threads.
+ * <p>Changes, such as new replicas, are noticed whenever the registry reads these meters, and
+ * appear with the next reading. Safe for use by many threads.
  *
  * <p>Parts of one kind need different names. If several have the same one, a warning names it, the
  * counters show the sum, and the gauges show the largest value.
@@ -33,8 +33,12 @@ import org.slf4j.LoggerFactory;
 public final class ResilienceMeters implements MeterBinder, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ResilienceMeters.class);
 
+  private static final long REFRESH_NANOS = TimeUnit.SECONDS.toNanos(1);
+
   private final List<Measured> parts;
-  private final List<Binding> bindings = new CopyOnWriteArrayList<>();
+
+  /** Guarded by this. */
+  private final List<Binding> bindings = new ArrayList<>();
 
   /** Publishes the metrics of all {@code parts}. */
   public ResilienceMeters(Collection<? extends Measured> parts) {
@@ -46,8 +50,12 @@ public final class ResilienceMeters implements MeterBinder, AutoCloseable {
     return new ResilienceMeters(List.of(parts));
   }
 
+  /** Does nothing if these meters are bound to {@code registry} already. */
   @Override
-  public void bindTo(MeterRegistry registry) {
+  public synchronized void bindTo(MeterRegistry registry) {
+    if (bindings.stream().anyMatch(bound -> bound.registry == registry)) {
+      return;
+    }
     Binding binding = new Binding(registry);
     bindings.add(binding);
     binding.refresh();
@@ -55,7 +63,7 @@ public final class ResilienceMeters implements MeterBinder, AutoCloseable {
 
   /** Removes all meters from every registry. */
   @Override
-  public void close() {
+  public synchronized void close() {
     bindings.forEach(Binding::close);
     bindings.clear();
   }
@@ -71,6 +79,8 @@ public final class ResilienceMeters implements MeterBinder, AutoCloseable {
     /** The tags that several parts have, each named by one warning. */
     private final Set<Map<String, String>> duplicates = new HashSet<>();
 
+    private volatile long refreshedNanos;
+    private boolean hasFailed;
     private boolean closed;
 
     Binding(MeterRegistry registry) {
@@ -81,14 +91,25 @@ public final class ResilienceMeters implements MeterBinder, AutoCloseable {
               "resilience.figures",
               Tags.empty(),
               this,
-              bindings ->
+              (target, bindings) ->
                   Gauge.builder(
                           "resilience.figures",
                           bindings,
-                          all -> all.stream().mapToDouble(Binding::refresh).sum())
+                          all -> all.sources().stream().mapToDouble(Binding::refresh).sum())
                       .description("Figures of breakers, guards, limits, caches and balancers")
                       .strongReference(true)
-                      .register(registry));
+                      .register(target));
+    }
+
+    /** Every meter refreshes the others, because a filter may deny {@code resilience.figures}. */
+    void refreshIfDue() {
+      if (nowNanos() - refreshedNanos >= REFRESH_NANOS && !Thread.holdsLock(this)) {
+        refresh();
+      }
+    }
+
+    private long nowNanos() {
+      return registry.config().clock().monotonicTime();
     }
 
     /** Adds new meters and removes obsolete ones; returns their number. */
@@ -98,20 +119,33 @@ public final class ResilienceMeters implements MeterBinder, AutoCloseable {
       }
       Map<Key, List<Figure>> present = new HashMap<>();
       for (Measured part : parts) {
-        for (Figure figure : part.figures()) {
+        for (Figure figure : figuresOf(part)) {
           Key key = new Key(figure.name(), figure.tags());
           present.computeIfAbsent(key, ignored -> new ArrayList<>(1)).add(figure);
         }
       }
       present.forEach(this::show);
       shown.entrySet().removeIf(each -> !present.containsKey(each.getKey()) && hide(each));
+      refreshedNanos = nowNanos();
       return present.size();
     }
 
+    private List<Figure> figuresOf(Measured part) {
+      try {
+        return part.figures();
+      } catch (RuntimeException e) {
+        if (!hasFailed) {
+          log.warn("metrics of a component cannot be read component={}", part, e);
+        }
+        hasFailed = true;
+        return List.of();
+      }
+    }
+
     private void show(Key key, List<Figure> figures) {
-      Shown its = shown.computeIfAbsent(key, ignored -> new Shown(figures, registry));
+      Shown its = shown.computeIfAbsent(key, ignored -> new Shown(figures, this));
       its.figures = figures;
-      if (Shown.count(its.meter.sources()) > 1 && duplicates.add(key.tags)) {
+      if (its.isAmbiguous() && duplicates.add(key.tags)) {
         log.warn(
             "several components have the same name, counters show their sum figure={} tags={}",
             key.name,
@@ -120,13 +154,13 @@ public final class ResilienceMeters implements MeterBinder, AutoCloseable {
     }
 
     private boolean hide(Map.Entry<Key, Shown> each) {
-      each.getValue().meter.leave(registry, each.getValue());
+      each.getValue().hide();
       return true;
     }
 
     synchronized void close() {
       closed = true;
-      size.leave(registry, this);
+      size.leave(this);
       shown.entrySet().forEach(this::hide);
       shown.clear();
     }
@@ -134,10 +168,12 @@ public final class ResilienceMeters implements MeterBinder, AutoCloseable {
 
   /** The figures of one name with the same tags. The parts behind them may change. */
   private static final class Shown {
+    private final Binding binding;
     private final SharedMeter<Shown> meter;
     private volatile List<Figure> figures;
 
-    Shown(List<Figure> figures, MeterRegistry registry) {
+    Shown(List<Figure> figures, Binding binding) {
+      this.binding = binding;
       this.figures = figures;
       Figure first = figures.get(0);
       Tags tags =
@@ -147,34 +183,50 @@ public final class ResilienceMeters implements MeterBinder, AutoCloseable {
                   .toList());
       this.meter =
           SharedMeter.join(
-              registry,
+              binding.registry,
               first.name(),
               tags,
               this,
-              sources ->
+              (target, sources) ->
                   first.kind() == Figure.Kind.COUNTER
-                      ? FunctionCounter.builder(first.name(), sources, Shown::sum)
+                      ? FunctionCounter.builder(first.name(), sources, Shown::total)
                           .tags(tags)
-                          .register(registry)
+                          .register(target)
                       : Gauge.builder(first.name(), sources, Shown::largest)
                           .tags(tags)
-                          .register(registry));
+                          .register(target));
     }
 
-    private static DoubleStream all(List<Shown> sources) {
-      return sources.stream().flatMap(its -> its.figures.stream()).mapToDouble(Figure::read);
+    /** Returns whether different components report this figure under the same tags. */
+    boolean isAmbiguous() {
+      return distinct(meter.isMerged() ? List.of(this) : meter.sources()).count() > 1;
     }
 
-    private static int count(List<Shown> sources) {
-      return sources.stream().mapToInt(its -> its.figures.size()).sum();
+    void hide() {
+      if (figures.get(0).kind() == Figure.Kind.COUNTER) {
+        meter.retire(this, Shown::sum);
+      } else {
+        meter.leave(this);
+      }
+    }
+
+    /** A breaker or a limit is reported by each guard that uses it, and counts once. */
+    private static Stream<Figure> distinct(List<Shown> sources) {
+      return sources.stream().flatMap(its -> its.figures.stream()).distinct();
     }
 
     private static double sum(List<Shown> sources) {
-      return all(sources).sum();
+      return distinct(sources).mapToDouble(Figure::read).sum();
     }
 
-    private static double largest(List<Shown> sources) {
-      return all(sources).max().orElse(0);
+    private static double total(SharedMeter<Shown> meter) {
+      meter.sources().forEach(source -> source.binding.refreshIfDue());
+      return meter.total(Shown::sum);
+    }
+
+    private static double largest(SharedMeter<Shown> meter) {
+      meter.sources().forEach(source -> source.binding.refreshIfDue());
+      return distinct(meter.sources()).mapToDouble(Figure::read).max().orElse(0);
     }
   }
 }

@@ -3,6 +3,7 @@ package io.quorate.micrometer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.micrometer.core.instrument.Tags;
+import io.micrometer.core.instrument.config.MeterFilter;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import io.quorate.core.Environment;
@@ -141,5 +142,25 @@ class MicrometerMetricsTest {
         .filter(name -> !name.endsWith("_max"))
         .forEach(names::add);
     return names;
+  }
+
+  @Test
+  void a_meter_that_a_filter_merges_stays_until_its_last_source_is_removed() {
+    registry.config().meterFilter(MeterFilter.ignoreTags("peer"));
+    metrics.counter("frames_total", "peer", "n2").add(1);
+    Metrics.Counter staying = metrics.counter("frames_total", "peer", "n3");
+    metrics.remove("frames_total", "peer", "n2");
+    staying.add(2);
+    assertThat(registry.scrape()).contains("frames_total 3.0");
+    metrics.close();
+    assertThat(registry.getMeters()).isEmpty();
+  }
+
+  @Test
+  void a_name_that_the_application_uses_does_not_stop_the_node() {
+    registry.timer("frames");
+    metrics.counter("frames_total").increment();
+    metrics.close();
+    assertThat(registry.find("frames").timer()).isNotNull();
   }
 }

@@ -1,11 +1,20 @@
 package io.quorate.micrometer;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.micrometer.core.instrument.MockClock;
+import io.micrometer.core.instrument.config.MeterFilter;
+import io.micrometer.core.instrument.simple.SimpleConfig;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
+import io.quorate.resilience.BreakerRegistry;
+import io.quorate.resilience.CircuitBreaker;
+import io.quorate.resilience.CircuitBreakerOptions;
 import io.quorate.resilience.Figure;
 import io.quorate.resilience.Measured;
+import io.quorate.resilience.RejectedException;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -83,7 +92,7 @@ class ResilienceMetersTest {
 
     first.close();
     assertThat(registry.scrape())
-        .contains("guard_calls_total{name=\"a\"} 2.0")
+        .contains("guard_calls_total{name=\"a\"} 3.0")
         .contains("resilience_figures 2.0");
     second.close();
     assertThat(registry.getMeters()).isEmpty();
@@ -96,5 +105,62 @@ class ResilienceMetersTest {
     meters.bindTo(registry);
     meters.close();
     assertThat(registry.getMeters()).isEmpty();
+  }
+
+  @Test
+  void a_shared_breaker_counts_once() {
+    BreakerRegistry breakers = BreakerRegistry.create(CircuitBreakerOptions.defaults());
+    CircuitBreaker breaker = breakers.breaker("models");
+    breaker.forceOpen();
+    assertThatThrownBy(breaker::acquire).isInstanceOf(RejectedException.class);
+    ResilienceMeters.of(breakers, breaker).bindTo(registry);
+    ResilienceMeters.of(breaker).bindTo(registry);
+    assertThat(registry.scrape()).contains("breaker_rejected_total{name=\"models\"} 1.0");
+  }
+
+  @Test
+  void binding_twice_changes_nothing() {
+    ResilienceMeters meters = ResilienceMeters.of(part);
+    figures.add(Figure.counter("guard.calls", () -> 2));
+    meters.bindTo(registry);
+    meters.bindTo(registry);
+    assertThat(registry.scrape()).contains("guard_calls_total 2.0", "resilience_figures 1.0");
+  }
+
+  @Test
+  void counters_that_a_filter_merges_are_added_up_and_never_decrease() {
+    registry.config().meterFilter(MeterFilter.ignoreTags("replica"));
+    figures.add(Figure.counter("balancer.calls", () -> 2, "replica", "a"));
+    figures.add(Figure.counter("balancer.calls", () -> 3, "replica", "b"));
+    ResilienceMeters.of(part).bindTo(registry);
+    assertThat(registry.scrape()).contains("balancer_calls_total 5.0");
+    figures.remove(0);
+    registry.scrape();
+    assertThat(registry.scrape()).contains("balancer_calls_total 5.0");
+  }
+
+  @Test
+  void members_are_followed_if_a_filter_allows_only_their_meters() {
+    MockClock clock = new MockClock();
+    SimpleMeterRegistry filtered = new SimpleMeterRegistry(SimpleConfig.DEFAULT, clock);
+    filtered.config().meterFilter(MeterFilter.denyNameStartsWith("resilience"));
+    figures.add(Figure.gauge("balancer.load", () -> 1, "replica", "a"));
+    ResilienceMeters.of(part).bindTo(filtered);
+    figures.add(Figure.gauge("balancer.load", () -> 2, "replica", "b"));
+    clock.addSeconds(1);
+    System.gc();
+    assertThat(filtered.get("balancer.load").gauge().value()).isEqualTo(1);
+    assertThat(filtered.get("balancer.load").gauges()).hasSize(2);
+  }
+
+  @Test
+  void a_part_that_fails_does_not_hide_the_others() {
+    figures.add(Figure.gauge("balancer.load", () -> 1));
+    Measured failing =
+        () -> {
+          throw new IllegalStateException("closed");
+        };
+    ResilienceMeters.of(failing, part).bindTo(registry);
+    assertThat(registry.scrape()).contains("balancer_load 1.0");
   }
 }
