@@ -1,10 +1,10 @@
 package io.quorate.opentelemetry;
 
-import io.opentelemetry.context.Context;
-import io.opentelemetry.context.propagation.TextMapGetter;
-import io.opentelemetry.context.propagation.TextMapPropagator;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -22,29 +22,33 @@ import java.util.TreeMap;
 record Envelope(SortedMap<String, String> fields, byte[] payload) {
   private static final int VERSION = 1;
   private static final int MAX_TEXT_BYTES = 8_192;
+  private static final int MAX_FIELDS = 255;
 
-  private static final TextMapGetter<SortedMap<String, String>> FIELDS =
-      new TextMapGetter<>() {
-        // Called by releases before 1.68.
-        @Override
-        @SuppressWarnings("deprecation")
-        public Iterable<String> keys(SortedMap<String, String> fields) {
-          return fields.keySet();
-        }
+  /** The largest size of the two lengths of a field. */
+  private static final int LENGTH_BYTES = 4;
 
-        @Override
-        public String get(SortedMap<String, String> fields, String key) {
-          return fields == null ? null : fields.get(key);
-        }
-      };
+  /** The size of an envelope without fields and payload. */
+  static final int HEADER_BYTES = 2;
 
-  /** Encodes {@code payload} with the trace context of the calling thread. */
-  static byte[] seal(TextMapPropagator propagator, byte[] payload) {
-    SortedMap<String, String> fields = new TreeMap<>();
-    propagator.inject(Context.current(), fields, Map::put);
+  /** Encodes {@code payload} with those fields that fit the format and {@code maxBytes}. */
+  static byte[] seal(Map<String, String> fields, byte[] payload, int maxBytes) {
+    List<byte[]> texts = new ArrayList<>();
+    int room = maxBytes - HEADER_BYTES - payload.length;
+    for (Map.Entry<String, String> field : fields.entrySet()) {
+      byte[] name = field.getKey().getBytes(StandardCharsets.UTF_8);
+      byte[] value = field.getValue().getBytes(StandardCharsets.UTF_8);
+      int bytes = LENGTH_BYTES + name.length + value.length;
+      if (bytes <= room
+          && Math.max(name.length, value.length) <= MAX_TEXT_BYTES
+          && texts.size() < 2 * MAX_FIELDS) {
+        texts.add(name);
+        texts.add(value);
+        room -= bytes;
+      }
+    }
     ByteWriter out = new ByteWriter(payload.length + 128);
-    out.int8(VERSION).int8(fields.size());
-    fields.forEach((name, value) -> out.text(name).text(value));
+    out.int8(VERSION).int8(texts.size() / 2);
+    texts.forEach(out::block);
     return out.bytes(payload).toByteArray();
   }
 
@@ -63,9 +67,5 @@ record Envelope(SortedMap<String, String> fields, byte[] payload) {
       fields.put(in.text(MAX_TEXT_BYTES, "name"), in.text(MAX_TEXT_BYTES, "value"));
     }
     return new Envelope(fields, in.bytes(in.remaining()));
-  }
-
-  Context context(TextMapPropagator propagator) {
-    return propagator.extract(Context.root(), fields, FIELDS);
   }
 }

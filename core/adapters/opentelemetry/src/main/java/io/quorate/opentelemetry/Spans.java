@@ -4,6 +4,7 @@ import io.opentelemetry.api.trace.Span;
 import io.opentelemetry.api.trace.SpanBuilder;
 import io.opentelemetry.api.trace.StatusCode;
 import io.opentelemetry.context.Context;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Supplier;
@@ -15,11 +16,10 @@ final class Spans {
   /** Runs {@code operation} within a span that ends when the future completes. */
   static <T> CompletableFuture<T> around(
       SpanBuilder builder, Supplier<CompletableFuture<T>> operation) {
+    Context caller = Context.current();
     Span span = builder.startSpan();
     try {
-      CompletableFuture<T> future = Context.current().with(span).wrapSupplier(operation).get();
-      future.whenComplete((value, failure) -> end(span, failure));
-      return future;
+      return TracedFuture.of(caller.with(span).wrapSupplier(operation).get(), span, caller);
     } catch (RuntimeException | Error e) {
       end(span, e);
       throw e;
@@ -34,7 +34,7 @@ final class Spans {
               ? failure.getCause()
               : failure;
       span.recordException(cause);
-      fail(span, cause.getClass().getName(), String.valueOf(cause.getMessage()));
+      fail(span, cause.getClass().getName(), Objects.toString(cause.getMessage(), ""));
       return;
     }
     span.end();
@@ -46,6 +46,12 @@ final class Spans {
    * @param type the value of {@code error.type}: the name of an exception, or a word
    */
   static void fail(Span span, String type, String reason) {
-    span.setAttribute("error.type", type).setStatus(StatusCode.ERROR, reason).end();
+    markFailed(span, type, reason);
+    span.end();
+  }
+
+  /** As {@link #fail}, but the span stays open. */
+  static void markFailed(Span span, String type, String reason) {
+    span.setAttribute("error.type", type).setStatus(StatusCode.ERROR, reason);
   }
 }

@@ -5,8 +5,6 @@ import io.opentelemetry.api.trace.Span;
 import io.opentelemetry.api.trace.SpanBuilder;
 import io.opentelemetry.api.trace.SpanKind;
 import io.opentelemetry.api.trace.Tracer;
-import io.opentelemetry.context.Context;
-import io.opentelemetry.context.propagation.TextMapPropagator;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.Receipt;
@@ -17,7 +15,6 @@ import io.quorate.core.pubsub.Subscription;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicStatus;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -32,7 +29,7 @@ public final class TracedBus implements MessageBus {
   private final MessageBus bus;
   private final String system;
   private final Tracer tracer;
-  private final TextMapPropagator propagator;
+  private final Propagation propagation;
 
   /** Traces all calls through this object. */
   public TracedBus(MessageBus bus, OpenTelemetry openTelemetry) {
@@ -48,7 +45,7 @@ public final class TracedBus implements MessageBus {
     this.bus = Objects.requireNonNull(bus, "bus");
     this.system = Objects.requireNonNull(system, "system");
     this.tracer = openTelemetry.getTracer(TracedBus.class.getPackageName());
-    this.propagator = openTelemetry.getPropagators().getTextMapPropagator();
+    this.propagation = new Propagation(openTelemetry.getPropagators().getTextMapPropagator());
   }
 
   @Override
@@ -95,7 +92,7 @@ public final class TracedBus implements MessageBus {
     return bus.subscribe(
         pattern,
         options,
-        new TracedSubscriber(subscriber, system, options.group(), tracer, propagator));
+        new TracedSubscriber(subscriber, system, options.group(), tracer, propagation));
   }
 
   @Override
@@ -120,14 +117,7 @@ public final class TracedBus implements MessageBus {
 
   /** Adds the trace context to {@code message}, as far as its headers have room. */
   private Message traced(Message message) {
-    Map<String, String> headers = new HashMap<>();
-    for (String field : propagator.fields()) {
-      if (message.headers().containsKey(field)) {
-        // A forwarded message has the baggage and the state of an earlier trace.
-        headers.put(field, "");
-      }
-    }
-    propagator.inject(Context.current(), headers, Map::put);
+    Map<String, String> headers = propagation.inject(message.headers());
     Message traced = message;
     for (Map.Entry<String, String> header : headers.entrySet()) {
       try {

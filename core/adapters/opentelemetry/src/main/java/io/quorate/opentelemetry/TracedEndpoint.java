@@ -3,13 +3,13 @@ package io.quorate.opentelemetry;
 import io.opentelemetry.api.OpenTelemetry;
 import io.opentelemetry.api.trace.SpanKind;
 import io.opentelemetry.api.trace.Tracer;
-import io.opentelemetry.context.propagation.TextMapPropagator;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Transport;
 import java.time.Duration;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -21,14 +21,14 @@ public final class TracedEndpoint implements Endpoint {
   private final Endpoint endpoint;
   private final String service;
   private final Tracer tracer;
-  private final TextMapPropagator propagator;
+  private final Propagation propagation;
 
   private TracedEndpoint(
-      Endpoint endpoint, String service, Tracer tracer, TextMapPropagator propagator) {
+      Endpoint endpoint, String service, Tracer tracer, Propagation propagation) {
     this.endpoint = endpoint;
     this.service = service;
     this.tracer = tracer;
-    this.propagator = propagator;
+    this.propagation = propagation;
   }
 
   /** As {@link Transport#open}. */
@@ -39,14 +39,15 @@ public final class TracedEndpoint implements Endpoint {
       Handler handler,
       OpenTelemetry openTelemetry) {
     Tracer tracer = openTelemetry.getTracer(TracedEndpoint.class.getPackageName());
-    TextMapPropagator propagator = openTelemetry.getPropagators().getTextMapPropagator();
-    Handler traced = new TracedHandler(handler, loop, service, tracer, propagator);
-    return new TracedEndpoint(transport.open(service, loop, traced), service, tracer, propagator);
+    Propagation propagation =
+        new Propagation(openTelemetry.getPropagators().getTextMapPropagator());
+    Handler traced = new TracedHandler(handler, loop, service, tracer, propagation);
+    return new TracedEndpoint(transport.open(service, loop, traced), service, tracer, propagation);
   }
 
   @Override
   public boolean send(NodeId to, byte[] payload) {
-    return endpoint.send(to, Envelope.seal(propagator, payload));
+    return endpoint.send(to, sealed(payload));
   }
 
   @Override
@@ -58,12 +59,32 @@ public final class TracedEndpoint implements Endpoint {
             .setAttribute("rpc.system.name", "quorate")
             .setAttribute("rpc.service", service)
             .setAttribute("server.address", to.value()),
-        () -> endpoint.request(to, Envelope.seal(propagator, payload), timeout));
+        () -> endpoint.request(to, sealed(payload), timeout));
   }
 
   @Override
   public boolean isWritable(NodeId to) {
     return endpoint.isWritable(to);
+  }
+
+  @Override
+  public int maxPayloadBytes() {
+    return endpoint.maxPayloadBytes() - Envelope.HEADER_BYTES;
+  }
+
+  @Override
+  public int level(NodeId peer) {
+    return endpoint.level(peer);
+  }
+
+  @Override
+  public byte[] array(int bytes) {
+    return endpoint.array(bytes);
+  }
+
+  @Override
+  public void recycle(byte[] payload) {
+    endpoint.recycle(payload);
   }
 
   @Override
@@ -74,5 +95,9 @@ public final class TracedEndpoint implements Endpoint {
   @Override
   public void close() {
     endpoint.close();
+  }
+
+  private byte[] sealed(byte[] payload) {
+    return Envelope.seal(propagation.inject(Map.of()), payload, endpoint.maxPayloadBytes());
   }
 }

@@ -4,9 +4,9 @@ import io.opentelemetry.api.trace.Span;
 import io.opentelemetry.api.trace.SpanKind;
 import io.opentelemetry.api.trace.Tracer;
 import io.opentelemetry.context.Context;
-import io.opentelemetry.context.propagation.TextMapPropagator;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
+import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 
@@ -16,31 +16,37 @@ final class TracedHandler implements Handler {
   private final EventLoop loop;
   private final String service;
   private final Tracer tracer;
-  private final TextMapPropagator propagator;
+  private final Propagation propagation;
 
   TracedHandler(
-      Handler handler,
-      EventLoop loop,
-      String service,
-      Tracer tracer,
-      TextMapPropagator propagator) {
+      Handler handler, EventLoop loop, String service, Tracer tracer, Propagation propagation) {
     this.handler = handler;
     this.loop = loop;
     this.service = service;
     this.tracer = tracer;
-    this.propagator = propagator;
+    this.propagation = propagation;
   }
 
   @Override
   public void onMessage(NodeId from, byte[] payload) {
     Envelope envelope = Envelope.open(payload);
-    envelope.context(propagator).wrap(() -> handler.onMessage(from, envelope.payload())).run();
+    propagation
+        .extract(envelope.fields())
+        .wrap(() -> handler.onMessage(from, envelope.payload()))
+        .run();
   }
 
   @Override
   public void onRequest(Request request) {
-    Envelope envelope = Envelope.open(request.payload());
-    Context caller = envelope.context(propagator);
+    Envelope envelope;
+    try {
+      envelope = Envelope.open(request.payload());
+    } catch (MalformedException e) {
+      request.refuse(
+          "service " + service + " is traced here: open it with TracedEndpoint on all nodes");
+      return;
+    }
+    Context caller = propagation.extract(envelope.fields());
     Span span =
         tracer
             .spanBuilder("answer " + service)

@@ -4,11 +4,8 @@ import io.opentelemetry.api.trace.Span;
 import io.opentelemetry.api.trace.SpanKind;
 import io.opentelemetry.api.trace.Tracer;
 import io.opentelemetry.context.Context;
-import io.opentelemetry.context.propagation.TextMapGetter;
-import io.opentelemetry.context.propagation.TextMapPropagator;
 import io.quorate.core.pubsub.Delivery;
 import io.quorate.core.pubsub.Gap;
-import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.Subscriber;
 import java.util.Objects;
 import java.util.Optional;
@@ -16,43 +13,28 @@ import java.util.SortedSet;
 
 /** Calls a subscriber within a span that continues the publisher's trace. */
 final class TracedSubscriber implements Subscriber {
-  private static final TextMapGetter<Message> HEADERS =
-      new TextMapGetter<>() {
-        // Called by releases before 1.68.
-        @Override
-        @SuppressWarnings("deprecation")
-        public Iterable<String> keys(Message message) {
-          return message.headers().keySet();
-        }
-
-        @Override
-        public String get(Message message, String key) {
-          return message == null ? null : message.headers().get(key);
-        }
-      };
-
   private final Subscriber subscriber;
   private final String system;
   private final Optional<String> group;
   private final Tracer tracer;
-  private final TextMapPropagator propagator;
+  private final Propagation propagation;
 
   TracedSubscriber(
       Subscriber subscriber,
       String system,
       Optional<String> group,
       Tracer tracer,
-      TextMapPropagator propagator) {
+      Propagation propagation) {
     this.subscriber = Objects.requireNonNull(subscriber, "subscriber");
     this.system = system;
     this.group = group;
     this.tracer = tracer;
-    this.propagator = propagator;
+    this.propagation = propagation;
   }
 
   @Override
   public void onDelivery(Delivery delivery) throws Exception {
-    Context publisher = propagator.extract(Context.root(), delivery.message(), HEADERS);
+    Context publisher = propagation.extract(delivery.message().headers());
     Span span =
         tracer
             .spanBuilder("process " + delivery.topic())
@@ -68,7 +50,7 @@ final class TracedSubscriber implements Subscriber {
     group.ifPresent(name -> span.setAttribute("messaging.consumer.group.name", name));
     Throwable failure = null;
     try {
-      publisher.with(span).wrap(() -> handle(delivery)).call();
+      publisher.with(span).wrap(() -> handle(new TracedDelivery(delivery, span))).call();
     } catch (Exception | Error e) {
       failure = e;
       throw e;

@@ -9,12 +9,18 @@ import io.opentelemetry.api.baggage.propagation.W3CBaggagePropagator;
 import io.opentelemetry.api.common.AttributeKey;
 import io.opentelemetry.api.trace.Span;
 import io.opentelemetry.api.trace.StatusCode;
+import io.opentelemetry.api.trace.propagation.W3CTraceContextPropagator;
+import io.opentelemetry.context.Context;
 import io.opentelemetry.context.Scope;
 import io.opentelemetry.context.propagation.ContextPropagators;
+import io.opentelemetry.context.propagation.TextMapGetter;
+import io.opentelemetry.context.propagation.TextMapPropagator;
+import io.opentelemetry.context.propagation.TextMapSetter;
 import io.opentelemetry.sdk.trace.data.SpanData;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BusOptions;
@@ -250,6 +256,138 @@ class TracingTest {
       assertThatThrownBy(() -> again.put("ann", "x".repeat(2 << 20)))
           .isInstanceOf(IllegalArgumentException.class);
       assertThat(traces.span("put again").getStatus().getStatusCode()).isEqualTo(StatusCode.ERROR);
+    }
+  }
+
+  @Test
+  void dependent_stages_run_in_the_span_of_the_caller() throws Exception {
+    CompletableFuture<String> operation = new CompletableFuture<>();
+    CompletableFuture<String> seen = new CompletableFuture<>();
+    traces.trace(
+        "caller",
+        () ->
+            around(operation)
+                .thenRun(() -> seen.complete(Span.current().getSpanContext().getSpanId())));
+
+    operation.complete("done");
+
+    assertThat(seen).isCompletedWithValue(traces.span("caller").getSpanId());
+  }
+
+  @Test
+  void cancelling_the_future_cancels_the_operation() {
+    CompletableFuture<String> operation = new CompletableFuture<>();
+    CompletableFuture<String> traced = around(operation);
+    traced.cancel(true);
+    assertThat(operation).isCancelled();
+    assertThat(traced).isCancelled();
+  }
+
+  private CompletableFuture<String> around(CompletableFuture<String> operation) {
+    return Spans.around(traces.api().getTracer("test").spanBuilder("operation"), () -> operation);
+  }
+
+  @Test
+  void a_rejected_message_has_a_failed_span() throws Exception {
+    try (Environment node = node(A);
+        MessageBus bus = new TracedBus(plainBus(node), traces.api())) {
+      await(bus.subscribe("orders", SubscribeOptions.defaults(), next -> next.reject("no JSON")));
+      await(bus.publish("orders", Message.of("1")));
+      assertThat(attribute(traces.span("process orders"), "error.type")).isEqualTo("rejected");
+    }
+  }
+
+  private static MessageBus plainBus(Environment node) throws Exception {
+    MessageBus bus = MessageBus.open(node, Broker.openInMemory(node, "b"), BusOptions.defaults());
+    await(bus.create("orders", TopicOptions.of(TopicKind.DURABLE)));
+    return bus;
+  }
+
+  private static Message passedThrough(TextMapPropagator propagator, Message message)
+      throws Exception {
+    try (Environment node = node(A);
+        MessageBus bus =
+            new TracedBus(
+                plainBus(node), OpenTelemetry.propagating(ContextPropagators.create(propagator)))) {
+      CompletableFuture<Message> got = new CompletableFuture<>();
+      await(
+          bus.subscribe(
+              "orders", SubscribeOptions.defaults(), next -> got.complete(next.message())));
+      await(bus.publish("orders", message));
+      return await(got);
+    }
+  }
+
+  @Test
+  void a_node_without_a_tracer_forwards_the_trace_of_a_message() throws Exception {
+    Message traced =
+        Message.of("1")
+            .withHeader("traceparent", "00-" + "a".repeat(32) + "-" + "b".repeat(16) + "-01");
+    assertThat(passedThrough(W3CTraceContextPropagator.getInstance(), traced).headers())
+        .isEqualTo(traced.headers());
+  }
+
+  @Test
+  void a_propagator_that_fails_loses_no_message() throws Exception {
+    assertThat(passedThrough(new Unruly(), Message.of("1")).text()).isEqualTo("1");
+  }
+
+  /** Writes more and longer fields than a message holds, then fails. */
+  private static final class Unruly implements TextMapPropagator {
+    @Override
+    public List<String> fields() {
+      return List.of();
+    }
+
+    @Override
+    public <C> void inject(Context context, C carrier, TextMapSetter<C> setter) {
+      for (int i = 0; i < 300; i++) {
+        setter.set(carrier, "baggage-" + i, "x".repeat(i == 1 ? 9_000 : 1));
+      }
+      throw new IllegalStateException("cannot write");
+    }
+
+    @Override
+    public <C> Context extract(Context context, C carrier, TextMapGetter<C> getter) {
+      throw new IllegalStateException("cannot read");
+    }
+  }
+
+  @Test
+  void a_request_leaves_out_the_fields_that_do_not_fit() throws Exception {
+    OpenTelemetry unruly = OpenTelemetry.propagating(ContextPropagators.create(new Unruly()));
+    try (Environment a = node(A);
+        Environment b = node(B)) {
+      a.transport().setPeer(B, b.transport().address());
+      TracedEndpoint.open(b.transport(), "sizes", b.eventLoop("sizes"), new Sizes(), unruly);
+      Endpoint sizes =
+          TracedEndpoint.open(a.transport(), "sizes", a.eventLoop("sizes"), Handler.NONE, unruly);
+      for (int bytes : new int[] {3, sizes.maxPayloadBytes()}) {
+        assertThat(await(sizes.request(B, new byte[bytes], Duration.ofMinutes(1))))
+            .asString()
+            .isEqualTo(Integer.toString(bytes));
+      }
+    }
+  }
+
+  @Test
+  void a_request_from_an_untraced_endpoint_is_refused_with_the_remedy() throws Exception {
+    try (Environment a = node(A);
+        Environment b = node(B)) {
+      a.transport().setPeer(B, b.transport().address());
+      TracedEndpoint.open(b.transport(), "sizes", b.eventLoop("sizes"), new Sizes(), traces.api());
+      Endpoint plain = a.transport().open("sizes", a.eventLoop("sizes"), Handler.NONE);
+      assertThatThrownBy(() -> await(plain.request(B, new byte[3], Duration.ofMinutes(1))))
+          .hasCauseInstanceOf(RefusedException.class)
+          .hasMessageContaining("TracedEndpoint on all nodes");
+    }
+  }
+
+  /** Answers with the size of the payload. */
+  private static final class Sizes implements Handler {
+    @Override
+    public void onRequest(Request request) {
+      request.respond(Integer.toString(request.payload().length).getBytes());
     }
   }
 }

@@ -2,7 +2,12 @@ package io.quorate.opentelemetry;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.pubsub.Delivery;
 import io.quorate.core.pubsub.MessageBus;
+import io.quorate.core.pubsub.Subscriber;
+import io.quorate.core.transport.Endpoint;
+import io.quorate.core.transport.Handler;
+import io.quorate.core.transport.Request;
 import io.quorate.replication.quorum.KeyValue;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
@@ -18,6 +23,11 @@ class WrappersTest {
   void every_method_is_passed_on() {
     assertThat(leftOut(MessageBus.class, TracedBus.class)).isEmpty();
     assertThat(leftOut(KeyValue.class, TracedStore.class)).isEmpty();
+    assertThat(leftOut(Endpoint.class, TracedEndpoint.class)).isEmpty();
+    assertThat(leftOut(Handler.class, TracedHandler.class)).isEmpty();
+    assertThat(leftOut(Request.class, TracedRequest.class)).isEmpty();
+    assertThat(leftOut(Subscriber.class, TracedSubscriber.class)).isEmpty();
+    assertThat(leftOut(Delivery.class, TracedDelivery.class)).isEmpty();
     assertThat(leftOut(List.class, TracedBus.class)).contains("size");
   }
 
