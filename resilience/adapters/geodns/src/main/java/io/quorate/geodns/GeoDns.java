@@ -96,9 +96,13 @@ public final class GeoDns implements AutoCloseable {
      */
     public Builder nameServer(String name, String... addresses) {
       String server = checked(name);
-      nameServers.add(server);
+      if (!nameServers.contains(server)) {
+        nameServers.add(server);
+      }
       if (addresses.length > 0) {
-        add(server, new Host.Fixed(List.of(addresses).stream().map(Addresses::of).toList()));
+        add(
+            server,
+            new Host.Fixed(List.of(addresses).stream().map(Addresses::of).distinct().toList()));
       }
       return this;
     }
@@ -118,7 +122,7 @@ public final class GeoDns implements AutoCloseable {
         Map<String, ? extends Collection<InetAddress>> addresses,
         Nearest nearest) {
       Map<String, List<InetAddress>> copied = new LinkedHashMap<>();
-      addresses.forEach((region, each) -> copied.put(region, List.copyOf(each)));
+      addresses.forEach((region, each) -> copied.put(region, each.stream().distinct().toList()));
       add(checked(name), new RegionHost(router, copied, Objects.requireNonNull(nearest)));
       return this;
     }
@@ -225,8 +229,8 @@ public final class GeoDns implements AutoCloseable {
                           channel
                               .pipeline()
                               .addLast(
-                                  new TcpDnsQueryDecoder(new Questions(), MAX_QUERY_BYTES),
-                                  new TcpDnsResponseEncoder(),
+                                  new TcpDnsQueryDecoder(new Records(), MAX_QUERY_BYTES),
+                                  new TcpDnsResponseEncoder(new Records()),
                                   new TcpClient(responder, clients));
                         }
                       })
@@ -244,7 +248,7 @@ public final class GeoDns implements AutoCloseable {
                           .pipeline()
                           .addLast(
                               new UdpQueries(),
-                              new DatagramDnsResponseEncoder(),
+                              new DatagramDnsResponseEncoder(new Records()),
                               new UdpClients(responder));
                     }
                   });

@@ -13,7 +13,7 @@ interface Host {
    */
   record Found(List<InetAddress> addresses, int prefixLength) {}
 
-  Found addressesFor(InetAddress client);
+  Found addressesFor(Client client);
 
   /** The same addresses for all clients. */
   record Fixed(List<InetAddress> addresses) implements Host {
@@ -22,7 +22,7 @@ interface Host {
     }
 
     @Override
-    public Found addressesFor(InetAddress client) {
+    public Found addressesFor(Client client) {
       return new Found(addresses, 0);
     }
   }

@@ -32,7 +32,8 @@ public interface Nearest {
    * Returns the regions for {@code client}.
    *
    * @param client the client's network, with all other bits 0, if the resolver sends it; otherwise
-   *     the resolver's address
+   *     the resolver's address. If a private network gets no region, this method is called again
+   *     with the resolver's address
    */
   Ranking regionsFor(InetAddress client);
 }

@@ -4,6 +4,8 @@ import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A table from networks to regions. The longest prefix that matches the client's address wins.
@@ -18,6 +20,8 @@ import java.util.Objects;
  * <p>Scans all entries: suitable for hundreds of networks, not for a map of the internet.
  */
 public final class Networks implements Nearest {
+  private static final Logger log = LoggerFactory.getLogger(Networks.class);
+
   private record Entry(byte[] address, int prefixLength, List<String> regions) {
     /**
      * The number of leading bits that {@code other} shares with this network, at most its prefix.
@@ -65,6 +69,11 @@ public final class Networks implements Nearest {
     return new Ranking(best == null ? List.of() : best.regions, decided);
   }
 
+  /** The regions of all entries. */
+  List<String> regions() {
+    return entries.stream().flatMap(entry -> entry.regions.stream()).distinct().toList();
+  }
+
   /** Builds a table. */
   public static final class Builder {
     private final List<Entry> entries = new ArrayList<>();
@@ -72,7 +81,8 @@ public final class Networks implements Nearest {
     private Builder() {}
 
     /**
-     * Adds a network.
+     * Adds a network. If it is in the table already, the first entry applies, and a warning is
+     * logged.
      *
      * @param network an address and the length of its prefix, such as {@code 198.51.100.0/24}
      * @param regions the regions for its clients, the nearest first
@@ -86,6 +96,17 @@ public final class Networks implements Nearest {
       if (address == null || prefixLength < 0 || prefixLength > 8 * address.length) {
         throw new IllegalArgumentException(
             "network must be an address/prefix such as 198.51.100.0/24, was " + network);
+      }
+      for (Entry entry : entries) {
+        if (entry.prefixLength == prefixLength
+            && entry.address.length == address.length
+            && entry.commonBits(address) == prefixLength) {
+          log.warn(
+              "network is listed twice, using the first entry network={} regions={}",
+              network,
+              entry.regions);
+          return this;
+        }
       }
       entries.add(new Entry(address, prefixLength, List.of(regions)));
       return this;

@@ -5,10 +5,13 @@ import io.quorate.resilience.balance.RegionRouter.RegionStats;
 import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,6 +32,7 @@ final class RegionHost implements Host {
   private final Map<String, List<InetAddress>> addresses;
   private final Nearest nearest;
   private final AtomicLong failures = new AtomicLong();
+  private final AtomicBoolean warned = new AtomicBoolean();
 
   /** The regions of {@code router} and the keys of {@code addresses} must be the same. */
   RegionHost(RegionRouter<?> router, Map<String, List<InetAddress>> addresses, Nearest nearest) {
@@ -40,11 +44,17 @@ final class RegionHost implements Host {
     this.router = router;
     this.addresses = Map.copyOf(addresses);
     this.nearest = nearest;
+    if (nearest instanceof Networks table) {
+      warnOfUnknown(table.regions());
+    }
   }
 
   @Override
-  public Found addressesFor(InetAddress client) {
+  public Found addressesFor(Client client) {
     Nearest.Ranking ranking = ranking(client);
+    if (!warned.get()) {
+      warnOfUnknown(ranking.regions());
+    }
     Map<String, RegionStats> known = new LinkedHashMap<>();
     // Clients near a region without addresses get the next one.
     router.stats().stream()
@@ -63,9 +73,33 @@ final class RegionHost implements Host {
       return new Found(List.of(), prefixLength);
     }
     if (dependsOnTurn(order)) {
-      prefixLength = Math.max(prefixLength, turnPrefix(client.getAddress()));
+      prefixLength = Math.max(prefixLength, turnPrefix(client.address().getAddress()));
     }
-    return new Found(addresses.get(choose(order, turn(client))), prefixLength);
+    return new Found(addresses.get(choose(order, turn(client.address()))), prefixLength);
+  }
+
+  private void warnOfUnknown(Collection<String> regions) {
+    for (String region : regions) {
+      if (!addresses.containsKey(region) && warned.compareAndSet(false, true)) {
+        log.warn(
+            "a ranking names a region that the router does not have, skipping it region={}"
+                + " known={}",
+            region,
+            new TreeSet<>(addresses.keySet()));
+      }
+    }
+  }
+
+  /** A private network without a ranking is located by its resolver (RFC 7871, 11.3). */
+  private Nearest.Ranking ranking(Client client) {
+    Nearest.Ranking own = ranking(client.address());
+    if (!own.regions().isEmpty()
+        || client.address().equals(client.resolver())
+        || !client.isPrivate()) {
+      return own;
+    }
+    return new Nearest.Ranking(
+        ranking(client.resolver()).regions(), Math.max(own.prefixLength(), client.privateBits()));
   }
 
   private Nearest.Ranking ranking(InetAddress client) {

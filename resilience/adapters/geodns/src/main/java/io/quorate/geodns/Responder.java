@@ -1,11 +1,8 @@
 package io.quorate.geodns;
 
-import io.netty.handler.codec.dns.DefaultDnsQuestion;
 import io.netty.handler.codec.dns.DnsOpCode;
 import io.netty.handler.codec.dns.DnsQuery;
 import io.netty.handler.codec.dns.DnsQuestion;
-import io.netty.handler.codec.dns.DnsRawRecord;
-import io.netty.handler.codec.dns.DnsRecord;
 import io.netty.handler.codec.dns.DnsResponse;
 import io.netty.handler.codec.dns.DnsResponseCode;
 import io.netty.handler.codec.dns.DnsSection;
@@ -81,39 +78,33 @@ final class Responder {
       return;
     }
     DnsQuestion question = query.recordAt(DnsSection.QUESTION);
-    response.addRecord(
-        DnsSection.QUESTION,
-        new DefaultDnsQuestion(question.name(), question.type(), question.dnsClass()));
+    response.addRecord(DnsSection.QUESTION, question);
     if (edns.version() > 0) {
       response.addRecord(DnsSection.ADDITIONAL, edns.answer(Edns.BAD_VERSION, 0));
       return;
     }
-    boolean toldSubnet = edns.subnet() != null && edns.subnet().prefixLength() > 0;
-    InetAddress client = toldSubnet ? Addresses.of(edns.subnet().address()) : sender;
+    Client client = Client.of(edns.subnet(), sender);
     boolean internet = question.dnsClass() == INTERNET || question.dnsClass() == ANY_CLASS;
     Zone.Answer answer =
         internet
-            ? zone.answer(question.name(), question.type(), client)
+            ? zone.answer(question.name(), question.type(), client, query.id())
             : Zone.Answer.refusal(DnsResponseCode.REFUSED);
     response.setCode(answer.code());
     response.setAuthoritativeAnswer(!answer.code().equals(DnsResponseCode.REFUSED));
     answer.answers().forEach(record -> response.addRecord(DnsSection.ANSWER, record));
     answer.authority().forEach(record -> response.addRecord(DnsSection.AUTHORITY, record));
     if (edns.present()) {
-      response.addRecord(DnsSection.ADDITIONAL, edns.answer(0, answer.prefixLength()));
+      response.addRecord(
+          DnsSection.ADDITIONAL, edns.answer(0, client.scope(answer.prefixLength())));
     }
   }
 
-  /** The encoded size. The codec does not compress names. */
+  /** The encoded size. */
   private static int sizeBytes(DnsResponse response) {
     int size = HEADER_BYTES;
     for (DnsSection section : DnsSection.values()) {
       for (int i = 0; i < response.count(section); i++) {
-        DnsRecord record = response.recordAt(section, i);
-        size += record.name().length() + 1 + 4;
-        if (record instanceof DnsRawRecord raw) {
-          size += 6 + raw.content().readableBytes();
-        }
+        size += Records.sizeBytes(response.recordAt(section, i));
       }
     }
     return size;

@@ -14,7 +14,7 @@ final class UdpQueries extends DatagramDnsQueryDecoder {
   private static final int KEPT = 0x7900; // operation and "recursion desired"
 
   UdpQueries() {
-    super(new Questions());
+    super(new Records());
   }
 
   @Override

@@ -10,6 +10,7 @@ import java.net.Inet4Address;
 import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -64,7 +65,12 @@ final class Zone {
     return host.equals(zone) || host.endsWith("." + zone) || zone.equals(".");
   }
 
-  Answer answer(String asked, DnsRecordType type, InetAddress client) {
+  /**
+   * Answers one question.
+   *
+   * @param rotation selects the first of several addresses, since most clients use only that one
+   */
+  Answer answer(String asked, DnsRecordType type, Client client, int rotation) {
     String host = asked.toLowerCase(Locale.ROOT);
     boolean any = type.equals(DnsRecordType.ANY);
     if (!isWithin(host, name) || (!any && isRefused(type))) {
@@ -72,12 +78,12 @@ final class Zone {
     }
     List<DnsRecord> answers = new ArrayList<>();
     if (host.equals(name) && (any || type.equals(DnsRecordType.SOA))) {
-      answers.add(soa(asked));
+      answers.add(new Records.Answer(DnsRecordType.SOA, timeToLive, soa()));
     }
     if (host.equals(name) && (any || type.equals(DnsRecordType.NS))) {
       nameServers.forEach(
           server ->
-              answers.add(record(asked, DnsRecordType.NS, lastingSeconds(), encoded(server))));
+              answers.add(new Records.Answer(DnsRecordType.NS, lastingSeconds(), encoded(server))));
     }
     int prefixLength = 0;
     Host leads = hosts.get(host);
@@ -88,14 +94,17 @@ final class Zone {
       for (InetAddress address : found.addresses()) {
         DnsRecordType own = address instanceof Inet4Address ? DnsRecordType.A : DnsRecordType.AAAA;
         if (any || type.equals(own)) {
-          answers.add(record(asked, own, life, Unpooled.wrappedBuffer(address.getAddress())));
+          answers.add(new Records.Answer(own, life, Unpooled.wrappedBuffer(address.getAddress())));
         }
       }
+      Collections.rotate(answers, rotation);
     }
     return new Answer(
         exists(host) ? DnsResponseCode.NOERROR : DnsResponseCode.NXDOMAIN,
         answers,
-        answers.isEmpty() ? List.of(soa(name)) : List.of(),
+        answers.isEmpty()
+            ? List.of(new DefaultDnsRawRecord(name, DnsRecordType.SOA, timeToLive, soa()))
+            : List.of(),
         prefixLength);
   }
 
@@ -104,15 +113,14 @@ final class Zone {
     return host.equals(name) || hosts.keySet().stream().anyMatch(known -> isWithin(known, host));
   }
 
-  private DnsRecord soa(String owner) {
+  private ByteBuf soa() {
     ByteBuf data = encoded(nameServers.get(0));
     data.writeBytes(encoded("hostmaster." + (name.equals(".") ? "" : name)));
     data.writeInt(SERIAL);
     data.writeInt(REFRESH_SECONDS);
     data.writeInt(RETRY_SECONDS);
     data.writeInt(EXPIRE_SECONDS);
-    data.writeInt(timeToLive);
-    return record(owner, DnsRecordType.SOA, timeToLive, data);
+    return data.writeInt(timeToLive);
   }
 
   private int lastingSeconds() {
@@ -121,10 +129,6 @@ final class Zone {
 
   private static boolean isRefused(DnsRecordType type) {
     return type.intValue() >= FIRST_REFUSED_TYPE && type.intValue() < DnsRecordType.ANY.intValue();
-  }
-
-  private static DnsRecord record(String owner, DnsRecordType type, int life, ByteBuf data) {
-    return new DefaultDnsRawRecord(owner, type, life, data);
   }
 
   private static ByteBuf encoded(String host) {

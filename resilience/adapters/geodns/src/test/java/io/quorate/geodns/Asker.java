@@ -36,7 +36,9 @@ final class Asker implements AutoCloseable {
   Asker(GeoDns.Builder zone) {
     server =
         new EmbeddedChannel(
-            new UdpQueries(), new DatagramDnsResponseEncoder(), new UdpClients(zone.responder()));
+            new UdpQueries(),
+            new DatagramDnsResponseEncoder(new Records()),
+            new UdpClients(zone.responder()));
   }
 
   /** The bytes of a query; {@code options} is the data of its OPT record, null for none. */

@@ -12,6 +12,7 @@ import io.netty.handler.codec.dns.DnsSection;
 import java.net.InetAddress;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -278,5 +279,56 @@ class ZoneTest {
         .hasMessageContaining("[ap, eu, us]");
     assertThatThrownBy(() -> GeoDns.zone("a").timeToLive(Duration.ofDays(2)))
         .hasMessageContaining("PT48H");
+  }
+
+  @Test
+  void a_question_is_repeated_byte_for_byte() {
+    byte[] query = asker.query(API, DnsRecordType.A, 0, 0, null);
+    query[13] = (byte) 0xC3; // the UTF-8 form of an umlaut
+    query[14] = (byte) 0xBC;
+    byte[] response = asker.send(query);
+    assertThat(Arrays.copyOfRange(response, 12, query.length))
+        .isEqualTo(Arrays.copyOfRange(query, 12, query.length));
+    assertThat(response[3] & 0xF).isEqualTo(DnsResponseCode.NXDOMAIN.intValue());
+  }
+
+  @Test
+  void twenty_addresses_fit_a_datagram_and_each_comes_first_in_turn() {
+    String[] twenty = new String[21];
+    Arrays.setAll(twenty, i -> "192.0.2." + i % 20);
+    Asker many = asker(GeoDns.zone("geo.example").nameServer(API, twenty));
+    Set<String> first = new TreeSet<>();
+    byte[] query = many.query(API, DnsRecordType.A, 0, 0, null);
+    for (int id = 0; id < 20; id++) {
+      query[1] = (byte) id;
+      List<String> answers = answers(many.read(many.send(query)));
+      assertThat(answers).hasSize(20);
+      first.add(answers.get(0));
+    }
+    assertThat(first).hasSize(20);
+  }
+
+  @Test
+  void a_private_network_without_an_entry_is_located_by_its_resolver() {
+    DnsResponse forwarded = asker.askFrom("192.168.1.0/24", API, DnsRecordType.A);
+    assertThat(answers(forwarded)).containsExactly("192.0.2.2");
+    assertThat(Asker.scope(forwarded)).isEqualTo(16);
+
+    Asker listed =
+        asker(
+            regions.zone(
+                Networks.builder()
+                    .network("198.51.100.0/24", "us")
+                    .network("10.0.0.0/8", "ap")
+                    .build()));
+    assertThat(answers(listed.askFrom("10.1.1.0/24", API, DnsRecordType.A)))
+        .containsExactly("192.0.2.3");
+  }
+
+  @Test
+  void the_scope_of_an_ipv4_network_in_ipv6_form_counts_ipv6_bits() {
+    DnsResponse mapped = asker.askFrom("::ffff:203.0.113.0/120", API, DnsRecordType.A);
+    assertThat(answers(mapped)).containsExactly("192.0.2.3");
+    assertThat(Asker.scope(mapped)).isEqualTo(120);
   }
 }
