@@ -13,10 +13,13 @@ import java.util.Collections;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.ExecutionException;
+import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
 import org.apache.spark.NarrowDependency;
 import org.apache.spark.Partition;
 import org.apache.spark.SparkEnv;
 import org.apache.spark.TaskContext;
+import org.apache.spark.TaskContext$;
 import org.apache.spark.broadcast.Broadcast;
 import org.apache.spark.rdd.RDD;
 import org.apache.spark.serializer.SerializerInstance;
@@ -104,7 +107,7 @@ final class WorkerRdd<E> extends RDD<Integer> {
       Partitions<E> partitions =
           new Partitions<>(job.options().seed(), job.batchSize(), stepsPerEpoch);
       try (TrainingWorker worker =
-          TrainingWorker.builder(node, job.options(), job.gradient(), partitions)
+          TrainingWorker.builder(node, job.options(), within(context, job.gradient()), partitions)
               .parameters(job.parameters())
               .master(leader)
               .open()) {
@@ -131,11 +134,55 @@ final class WorkerRdd<E> extends RDD<Integer> {
             ClassTag.apply(Partition.class));
   }
 
+  /** The worker has its own threads, on which {@code TaskContext.get()} would return null. */
+  private static <E> Gradient<E> within(TaskContext task, Gradient<E> gradient) {
+    return (parameters, rows, sum, step) -> {
+      TaskContext$.MODULE$.setTaskContext(task);
+      try {
+        return gradient.compute(parameters, rows, sum, step);
+      } finally {
+        TaskContext$.MODULE$.unset();
+      }
+    };
+  }
+
   private List<E> read(Partition data, TaskContext context) {
+    List<E> rows = read(data, context, row -> row);
+    if (!isOneObject(rows)) {
+      return rows;
+    }
+    SerializerInstance serializer = SparkEnv.get().serializer().newInstance();
+    return read(data, context, row -> copy(row, serializer));
+  }
+
+  private List<E> read(Partition data, TaskContext context, UnaryOperator<E> keep) {
     List<E> rows = new ArrayList<>();
     CollectionConverters.asJava(firstParent(examples).iterator(data, context))
-        .forEachRemaining(rows::add);
+        .forEachRemaining(row -> rows.add(keep.apply(row)));
     return rows;
+  }
+
+  /** Hadoop's readers overwrite one object with each row; a partition may have several readers. */
+  private static boolean isOneObject(List<?> rows) {
+    long repeats =
+        IntStream.range(1, rows.size()).filter(i -> rows.get(i) == rows.get(i - 1)).count();
+    return repeats > 0 && repeats >= 0.95 * (rows.size() - 1);
+  }
+
+  private E copy(E row, SerializerInstance serializer) {
+    try {
+      return serializer.deserialize(
+          serializer.serialize(row, examples),
+          Thread.currentThread().getContextClassLoader(),
+          examples);
+    } catch (Exception e) {
+      // Scala declares no checked exceptions: this may be a NotSerializableException.
+      throw new IllegalStateException(
+          "the data reuses one object for its rows, and Spark cannot copy it: map each "
+              + row.getClass().getName()
+              + " to a new object",
+          e);
+    }
   }
 
   /**

@@ -347,4 +347,59 @@ class SparkTrainingTest {
     assertThat(SparkTraining.behindSpark(defaults, plain).listen())
         .isEqualTo(new Address("2001:db8::1", 0));
   }
+
+  @Test
+  void rows_of_a_reader_that_reuses_its_object_are_copied() throws Exception {
+    JavaRDD<double[]> data = spark.parallelize(rows(), SHARDS);
+    double[] reused = new double[3];
+    JavaRDD<double[]> overwritten =
+        data.map(
+            row -> {
+              System.arraycopy(row, 0, reused, 0, row.length);
+              return reused;
+            });
+    assertThat(train(overwritten).parameters()).containsExactly(train(data).parameters());
+  }
+
+  @Test
+  void the_gradient_has_the_context_of_its_task() throws Exception {
+    Job<double[]> job = new InTask();
+    TrainingReport report =
+        SparkTraining.run(
+            spark.parallelize(rows(), SHARDS),
+            job,
+            node ->
+                TrainingMaster.builder(node, job.options(), Optimizer.sgd(0.5))
+                    .initial(new float[3])
+                    .steps(2));
+    assertThat(report.steps()).isEqualTo(2);
+  }
+
+  /** Looks up the task's resources, as a gradient does to find its GPU. */
+  private record InTask() implements Job<double[]> {
+    private static final long serialVersionUID = 1;
+
+    @Override
+    public TrainingOptions options() {
+      return new Regression().options();
+    }
+
+    @Override
+    public int parameters() {
+      return 3;
+    }
+
+    @Override
+    public int batchSize() {
+      return BATCH;
+    }
+
+    @Override
+    public Gradient<double[]> gradient() {
+      return (parameters, rows, sum, context) -> {
+        assertThat(TaskContext.get().resourcesJMap()).isEmpty();
+        return Regression.gradient(parameters, rows, sum);
+      };
+    }
+  }
 }
