@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -38,7 +39,7 @@ public final class ResilienceMeters implements MeterBinder, AutoCloseable {
   private final List<Measured> parts;
 
   /** Guarded by this. */
-  private final List<Binding> bindings = new ArrayList<>();
+  private final Map<MeterRegistry, Binding> bindings = new LinkedHashMap<>();
 
   /** Publishes the metrics of all {@code parts}. */
   public ResilienceMeters(Collection<? extends Measured> parts) {
@@ -50,21 +51,22 @@ public final class ResilienceMeters implements MeterBinder, AutoCloseable {
     return new ResilienceMeters(List.of(parts));
   }
 
-  /** Does nothing if these meters are bound to {@code registry} already. */
+  /** Binding to a registry again replaces the earlier meters, so that nothing counts twice. */
   @Override
   public synchronized void bindTo(MeterRegistry registry) {
-    if (bindings.stream().anyMatch(bound -> bound.registry == registry)) {
-      return;
+    Binding earlier = bindings.remove(registry);
+    if (earlier != null) {
+      earlier.close();
     }
     Binding binding = new Binding(registry);
-    bindings.add(binding);
+    bindings.put(registry, binding);
     binding.refresh();
   }
 
   /** Removes all meters from every registry. */
   @Override
   public synchronized void close() {
-    bindings.forEach(Binding::close);
+    bindings.values().forEach(Binding::close);
     bindings.clear();
   }
 

@@ -125,6 +125,10 @@ class ResilienceMetersTest {
     meters.bindTo(registry);
     meters.bindTo(registry);
     assertThat(registry.scrape()).contains("guard_calls_total 2.0", "resilience_figures 1.0");
+
+    registry.clear();
+    meters.bindTo(registry);
+    assertThat(registry.scrape()).contains("guard_calls_total 2.0");
   }
 
   @Test
