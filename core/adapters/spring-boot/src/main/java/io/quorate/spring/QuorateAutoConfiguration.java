@@ -29,11 +29,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnExpression;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingClass;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
@@ -54,6 +57,12 @@ import org.springframework.context.annotation.Lazy;
     })
 @EnableConfigurationProperties({QuorateProperties.class, GrowthProperties.class})
 public class QuorateAutoConfiguration {
+  private static final Logger log = LoggerFactory.getLogger(QuorateAutoConfiguration.class);
+
+  /** Spring Boot's own condition for this is in different packages in versions 3 and 4. */
+  private static final String HEALTH_ENABLED =
+      "${management.health.quorate.enabled:${management.health.defaults.enabled:true}}";
+
   /** Metrics without Micrometer. */
   @Bean
   @ConditionalOnMissingBean(Metrics.class)
@@ -73,6 +82,11 @@ public class QuorateAutoConfiguration {
             .withListen(properties.listen(self))
             .withMetrics(metrics);
     if (properties.insecure()) {
+      if (properties.tls() != null) {
+        log.warn(
+            "quorate.tls is ignored because quorate.insecure is true: connections are not"
+                + " encrypted");
+      }
       options = options.insecure();
     } else if (properties.tls() != null) {
       QuorateProperties.Tls tls = properties.tls();
@@ -159,6 +173,13 @@ public class QuorateAutoConfiguration {
   }
 
   @Bean
+  static EagerBeans quorateEagerBeans() {
+    return new EagerBeans();
+  }
+
+  /** A child context shares the node of its parent, and therefore its groups. */
+  @Bean
+  @ConditionalOnMissingBean
   WatchedGroups quorateGroups() {
     return new WatchedGroups();
   }
@@ -209,7 +230,7 @@ public class QuorateAutoConfiguration {
     @Bean
     ResilienceMeters quorateResilienceMeters(
         ListableBeanFactory beans, QuorateBalancers balancers) {
-      List<Measured> parts = new ArrayList<>(beans.getBeansOfType(Measured.class).values());
+      List<Measured> parts = new ArrayList<>(beansOf(Measured.class, beans).values());
       balancers.all().forEach((name, balancer) -> parts.add(balancer.measuredAs(name)));
       beansOf(LoadBalancer.class, beans)
           .forEach((name, bean) -> parts.add(((LoadBalancer<?>) bean).measuredAs(name)));
@@ -220,14 +241,16 @@ public class QuorateAutoConfiguration {
       return new ResilienceMeters(parts);
     }
 
-    private static Map<String, ?> beansOf(Class<?> type, ListableBeanFactory beans) {
-      return beans.getBeansOfType(type);
+    /** Only singletons: a bean of a request does not exist yet, and a prototype would be unused. */
+    private static <T> Map<String, T> beansOf(Class<T> type, ListableBeanFactory beans) {
+      return beans.getBeansOfType(type, false, true);
     }
   }
 
   /** The health indicator for Spring Boot 3. */
   @Configuration(proxyBeanMethods = false)
   @ConditionalOnClass(org.springframework.boot.actuate.health.HealthIndicator.class)
+  @ConditionalOnExpression(HEALTH_ENABLED)
   static class Boot3 {
     @Bean
     Boot3Health quorateHealthIndicator(WatchedGroups groups, BreakerRegistry breakers) {
@@ -239,6 +262,7 @@ public class QuorateAutoConfiguration {
   @Configuration(proxyBeanMethods = false)
   @ConditionalOnClass(org.springframework.boot.health.contributor.HealthIndicator.class)
   @ConditionalOnMissingClass("org.springframework.boot.actuate.health.HealthIndicator")
+  @ConditionalOnExpression(HEALTH_ENABLED)
   static class Boot4 {
     @Bean
     Boot4Health quorateHealthIndicator(WatchedGroups groups, BreakerRegistry breakers) {

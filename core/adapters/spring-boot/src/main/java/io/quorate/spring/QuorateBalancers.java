@@ -9,6 +9,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
@@ -48,15 +49,47 @@ public final class QuorateBalancers implements AutoCloseable {
       throw new IllegalArgumentException("quorate.balancers." + name + ".urls must not be empty");
     }
     List<Replica<URI>> all =
-        replicas.urls().stream().map(url -> Replica.of(URI.create(url))).toList();
+        replicas.urls().stream()
+            .map(url -> Replica.of(parse(name, url, replicas.healthPath())))
+            .toList();
     LoadBalancer.Builder<URI> builder = LoadBalancer.builder();
     if (replicas.healthPath() != null) {
       HttpClient client = HttpClient.newHttpClient();
       builder.health(
-          (url, timeoutNanos) -> isWell(client, url.resolve(replicas.healthPath())),
+          (url, timeoutNanos) -> isWell(client, healthUrl(url, replicas.healthPath())),
           HealthChecker.Options.defaults());
     }
     return builder.build(all);
+  }
+
+  /** Refuses a URL at which every health check would fail. */
+  private static URI parse(String name, String url, String healthPath) {
+    try {
+      URI parsed = URI.create(url);
+      if (healthPath != null) {
+        HttpRequest.newBuilder(healthUrl(parsed, healthPath));
+      }
+      return parsed;
+    } catch (IllegalArgumentException e) {
+      throw new IllegalArgumentException(
+          "quorate.balancers."
+              + name
+              + ".urls must be like http://host:8080, was "
+              + url
+              + ": "
+              + e.getMessage());
+    }
+  }
+
+  /** A path without a leading slash is appended to the path of the replica. */
+  static URI healthUrl(URI replica, String healthPath) {
+    String path = Objects.toString(replica.getRawPath(), "");
+    boolean relative =
+        !healthPath.isEmpty()
+            && !healthPath.startsWith("/")
+            && !URI.create(healthPath).isAbsolute();
+    return replica.resolve(
+        relative ? path + (path.endsWith("/") ? "" : "/") + healthPath : healthPath);
   }
 
   private static CompletableFuture<Boolean> isWell(HttpClient client, URI url) {

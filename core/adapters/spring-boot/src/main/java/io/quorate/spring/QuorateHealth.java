@@ -21,8 +21,7 @@ record QuorateHealth(WatchedGroups groups, BreakerRegistry breakers) {
   }
 
   Condition condition() {
-    boolean failed = groups.byName().values().stream().anyMatch(is -> is.failure().isPresent());
-    if (failed) {
+    if (groups.hasFailedGroup()) {
       return Condition.DOWN;
     }
     return groups.haveLeaders() ? Condition.UP : Condition.OUT_OF_SERVICE;

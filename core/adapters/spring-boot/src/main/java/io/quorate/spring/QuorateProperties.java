@@ -38,6 +38,12 @@ public record QuorateProperties(
     @DefaultValue Map<String, Replicas> balancers) {
   private static final String ALONE = "local";
 
+  /** Treats empty values, which placeholders such as {@code ${NODE:}} yield, as missing. */
+  public QuorateProperties {
+    node = node == null || node.isBlank() ? null : node;
+    listen = listen == null || listen.isBlank() ? null : listen;
+  }
+
   /**
    * Mutual TLS.
    *
@@ -64,8 +70,8 @@ public record QuorateProperties(
    * The replicas of a service.
    *
    * @param urls the URL of each replica
-   * @param healthPath the path for periodic health checks by GET; without it, only the outcome of
-   *     calls determines the health
+   * @param healthPath the path for periodic health checks by GET, relative to the URL unless it
+   *     begins with a slash; without it, only the outcome of calls determines the health
    */
   public record Replicas(List<String> urls, String healthPath) {}
 
@@ -73,14 +79,10 @@ public record QuorateProperties(
   SortedMap<NodeId, Address> addresses() {
     SortedMap<NodeId, Address> addresses = new TreeMap<>();
     members.forEach(
-        (name, address) -> {
-          try {
-            addresses.put(NodeId.of(name), Address.parse(address));
-          } catch (IllegalArgumentException e) {
-            throw new IllegalArgumentException(
-                "quorate.members." + name + ": " + e.getMessage(), e);
-          }
-        });
+        (name, address) ->
+            addresses.put(
+                named("quorate.members." + name, () -> NodeId.of(name)),
+                parse("quorate.members." + name, address)));
     return addresses;
   }
 
@@ -101,7 +103,11 @@ public record QuorateProperties(
               + addresses.keySet()
               + ", was "
               + self
-              + (node == null ? ", this host's name" : ""));
+              + (node == null ? ", this host's name" : "")
+              + (addresses.containsKey(NodeId.of(self.value().replace('-', '.')))
+                  ? "; the name of an environment variable cannot express a hyphen, so list the"
+                      + " members in application.yaml or SPRING_APPLICATION_JSON"
+                  : ""));
     }
     return self;
   }
@@ -109,15 +115,31 @@ public record QuorateProperties(
   /** The address at which this node accepts connections. */
   Address listen(NodeId self) {
     if (listen != null) {
-      return Address.parse(listen);
+      return parse("quorate.listen", listen);
     }
     Address known = addresses().getOrDefault(self, new Address("127.0.0.1", 0));
-    boolean local = known.host().equals("localhost") || known.host().startsWith("127.");
+    boolean local =
+        known.host().equals("localhost")
+            || known.host().equals("::1")
+            || known.host().startsWith("127.");
     if (!local && !insecure && tls == null) {
       throw new IllegalArgumentException(
           "quorate.tls is missing, and the members are on several machines; in a trusted network,"
               + " quorate.insecure=true allows connections without TLS");
     }
     return local ? known : new Address("0.0.0.0", known.port());
+  }
+
+  private static Address parse(String property, String address) {
+    return named(property, () -> Address.parse(address.strip()));
+  }
+
+  /** Adds the name of the property to the message of a failure. */
+  private static <T> T named(String property, Supplier<T> parsing) {
+    try {
+      return parsing.get();
+    } catch (IllegalArgumentException e) {
+      throw new IllegalArgumentException(property + ": " + e.getMessage(), e);
+    }
   }
 }

@@ -6,9 +6,10 @@ import org.springframework.context.ApplicationEventPublisher;
 import org.springframework.context.event.EventListener;
 
 /** Refuses traffic while a group of this node has no leader; otherwise the application decides. */
-final class QuorateReadiness {
+final class QuorateReadiness implements AutoCloseable {
   private final WatchedGroups groups;
   private final ApplicationEventPublisher events;
+  private final Runnable unsubscribe;
 
   /** The state requested by the application. Guarded by this. */
   private boolean accepting;
@@ -19,12 +20,18 @@ final class QuorateReadiness {
   QuorateReadiness(WatchedGroups groups, ApplicationEventPublisher events) {
     this.groups = groups;
     this.events = events;
-    groups.onChange(this::look);
+    this.unsubscribe = groups.onChange(this::look);
+  }
+
+  @Override
+  public void close() {
+    unsubscribe.run();
   }
 
   @EventListener
   void onChange(AvailabilityChangeEvent<ReadinessState> event) {
-    if (event.getSource() != this) {
+    // The events of a child context also reach its parent.
+    if (!(event.getSource() instanceof QuorateReadiness)) {
       synchronized (this) {
         accepting = event.getState() == ReadinessState.ACCEPTING_TRAFFIC;
         refusing = false;

@@ -3,6 +3,7 @@ package io.quorate.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.coordination.NodeList;
 import io.quorate.consensus.coordination.SharedLimit;
@@ -21,7 +22,9 @@ import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.replication.eventual.EventualStore;
 import io.quorate.replication.quorum.QuorumStore;
+import io.quorate.resilience.CircuitBreaker;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
 import java.nio.file.Path;
@@ -36,6 +39,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.springframework.boot.LazyInitializationBeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.availability.ApplicationAvailabilityBean;
 import org.springframework.boot.availability.AvailabilityChangeEvent;
@@ -365,17 +369,21 @@ class QuorateAutoConfigurationTest {
   }
 
   @Test
-  void an_application_without_a_leader_refuses_traffic() {
-    application
-        .withPropertyValues(
-            "quorate.node=a", "quorate.members.a=127.0.0.1:0", "quorate.members.b=127.0.0.1:1")
-        .run(
-            context -> {
-              context.getBean(QuorateStores.class).strong("prices", Codec.STRING, Codec.STRING);
-              AvailabilityChangeEvent.publish(context, ReadinessState.ACCEPTING_TRAFFIC);
-              assertThat(readiness(context.getBean(ApplicationAvailabilityBean.class)))
-                  .isEqualTo(ReadinessState.REFUSING_TRAFFIC);
-            });
+  void an_application_without_a_leader_refuses_traffic() throws IOException {
+    try (ServerSocket silent = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      application
+          .withPropertyValues(
+              "quorate.node=a",
+              "quorate.members.a=127.0.0.1:0",
+              "quorate.members.b=127.0.0.1:" + silent.getLocalPort())
+          .run(
+              context -> {
+                context.getBean(QuorateStores.class).strong("prices", Codec.STRING, Codec.STRING);
+                AvailabilityChangeEvent.publish(context, ReadinessState.ACCEPTING_TRAFFIC);
+                assertThat(readiness(context.getBean(ApplicationAvailabilityBean.class)))
+                    .isEqualTo(ReadinessState.REFUSING_TRAFFIC);
+              });
+    }
   }
 
   @Test
@@ -405,5 +413,114 @@ class QuorateAutoConfigurationTest {
 
   private static ReadinessState readiness(ApplicationAvailabilityBean availability) {
     return availability.getReadinessState();
+  }
+
+  record Mailer(MessageBus bus) {}
+
+  @Test
+  void stores_and_topics_open_at_the_start_despite_lazy_initialization() {
+    application
+        .withInitializer(
+            context ->
+                context.addBeanFactoryPostProcessor(
+                    new LazyInitializationBeanFactoryPostProcessor()))
+        .withUserConfiguration(Shop.class, Mailer.class)
+        .run(
+            context ->
+                assertThat(context.getBeanFactory().getSingletonNames())
+                    .contains("profiles", "seen", "quorateTopics")
+                    .doesNotContain("quorateCoordination"));
+  }
+
+  @Test
+  void a_store_that_the_application_has_closed_does_not_count_for_the_health() {
+    application.run(
+        context -> {
+          ConsistentStore<String, String> store = prices(context);
+          store.ready().get(1, TimeUnit.MINUTES);
+          store.close();
+          while (store.node().failure().isEmpty()) {
+            Thread.onSpinWait();
+          }
+          assertThat(context.getBean(Boot3Health.class).node().condition())
+              .isEqualTo(QuorateHealth.Condition.UP);
+          assertThat(context.getBean(WatchedGroups.class).haveLeaders()).isTrue();
+        });
+  }
+
+  @Test
+  void the_health_indicator_can_be_disabled_like_those_of_spring_boot() {
+    for (String name : List.of("quorate", "defaults")) {
+      application
+          .withPropertyValues("management.health." + name + ".enabled=false")
+          .run(context -> assertThat(context).doesNotHaveBean("quorateHealthIndicator"));
+    }
+  }
+
+  @Test
+  void empty_values_count_as_missing() {
+    application
+        .withPropertyValues("quorate.node=", "quorate.listen=")
+        .run(context -> assertThat(context.getBean(Environment.class).self()).hasToString("local"));
+  }
+
+  @Test
+  void members_on_the_ipv6_loopback_address_need_no_tls() {
+    QuorateProperties local =
+        new QuorateProperties(
+            "a", "c", "d", null, Map.of("a", "[::1]:7400"), false, null, Map.of());
+    assertThat(local.listen(NodeId.of("a")).host()).isEqualTo("::1");
+  }
+
+  @Test
+  void a_url_that_cannot_be_checked_is_refused() {
+    application
+        .withPropertyValues(
+            "quorate.balancers.models.urls=localhost:8080",
+            "quorate.balancers.models.health-path=/up")
+        .run(
+            context ->
+                assertThat(context)
+                    .getFailure()
+                    .rootCause()
+                    .hasMessageContaining("quorate.balancers.models.urls"));
+  }
+
+  @Test
+  void a_relative_health_path_is_appended_to_the_url() {
+    assertThat(QuorateBalancers.healthUrl(URI.create("http://m1/app"), "up"))
+        .hasToString("http://m1/app/up");
+    assertThat(QuorateBalancers.healthUrl(URI.create("http://m1"), "up"))
+        .hasToString("http://m1/up");
+    assertThat(QuorateBalancers.healthUrl(URI.create("http://m1/app"), "/up"))
+        .hasToString("http://m1/up");
+  }
+
+  @Test
+  void only_singletons_are_measured() {
+    application
+        .withBean(SimpleMeterRegistry.class, SimpleMeterRegistry::new)
+        .withBean(
+            "each",
+            CircuitBreaker.class,
+            () -> {
+              throw new IllegalStateException("no request");
+            },
+            definition -> definition.setScope("prototype"))
+        .run(context -> assertThat(context).hasNotFailed().hasBean("quorateResilienceMeters"));
+  }
+
+  @Test
+  void a_child_context_reports_the_stores_of_its_parent() {
+    application.run(
+        parent -> {
+          prices(parent);
+          application
+              .withParent(parent)
+              .run(
+                  child ->
+                      assertThat(child.getBean(Boot3Health.class).node().details())
+                          .containsKey("prices"));
+        });
   }
 }
