@@ -124,6 +124,21 @@ class FullDisksTest {
   }
 
   @Test
+  void values_expire_while_all_disks_are_full_and_the_leadership_moves_around() {
+    ConsistentStore<String, byte[]> store = nodes.get(0).service();
+    await(store.put("session", new byte[1], Duration.ofMinutes(2)));
+    nodes.forEach(node -> node.disk().freeBytes(0));
+    Throwable failure = null;
+    while (failure == null) {
+      failure = failureOf(store.put("k", new byte[100_000]));
+    }
+
+    simulation.run(Duration.ofMinutes(5));
+
+    assertThat(await(store.get("session"))).isEmpty();
+  }
+
+  @Test
   void reads_and_deletions_go_on_while_the_memory_is_full() {
     ConsistentStore<String, byte[]> store = nodes.get(0).service();
 

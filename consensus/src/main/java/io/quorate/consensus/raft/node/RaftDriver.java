@@ -55,6 +55,9 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   private static final long MIN_STEP_MILLIS = 1_000;
   private static final long MAX_STEP_MILLIS = 600_000;
 
+  /** Only timers within this time are worth the last room on a full disk. */
+  private static final long SOON_MILLIS = 3_600_000;
+
   public final CompletableFuture<Void> started = new CompletableFuture<>();
   private final NodeHost host;
   private final Group<C, R> group;
@@ -623,10 +626,10 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
    */
   private long nextEntryMillis() {
     long deadline = applier.nextDeadlineMillis();
-    if (deadline == Long.MAX_VALUE || journal.isFull()) {
+    long last = core.log().lastTimeMillis();
+    if (deadline == Long.MAX_VALUE || journal.isFull() && deadline - last > SOON_MILLIS) {
       return deadline;
     }
-    long last = core.log().lastTimeMillis();
     // A new leader takes small steps, since leaders may be changing often.
     long step = Math.min((deadline - last) / TIME_STEPS, last - electedMillis);
     return Math.min(deadline, last + Math.max(MIN_STEP_MILLIS, Math.min(step, MAX_STEP_MILLIS)));
