@@ -363,6 +363,10 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     in.expectEnd();
     contacts.heard(from, birth, nowNanos());
     checkEligibility();
+    if (message instanceof Message.Rest) {
+      // There may have been no tick since the last commit, and none follows.
+      limitMemory();
+    }
     step(new Input.Receive(new Member(from, birth), message, nowNanos()));
     if (message instanceof Message.Append && from.equals(core.leader().orElse(null))) {
       lastHeardNanos = nowNanos();
