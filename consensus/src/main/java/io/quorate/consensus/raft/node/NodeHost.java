@@ -27,7 +27,6 @@ import io.quorate.core.wal.LogicalLog;
 import io.quorate.core.wal.WriteAheadLog;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedSet;
@@ -72,7 +71,7 @@ public final class NodeHost {
   private final GroupMemory memory;
 
   /** The drivers by group id. Written by the loop. */
-  private final Map<Long, RaftDriver<?, ?>> drivers = new LinkedHashMap<>();
+  private final LinkedHashMap<Long, RaftDriver<?, ?>> drivers = new LinkedHashMap<>();
 
   /** The drivers with an open {@link RaftNode}, by group name. */
   private final ConcurrentMap<String, RaftDriver<?, ?>> running = new ConcurrentHashMap<>();
