@@ -116,6 +116,8 @@ public final class Leadership {
         && termCommitted()
         && state.out.storedIndex() == last
         && state.nowNanos - appendedNanos >= state.options.heartbeatNanos()
+        // A member that has just returned may have missed the first heartbeat.
+        && awakeNanos() >= state.options.heartbeatNanos()
         && state.nowNanos - readNanos >= silenceNanos()
         && !(handover.underWay() || handover.nominated())
         && !state.log.configuration().isJoint()
