@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.OptionalLong;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
@@ -125,17 +126,24 @@ final class Releases implements AutoCloseable {
         .thenApply(
             all -> {
               // Early answers have aged while a silent member was awaited.
-              long ownMillis = clock.wallMillis();
-              List<Long> clocks = new ArrayList<>(List.of(ownMillis));
-              leads.forEach(lead -> lead.join().ifPresent(ahead -> clocks.add(ownMillis + ahead)));
+              long nowMillis = monotonicMillis();
+              List<Long> clocks = new ArrayList<>(List.of(clock.wallMillis()));
+              leads.forEach(lead -> lead.join().ifPresent(ahead -> clocks.add(nowMillis + ahead)));
               return clocks;
             });
   }
 
-  /** The least time by which the clock in an answer is ahead of this node's clock. */
+  private long monotonicMillis() {
+    return TimeUnit.NANOSECONDS.toMillis(clock.monotonicNanos());
+  }
+
+  /**
+   * The least time by which the clock in an answer is ahead of the monotonic clock. This node's
+   * wall clock may be set before all answers are there, which must not move the others.
+   */
   private OptionalLong leadMillis(byte[] answer, Throwable failure) {
     return failure == null && answer.length > Long.BYTES
-        ? OptionalLong.of(new ByteReader(answer, 1, Long.BYTES).int64() - clock.wallMillis())
+        ? OptionalLong.of(new ByteReader(answer, 1, Long.BYTES).int64() - monotonicMillis())
         : OptionalLong.empty();
   }
 
