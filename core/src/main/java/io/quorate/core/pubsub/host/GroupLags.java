@@ -21,7 +21,9 @@ public final class GroupLags implements Registration {
   /** The interval at which the owner of a broker should report. */
   public static final long INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-  private static final TopicPattern ALL = TopicPattern.of("**");
+  /** The topics to report. */
+  public static final TopicPattern ALL = TopicPattern.of("**");
+
   private static final String LAG = "topic_group_lag";
   private static final String SCHEDULED = "topic_scheduled_messages";
 
@@ -44,27 +46,35 @@ public final class GroupLags implements Registration {
   }
 
   /** Updates the gauges. Call this on the thread that owns {@code core}. */
-  public synchronized void tell(BrokerCore core) {
+  public void tell(BrokerCore core) {
+    tell(core.topics(ALL), core.scheduledMessages());
+  }
+
+  /** Updates the gauges of a broker without messages for later; {@code topics} are all topics. */
+  public void tell(List<TopicStatus> topics) {
+    tell(topics, new TreeMap<>());
+  }
+
+  private synchronized void tell(List<TopicStatus> topics, SortedMap<String, Long> scheduled) {
     if (closed) {
       return;
     }
     SortedMap<String, Gauge> gone = new TreeMap<>(gauges);
-    for (TopicStatus status : core.topics(ALL)) {
+    for (TopicStatus status : topics) {
       for (Map.Entry<String, GroupStatus> group : status.groups().entrySet()) {
         String[] labels = {"broker", broker, "topic", status.topic(), "group", group.getKey()};
         gone.remove(set(LAG, group.getValue().lag(), labels));
       }
     }
-    core.scheduledMessages()
-        .forEach(
-            (topic, count) -> gone.remove(set(SCHEDULED, count, "broker", broker, "topic", topic)));
+    scheduled.forEach(
+        (topic, count) -> gone.remove(set(SCHEDULED, count, "broker", broker, "topic", topic)));
     gone.keySet().forEach(this::remove);
   }
 
   /** Removes the gauges, since the broker has closed. */
   @Override
   public synchronized void close() {
-    List.copyOf(gauges.keySet()).forEach(this::remove);
+    tell(List.of());
     closed = true;
   }
 
