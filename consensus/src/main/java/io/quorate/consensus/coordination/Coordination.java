@@ -166,8 +166,8 @@ public final class Coordination implements AutoCloseable {
    *
    * @param permits if processes name different numbers, as during a rolling update, the number of
    *     the process that started last applies to all
-   * @param period 100 ms to a year; limits with different periods are independent, even if they
-   *     have the same name
+   * @param period 100 ms to a year; at 100 ms, about a sixth of the permits remains unused. Limits
+   *     with different periods are independent, even if they have the same name
    */
   public SharedLimit limit(String name, long permits, Duration period) {
     String prefix = "limit/" + Text.requireName("limit", name) + "/" + period + "/";
