@@ -17,6 +17,9 @@ import org.slf4j.LoggerFactory;
 final class GuardedLevel<K, V> {
   private static final Logger log = LoggerFactory.getLogger(StaleCache.class);
 
+  /** A level may round the time to live up to whole seconds. */
+  private static final long ROUNDING_NANOS = 1_000_000_000L;
+
   private final SecondLevel<K, V> level;
   private final LongSupplier clock;
   private final long lifeNanos;
@@ -82,7 +85,10 @@ final class GuardedLevel<K, V> {
       return null;
     }
     long nowNanos = clock.getAsLong();
-    long remainingNanos = found.isEmpty() ? 0 : Math.min(lifeNanos, nanos(found.get().remaining()));
+    long heldNanos = found.isEmpty() ? 0 : nanos(found.get().remaining());
+    // A cache with a longer life has written such a value, so its age is unknown.
+    boolean isForeign = heldNanos - ROUNDING_NANOS > lifeNanos;
+    long remainingNanos = isForeign ? 0 : Math.min(lifeNanos, heldNanos);
     long loadedNanos = nowNanos - (lifeNanos - remainingNanos);
     Long cleared = clearedNanos;
     if (remainingNanos <= 0 || cleared != null && loadedNanos - cleared <= 0) {
