@@ -140,6 +140,13 @@ final class Loader<K, V> {
     }
   }
 
+  /** Keeps the actions of a future off the thread of the second level's client. */
+  CompletableFuture<Void> forUsers(CompletableFuture<Void> change) {
+    return change.isDone()
+        ? change
+        : change.whenCompleteAsync((done, failure) -> {}, timer.executor());
+  }
+
   private void look(Load<K, V> load) {
     Entry<V> held = store.get(load.key);
     if (held != null && spreadAgeNanos(load.key, held) <= options.fresh().toNanos()) {

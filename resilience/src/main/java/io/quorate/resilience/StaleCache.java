@@ -256,7 +256,7 @@ public final class StaleCache<K, V> {
 
   /** Forgets the value of {@code key}, and that loading it has failed. */
   public void invalidate(K key) {
-    invalidateAsync(key);
+    makeVoid(Objects.requireNonNull(key, "key"), null);
   }
 
   /**
@@ -265,7 +265,7 @@ public final class StaleCache<K, V> {
    * this process does not look there for the key, and goes on trying.
    */
   public CompletableFuture<Void> invalidateAsync(K key) {
-    return makeVoid(Objects.requireNonNull(key, "key"), null);
+    return loader.forUsers(makeVoid(Objects.requireNonNull(key, "key"), null));
   }
 
   /**
