@@ -6,9 +6,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.DoubleSupplier;
+import java.util.regex.Pattern;
 
 /** The metrics of a balancer and its replicas. They can be read at any time, without a lock. */
 final class BalancerFigures<T> implements Measured {
+  private static final Pattern USER_INFO = Pattern.compile("://[^/?#]*@");
+
   private final String name;
   private final Roster<T> roster;
   private final Calls<T> calls;
@@ -40,7 +43,8 @@ final class BalancerFigures<T> implements Measured {
   }
 
   private void addReplica(List<Figure> figures, Member<T> member) {
-    String replica = String.valueOf(member.target);
+    // Metrics are often public, and a URL may contain a password.
+    String replica = USER_INFO.matcher(String.valueOf(member.target)).replaceFirst("://");
     figures.add(gauge("replica.state", () -> stateOf(member).ordinal(), "replica", replica));
     figures.add(gauge("replica.in.flight", member::inFlight, "replica", replica));
     figures.add(

@@ -108,4 +108,13 @@ class BalancerFiguresTest {
         .containsEntry("resilience.health.failed", 10.0);
     checker.close();
   }
+
+  @Test
+  void the_password_of_a_url_is_in_no_tag() {
+    try (LoadBalancer<String> urls = LoadBalancer.of(List.of("http://ann:secret@m1/v@1"))) {
+      assertThat(urls.measuredAs("models").figures())
+          .extracting(figure -> figure.tags().get("replica"))
+          .containsOnly(null, "http://m1/v@1");
+    }
+  }
 }
