@@ -136,4 +136,9 @@ public final class TrainingMaster implements AutoCloseable {
   public void close() {
     driver.close();
   }
+
+  /** The options of the job. */
+  public TrainingOptions options() {
+    return driver.options();
+  }
 }

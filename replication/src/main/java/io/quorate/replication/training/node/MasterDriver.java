@@ -398,4 +398,9 @@ public final class MasterDriver {
   private long nowNanos() {
     return clock.nanos();
   }
+
+  /** The options of the job. */
+  public TrainingOptions options() {
+    return options;
+  }
 }
