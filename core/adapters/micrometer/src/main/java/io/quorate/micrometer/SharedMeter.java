@@ -39,6 +39,15 @@ final class SharedMeter<S> {
 
     /** Concurrent, because the registry reports removals while it holds its own lock. */
     final Map<Meter.Id, SharedMeter<?>> registered = new ConcurrentHashMap<>();
+
+    /** The meters that the current registration has created. Guarded by this. */
+    final Set<Meter.Id> added = new HashSet<>();
+
+    void onAdded(Meter meter) {
+      if (Thread.holdsLock(this)) {
+        added.add(meter.getId());
+      }
+    }
   }
 
   private final MeterRegistry registry;
@@ -52,6 +61,9 @@ final class SharedMeter<S> {
 
   /** The counts of the sources that have left. Guarded by this. */
   private double retired;
+
+  /** False if the application registered the meter first. Guarded by the table. */
+  private boolean owned;
 
   private volatile Meter meter;
 
@@ -93,6 +105,7 @@ final class SharedMeter<S> {
       }
       Table table = new Table();
       registry.config().onMeterRemoved(meter -> table.registered.remove(meter.getId()));
+      registry.config().onMeterAdded(table::onAdded);
       TABLES.put(registry, new WeakReference<>(table));
       return table;
     }
@@ -102,7 +115,9 @@ final class SharedMeter<S> {
   private SharedMeter<S> register(
       String name, BiFunction<MeterRegistry, SharedMeter<S>, Meter> register) {
     try {
+      table.added.clear();
       meter = register.apply(registry, this);
+      owned = table.added.contains(meter.getId());
     } catch (IllegalArgumentException e) {
       log.warn("meter refused by the registry name={} reason=\"{}\"", name, e.getMessage());
       // A composite registry without children discards all values.
@@ -164,7 +179,7 @@ final class SharedMeter<S> {
     synchronized (table) {
       if (sources.remove(source) && sources.isEmpty()) {
         keys.forEach(key -> table.byKey.remove(key, this));
-        if (table.registered.remove(meter.getId(), this)) {
+        if (table.registered.remove(meter.getId(), this) && owned) {
           registry.remove(meter);
         }
       }

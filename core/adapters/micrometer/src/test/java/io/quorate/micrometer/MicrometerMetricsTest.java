@@ -163,4 +163,12 @@ class MicrometerMetricsTest {
     metrics.close();
     assertThat(registry.find("frames").timer()).isNotNull();
   }
+
+  @Test
+  void closing_leaves_a_meter_that_the_application_registered() {
+    registry.counter("jobs.runs").increment();
+    metrics.counter("jobs_runs_total");
+    metrics.close();
+    assertThat(registry.scrape()).contains("jobs_runs_total 1.0");
+  }
 }
