@@ -36,14 +36,18 @@ import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
-import org.springframework.boot.autoconfigure.condition.ConditionalOnExpression;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingClass;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.context.ApplicationEventPublisher;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Condition;
+import org.springframework.context.annotation.ConditionContext;
+import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Lazy;
+import org.springframework.core.env.PropertyResolver;
+import org.springframework.core.type.AnnotatedTypeMetadata;
 
 /**
  * A node of a cluster as Spring beans. The node starts when a bean is first needed, so an
@@ -58,10 +62,6 @@ import org.springframework.context.annotation.Lazy;
 @EnableConfigurationProperties({QuorateProperties.class, GrowthProperties.class})
 public class QuorateAutoConfiguration {
   private static final Logger log = LoggerFactory.getLogger(QuorateAutoConfiguration.class);
-
-  /** Spring Boot's own condition for this is in different packages in versions 3 and 4. */
-  private static final String HEALTH_ENABLED =
-      "${management.health.quorate.enabled:${management.health.defaults.enabled:true}}";
 
   /** Metrics without Micrometer. */
   @Bean
@@ -233,7 +233,12 @@ public class QuorateAutoConfiguration {
       List<Measured> parts = new ArrayList<>(beansOf(Measured.class, beans).values());
       balancers.all().forEach((name, balancer) -> parts.add(balancer.measuredAs(name)));
       beansOf(LoadBalancer.class, beans)
-          .forEach((name, bean) -> parts.add(((LoadBalancer<?>) bean).measuredAs(name)));
+          .forEach(
+              (name, bean) -> {
+                if (!bean.equals(balancers.all().get(name))) {
+                  parts.add(((LoadBalancer<?>) bean).measuredAs(name));
+                }
+              });
       beansOf(RegionRouter.class, beans)
           .forEach((name, bean) -> parts.add(((RegionRouter<?>) bean).measuredAs(name)));
       beansOf(StaleCache.class, beans)
@@ -247,13 +252,25 @@ public class QuorateAutoConfiguration {
     }
   }
 
+  /** Spring Boot's own condition for this is in different packages in versions 3 and 4. */
+  static final class HealthEnabled implements Condition {
+    @Override
+    public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
+      PropertyResolver settings = context.getEnvironment();
+      Boolean own = settings.getProperty("management.health.quorate.enabled", Boolean.class);
+      return own != null
+          ? own
+          : settings.getProperty("management.health.defaults.enabled", Boolean.class, true);
+    }
+  }
+
   /** The health indicator for Spring Boot 3. */
   @Configuration(proxyBeanMethods = false)
   @ConditionalOnClass(org.springframework.boot.actuate.health.HealthIndicator.class)
-  @ConditionalOnExpression(HEALTH_ENABLED)
+  @Conditional(HealthEnabled.class)
   static class Boot3 {
     @Bean
-    Boot3Health quorateHealthIndicator(WatchedGroups groups, BreakerRegistry breakers) {
+    Boot3Health quorateHealthIndicator(WatchedGroups groups, List<BreakerRegistry> breakers) {
       return new Boot3Health(new QuorateHealth(groups, breakers));
     }
   }
@@ -262,10 +279,10 @@ public class QuorateAutoConfiguration {
   @Configuration(proxyBeanMethods = false)
   @ConditionalOnClass(org.springframework.boot.health.contributor.HealthIndicator.class)
   @ConditionalOnMissingClass("org.springframework.boot.actuate.health.HealthIndicator")
-  @ConditionalOnExpression(HEALTH_ENABLED)
+  @Conditional(HealthEnabled.class)
   static class Boot4 {
     @Bean
-    Boot4Health quorateHealthIndicator(WatchedGroups groups, BreakerRegistry breakers) {
+    Boot4Health quorateHealthIndicator(WatchedGroups groups, List<BreakerRegistry> breakers) {
       return new Boot4Health(new QuorateHealth(groups, breakers));
     }
   }

@@ -45,13 +45,16 @@ public final class QuorateBalancers implements AutoCloseable {
   }
 
   private static LoadBalancer<URI> open(String name, QuorateProperties.Replicas replicas) {
-    if (replicas.urls() == null || replicas.urls().isEmpty()) {
+    // A trailing comma or an empty placeholder yields an empty entry.
+    List<String> urls =
+        replicas.urls() == null
+            ? List.of()
+            : replicas.urls().stream().filter(url -> !url.isBlank()).toList();
+    if (urls.isEmpty()) {
       throw new IllegalArgumentException("quorate.balancers." + name + ".urls must not be empty");
     }
     List<Replica<URI>> all =
-        replicas.urls().stream()
-            .map(url -> Replica.of(parse(name, url, replicas.healthPath())))
-            .toList();
+        urls.stream().map(url -> Replica.of(parse(name, url, replicas.healthPath()))).toList();
     LoadBalancer.Builder<URI> builder = LoadBalancer.builder();
     if (replicas.healthPath() != null) {
       HttpClient client = HttpClient.newHttpClient();

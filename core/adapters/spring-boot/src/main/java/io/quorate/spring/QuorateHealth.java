@@ -13,7 +13,7 @@ import java.util.Map;
  * group has no leader. Open breakers are listed but do not affect the status, since they indicate
  * the failure of another system.
  */
-record QuorateHealth(WatchedGroups groups, BreakerRegistry breakers) {
+record QuorateHealth(WatchedGroups groups, List<BreakerRegistry> registries) {
   enum Condition {
     UP,
     OUT_OF_SERVICE,
@@ -31,7 +31,8 @@ record QuorateHealth(WatchedGroups groups, BreakerRegistry breakers) {
     Map<String, Object> details = new LinkedHashMap<>();
     groups.byName().forEach((name, group) -> details.put(name, describe(group)));
     List<String> open =
-        breakers.breakers().stream()
+        registries.stream()
+            .flatMap(registry -> registry.breakers().stream())
             .filter(breaker -> breaker.state() != CircuitBreaker.State.CLOSED)
             .map(CircuitBreaker::name)
             .toList();

@@ -1,5 +1,7 @@
 package io.quorate.spring;
 
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.springframework.boot.availability.AvailabilityChangeEvent;
 import org.springframework.boot.availability.ReadinessState;
 import org.springframework.context.ApplicationEventPublisher;
@@ -7,6 +9,8 @@ import org.springframework.context.event.EventListener;
 
 /** Refuses traffic while a group of this node has no leader; otherwise the application decides. */
 final class QuorateReadiness implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(QuorateReadiness.class);
+
   private final WatchedGroups groups;
   private final ApplicationEventPublisher events;
   private final Runnable unsubscribe;
@@ -44,10 +48,15 @@ final class QuorateReadiness implements AutoCloseable {
     boolean refuse = accepting && !groups.haveLeaders();
     if (accepting && refuse != refusing) {
       refusing = refuse;
-      AvailabilityChangeEvent.publish(
-          events,
-          this,
-          refuse ? ReadinessState.REFUSING_TRAFFIC : ReadinessState.ACCEPTING_TRAFFIC);
+      try {
+        AvailabilityChangeEvent.publish(
+            events,
+            this,
+            refuse ? ReadinessState.REFUSING_TRAFFIC : ReadinessState.ACCEPTING_TRAFFIC);
+      } catch (RuntimeException e) {
+        // The caller may be opening a store, which must not fail because of a listener.
+        log.warn("readiness listener failed", e);
+      }
     }
   }
 }

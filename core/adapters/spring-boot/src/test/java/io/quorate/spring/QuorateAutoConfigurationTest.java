@@ -20,9 +20,15 @@ import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.micrometer.ResilienceMeters;
 import io.quorate.replication.eventual.EventualStore;
 import io.quorate.replication.quorum.QuorumStore;
+import io.quorate.resilience.BreakerRegistry;
 import io.quorate.resilience.CircuitBreaker;
+import io.quorate.resilience.CircuitBreakerOptions;
+import io.quorate.resilience.Outcome;
+import io.quorate.resilience.Tried;
+import io.quorate.resilience.balance.LoadBalancer;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -389,11 +395,12 @@ class QuorateAutoConfigurationTest {
   @Test
   void balancers_come_from_the_settings() {
     application
-        .withPropertyValues("quorate.balancers.models.urls=http://m1,http://m2")
+        .withPropertyValues("quorate.balancers.models.urls=http://m1,http://m2,")
         .run(
             context -> {
               QuorateBalancers balancers = context.getBean(QuorateBalancers.class);
               assertThat(balancers.get("models").state(URI.create("http://m2"))).isPresent();
+              assertThat(balancers.get("models").stats().replicas()).hasSize(2);
             });
   }
 
@@ -452,7 +459,7 @@ class QuorateAutoConfigurationTest {
   void the_health_indicator_can_be_disabled_like_those_of_spring_boot() {
     for (String name : List.of("quorate", "defaults")) {
       application
-          .withPropertyValues("management.health." + name + ".enabled=false")
+          .withPropertyValues("management.health." + name + ".enabled=off")
           .run(context -> assertThat(context).doesNotHaveBean("quorateHealthIndicator"));
     }
   }
@@ -522,5 +529,56 @@ class QuorateAutoConfigurationTest {
                       assertThat(child.getBean(Boot3Health.class).node().details())
                           .containsKey("prices"));
         });
+  }
+
+  static class Clients {
+    @Bean
+    BreakerRegistry inner() {
+      return BreakerRegistry.create(CircuitBreakerOptions.defaults());
+    }
+
+    @Bean
+    BreakerRegistry outer() {
+      return BreakerRegistry.create(CircuitBreakerOptions.defaults());
+    }
+
+    @Bean
+    LoadBalancer<URI> models(QuorateBalancers balancers) {
+      return balancers.get("models");
+    }
+  }
+
+  private ApplicationContextRunner clients() {
+    return application
+        .withBean(SimpleMeterRegistry.class, SimpleMeterRegistry::new)
+        .withPropertyValues("quorate.balancers.models.urls=http://m1")
+        .withUserConfiguration(Clients.class);
+  }
+
+  @Test
+  void the_health_lists_the_open_breakers_of_every_registry() {
+    clients()
+        .run(
+            context -> {
+              context.getBean("outer", BreakerRegistry.class).breaker("mail").forceOpen();
+              assertThat(context.getBean(Boot3Health.class).node().details())
+                  .containsEntry("openBreakers", List.of("mail"));
+            });
+  }
+
+  @Test
+  void a_configured_balancer_that_is_also_a_bean_counts_once() {
+    clients()
+        .run(
+            context -> {
+              LoadBalancer<URI> models = context.getBean(QuorateBalancers.class).get("models");
+              long now = System.nanoTime();
+              models.done(models.pick(0, Tried.none(), now), Outcome.SUCCESS, now);
+              SimpleMeterRegistry registry = context.getBean(SimpleMeterRegistry.class);
+              context.getBean(ResilienceMeters.class).bindTo(registry);
+              assertThat(
+                      registry.get("resilience.balancer.replica.calls").functionCounter().count())
+                  .isEqualTo(1);
+            });
   }
 }
