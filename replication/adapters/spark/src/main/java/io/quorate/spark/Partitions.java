@@ -89,7 +89,7 @@ final class Partitions<E> implements BatchSource<List<E>> {
       order = new Order(epoch, order(rows.size(), epoch, shard));
       partition.order = order;
     }
-    List<E> batch = new ArrayList<>(batchSize);
+    List<E> batch = new ArrayList<>(Math.min(batchSize, rows.size()));
     for (int i = (int) from; i < Math.min(from + batchSize, rows.size()); i++) {
       batch.add(rows.get(order.rows[i]));
     }

@@ -48,8 +48,8 @@ public final class SparkTraining {
    * @param data one partition for each shard of the job
    * @param master creates the master on the given node, for example {@code
    *     TrainingMaster.builder(node, options, optimizer).initial(parameters).steps(1_000)}
-   * @throws IllegalArgumentException if the number of partitions is not that of the shards, or if
-   *     there are no rows
+   * @throws IllegalArgumentException if the number of partitions is not that of the shards, if
+   *     there are no rows, or if the master has another job name
    * @throws ExecutionException if the training or its Spark job has failed, with the reason. The
    *     Spark job is over then
    */
@@ -76,6 +76,14 @@ public final class SparkTraining {
         job.driver(EnvironmentOptions.of(MASTER, job.options().job()).withTransport(transport));
     try (Environment node = Environment.real(options);
         TrainingMaster running = master.apply(node).open()) {
+      if (!running.options().job().equals(job.options().job())) {
+        throw new IllegalArgumentException(
+            "the master must be built with Job.options(): its job is "
+                + running.options().job()
+                + ", expected "
+                + job.options().job());
+      }
+      DriverCheck.serve(node);
       Address address = local ? node.transport().address() : node.transport().advertised();
       return train(running.report(), new WorkerRdd<>(data.rdd(), job, node.self(), address, steps));
     } catch (CancellationException e) {

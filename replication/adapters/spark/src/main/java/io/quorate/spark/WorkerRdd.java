@@ -7,6 +7,7 @@ import io.quorate.core.transport.Address;
 import io.quorate.core.transport.TransportOptions;
 import io.quorate.replication.training.TrainingWorker;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -104,6 +105,8 @@ final class WorkerRdd<E> extends RDD<Integer> {
         EnvironmentOptions.of(self, job.options().job()).withTransport(transport);
     try (Environment node = Environment.real(options)) {
       node.transport().setPeer(leader, Address.parse(masterAddress));
+      long seconds = SparkEnv.get().conf().getTimeAsSeconds("spark.network.timeout", "120s");
+      DriverCheck.await(node, leader, Duration.ofSeconds(seconds), context::isInterrupted);
       Partitions<E> partitions =
           new Partitions<>(job.options().seed(), job.batchSize(), stepsPerEpoch);
       try (TrainingWorker worker =

@@ -18,10 +18,12 @@ import io.quorate.replication.training.TrainingReport;
 import io.quorate.replication.training.TrainingWorker;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -401,5 +403,42 @@ class SparkTrainingTest {
         return Regression.gradient(parameters, rows, sum);
       };
     }
+  }
+
+  @Test
+  void a_master_of_another_job_is_refused() {
+    TrainingOptions other = TrainingOptions.of("other", "v1", SHARDS, 1);
+    assertThatThrownBy(
+            () ->
+                SparkTraining.run(
+                    spark.parallelize(rows(), SHARDS),
+                    new Regression(),
+                    node ->
+                        TrainingMaster.builder(node, other, Optimizer.sgd(0.5))
+                            .initial(new float[3])
+                            .steps(1)))
+        .isInstanceOf(IllegalArgumentException.class)
+        .hasMessageContaining("its job is other, expected regression");
+  }
+
+  @Test
+  void a_task_that_cannot_reach_the_driver_fails() {
+    NodeId id = NodeId.of("driver");
+    try (Environment driver = Environment.real(EnvironmentOptions.of(id, "another"));
+        Environment task = Environment.real(EnvironmentOptions.of(NodeId.of("task"), "job"))) {
+      DriverCheck.serve(driver);
+      task.transport().setPeer(id, driver.transport().address());
+      assertThatThrownBy(() -> DriverCheck.await(task, id, Duration.ZERO, () -> false))
+          .hasMessageContaining("cannot reach the driver");
+    }
+  }
+
+  @Test
+  void a_batch_may_be_larger_than_any_partition() throws Exception {
+    Partitions<Integer> batches = new Partitions<>(1, Integer.MAX_VALUE, 1);
+    CompletableFuture<List<Integer>> batch =
+        CompletableFuture.supplyAsync(() -> batches.batch(0, 0, 0, 1));
+    batches.serve(index -> List.of(1, 2), batch::isDone);
+    assertThat(batch.get()).containsExactlyInAnyOrder(1, 2);
   }
 }
