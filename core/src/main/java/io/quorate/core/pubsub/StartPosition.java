@@ -38,8 +38,8 @@ public sealed interface StartPosition {
 
   /**
    * The messages published in the last {@code age} by the wall clock, and all that follow. A member
-   * of replicated topics that was added after an outage does not know the length of that outage, and
-   * starts earlier.
+   * of replicated topics that was added after an outage does not know the length of that outage,
+   * and starts earlier.
    *
    * @param age 0 to 36,500 days
    */

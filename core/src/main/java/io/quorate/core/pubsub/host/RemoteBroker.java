@@ -43,7 +43,7 @@ import java.util.random.RandomGenerator;
 public final class RemoteBroker implements Broker {
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-  /** The longest time between two checks of the deadlines, which may be shorter than the time-out. */
+  /** The longest time between two checks of deadlines, which may come before the time-out. */
   private static final long CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private static final int MAX_WAITING = 65_536;
