@@ -27,10 +27,15 @@ import java.util.function.Function;
 public final class RedisLevel<V> implements SecondLevel<String, V> {
   /**
    * Reads the value and its remaining time atomically: between two commands another process could
-   * write, and the old value would seem as young as the new one.
+   * write, and the old value would seem as young as the new one. A key of another type, such as a
+   * hash, counts as absent.
    */
   private static final String GET =
-      "return {redis.call('GET', KEYS[1]), redis.call('PTTL', KEYS[1])}";
+      "local value = redis.pcall('GET', KEYS[1]) "
+          + "if type(value) == 'table' then "
+          + "if not string.find(value.err, 'WRONGTYPE') then return value end "
+          + "value = false end "
+          + "return {value, redis.call('PTTL', KEYS[1])}";
 
   private static final long NANOS_PER_MILLI = 1_000_000;
 
@@ -43,7 +48,8 @@ public final class RedisLevel<V> implements SecondLevel<String, V> {
    * Creates a level that stores values under {@code prefix} and their keys.
    *
    * @param prefix such as {@code users:}; different for each cache
-   * @param decode may throw if it does not know the bytes
+   * @param decode may throw if it does not know the bytes. Runs on the client's thread, so it must
+   *     not block
    */
   public RedisLevel(
       StatefulRedisConnection<String, byte[]> connection,
@@ -93,7 +99,9 @@ public final class RedisLevel<V> implements SecondLevel<String, V> {
   @Override
   public CompletionStage<?> put(String key, V value, Duration timeToLive) {
     long millis = (timeToLive.toNanos() + NANOS_PER_MILLI - 1) / NANOS_PER_MILLI;
-    return redis.set(prefix + key, encode.apply(value), SetArgs.Builder.px(millis));
+    // The client would store null as an empty value.
+    byte[] bytes = Objects.requireNonNull(encode.apply(value), "encode returned null");
+    return redis.set(prefix + key, bytes, SetArgs.Builder.px(millis));
   }
 
   @Override

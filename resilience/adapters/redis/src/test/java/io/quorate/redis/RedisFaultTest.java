@@ -1,6 +1,7 @@
 package io.quorate.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.resilience.StaleCache;
 import java.nio.charset.StandardCharsets;
@@ -94,6 +95,52 @@ class RedisFaultTest {
     RedisLevel<String> level = RedisLevel.ofText(server.connect(), "test:");
     while (level.get(key).toCompletableFuture().get(1, TimeUnit.MINUTES).isEmpty()) {
       TimeUnit.MILLISECONDS.sleep(5);
+    }
+  }
+
+  @Test
+  void a_key_of_another_type_is_absent() throws Exception {
+    try (RedisServer server = RedisServer.start()) {
+      server.connect().sync().hset("test:a", "field", new byte[1]);
+      RedisLevel<String> level = RedisLevel.ofText(server.connect(), "test:");
+
+      assertThat(level.get("a").toCompletableFuture().get(1, TimeUnit.MINUTES)).isEmpty();
+    }
+  }
+
+  @Test
+  void a_value_from_a_cache_with_a_longer_life_is_not_taken_for_fresh() throws Exception {
+    try (RedisServer server = RedisServer.start()) {
+      RedisLevel.ofText(server.connect(), "test:")
+          .put("a", "old", Duration.ofDays(1))
+          .toCompletableFuture()
+          .get(1, TimeUnit.MINUTES);
+
+      assertThat(ask(cache(server, Duration.ofMinutes(1)), "a")).isEqualTo("a loaded 1");
+    }
+  }
+
+  @Test
+  void an_action_after_an_invalidation_may_wait_for_the_cache() throws Exception {
+    try (RedisServer server = RedisServer.start()) {
+      StaleCache<String, String> cache = cache(server, Duration.ofHours(1));
+      server.pause();
+      CompletableFuture<String> reloaded =
+          cache.invalidateAsync("a").thenApply(done -> cache.value("a").join());
+      server.resume();
+
+      assertThat(reloaded.get(1, TimeUnit.MINUTES)).isEqualTo("a loaded 1");
+    }
+  }
+
+  @Test
+  void an_encoder_that_returns_null_stores_nothing() throws Exception {
+    try (RedisServer server = RedisServer.start()) {
+      RedisLevel<String> level =
+          new RedisLevel<>(server.connect(), "test:", text -> null, bytes -> "");
+
+      assertThatThrownBy(() -> level.put("a", "v", Duration.ofHours(1)))
+          .hasMessage("encode returned null");
     }
   }
 }
