@@ -14,6 +14,7 @@ import org.apache.kafka.common.errors.AuthorizationException;
 import org.apache.kafka.common.errors.FencedInstanceIdException;
 import org.apache.kafka.common.errors.InterruptException;
 import org.apache.kafka.common.errors.InvalidConfigurationException;
+import org.apache.kafka.common.errors.InvalidTimestampException;
 import org.apache.kafka.common.errors.InvalidTopicException;
 import org.apache.kafka.common.errors.PolicyViolationException;
 import org.apache.kafka.common.errors.RecordBatchTooLargeException;
@@ -70,6 +71,7 @@ final class Failures {
             || cause instanceof BufferExhaustedException
             || cause instanceof InvalidRecordException
             || cause instanceof UnknownTopicOrPartitionException
+            || cause instanceof InvalidTimestampException
             || cause instanceof InvalidTopicException
             || cause instanceof InvalidConfigurationException
             || cause instanceof PolicyViolationException
