@@ -5,7 +5,6 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.TimeUnit;
 import java.util.function.IntPredicate;
 
 /**
@@ -20,8 +19,8 @@ import java.util.function.IntPredicate;
  * of the storage. Then no worker gets work for a pause, which doubles too.
  */
 final class FailingWorkers {
-  private static final long FIRST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
-  private static final long LONGEST_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(1);
+  private static final long FIRST_PAUSE_NANOS = Duration.ofSeconds(1).toNanos();
+  private static final long LONGEST_PAUSE_NANOS = Duration.ofMinutes(1).toNanos();
 
   private static final class Worker {
     /** Suspensions since the last result that entered the model; at least 1. */
