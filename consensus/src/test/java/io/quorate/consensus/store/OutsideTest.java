@@ -638,9 +638,9 @@ class OutsideTest {
   void an_election_names_no_leader_while_an_operator_has_overwritten_its_key() {
     startMembers();
     Duration lease = Duration.ofSeconds(3);
-    LeaderElection first = LeaderElection.among(guest("g").service(), "trainer", lease);
+    LeaderElection first = LeaderElection.open(guest("g").service(), "trainer", lease);
     simulation.runUntil(first::isLeader, LIMIT);
-    LeaderElection second = LeaderElection.among(guest("h").service(), "trainer", lease);
+    LeaderElection second = LeaderElection.open(guest("h").service(), "trainer", lease);
     simulation.runUntil(() -> second.leader().isPresent(), LIMIT);
 
     await(members.get(0).service().put("election/trainer", "paused for maintenance"));

@@ -37,7 +37,7 @@ class StoreServiceTest {
     byte[] bound = StoreCommand.CODEC.encode(new StoreCommand(List.of(), deletion, List.of(), 299));
 
     assertThat(hex(anywhere)).isEqualTo("01" + "00" + "01020161" + "00");
-    assertThat(hex(bound)).isEqualTo(hex(anywhere) + "ac02");
+    assertThat(hex(bound)).isEqualTo(hex(anywhere) + "d804");
     assertThat(StoreCommand.forLog(anywhere, 7)).isSameAs(anywhere);
     assertThat(StoreCommand.forLog(bound, 299)).isSameAs(bound);
     assertThat(hex(StoreCommand.forLog(bound, 7))).isEqualTo("01" + "01020000" + "00" + "00");

@@ -50,7 +50,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   private static final Logger log = LoggerFactory.getLogger(RaftDriver.class);
 
   /** A change of the leader delays a timer by at most this part of the time that is left. */
-  private static final int TIME_STEPS = 4;
+  private static final int TIME_STEPS = 20;
 
   private static final long MIN_STEP_MILLIS = 1_000;
   private static final long MAX_STEP_MILLIS = 600_000;
