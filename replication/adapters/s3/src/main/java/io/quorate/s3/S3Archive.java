@@ -12,11 +12,13 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.format.DateTimeFormatter;
+import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import java.util.zip.CRC32;
@@ -27,6 +29,8 @@ import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.ChecksumMode;
 import software.amazon.awssdk.services.s3.model.CommonPrefix;
 import software.amazon.awssdk.services.s3.model.HeadObjectResponse;
+import software.amazon.awssdk.services.s3.model.ListObjectsV2Request;
+import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
 import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
 import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
 import software.amazon.awssdk.services.s3.model.S3Error;
@@ -56,6 +60,7 @@ public final class S3Archive implements CheckpointArchive {
   private static final int PRECONDITION_FAILED = 412;
 
   private static final int FORBIDDEN = 403;
+  private static final int NOT_FOUND = 404;
 
   /** Objects older than this are uploaded again, since they may be deleted as unfinished. */
   private static final Duration FRESH = Duration.ofDays(1);
@@ -85,22 +90,30 @@ public final class S3Archive implements CheckpointArchive {
     this.shards = prefix + "/shards/";
   }
 
-  /** Sends a request. After the client was closed, it throws exceptions that do not say so. */
+  /**
+   * Sends a request. A closed client and some providers of credentials throw unchecked exceptions
+   * of the JDK.
+   */
   private static <T> T send(Supplier<T> request) {
     try {
       return request.get();
     } catch (RejectedExecutionException | IllegalStateException e) {
-      throw SdkClientException.create("the S3 client is closed", e);
+      throw SdkClientException.create("the S3 client is closed or misconfigured: " + e, e);
     }
   }
 
   /** Converts the client's exceptions, which are unchecked and do not name the operation. */
-  private static <T> T call(String what, Supplier<T> request) throws IOException {
+  private <T> T call(String what, Supplier<T> request) throws IOException {
     try {
       return send(request);
     } catch (SdkException e) {
-      throw new IOException("S3 cannot " + what + ": " + e.getMessage(), e);
+      throw failure(what, e);
     }
+  }
+
+  private IOException failure(String what, SdkException cause) {
+    return new IOException(
+        "S3 cannot " + what + " in bucket " + bucket + ": " + cause.getMessage(), cause);
   }
 
   @Override
@@ -123,15 +136,36 @@ public final class S3Archive implements CheckpointArchive {
   }
 
   private List<String> keysBelow(String prefix) throws IOException {
+    return pages(prefix, list -> {}).stream()
+        .flatMap(page -> page.contents().stream())
+        .map(S3Object::key)
+        .toList();
+  }
+
+  private List<ListObjectsV2Response> pages(
+      String prefix, Consumer<ListObjectsV2Request.Builder> settings) throws IOException {
     return call(
         "list " + prefix,
         () ->
             client
-                .listObjectsV2Paginator(list -> list.bucket(bucket).prefix(prefix))
-                .contents()
+                .listObjectsV2Paginator(list -> settings.accept(list.bucket(bucket).prefix(prefix)))
                 .stream()
-                .map(S3Object::key)
+                .map(S3Archive::requireListing)
                 .toList());
+  }
+
+  /** The client reads any page with status 200 as an empty list, and training would start over. */
+  private static ListObjectsV2Response requireListing(ListObjectsV2Response page) {
+    if (page.name() == null && page.isTruncated() == null && !page.hasContents()) {
+      throw SdkClientException.create(
+          "the answer is not a list of objects; check the client's endpoint and proxy");
+    }
+    if (Boolean.TRUE.equals(page.isTruncated()) && page.nextContinuationToken() == null) {
+      throw SdkClientException.create(
+          "the list is incomplete and has no continuation token; the server must support"
+              + " ListObjectsV2");
+    }
+    return page;
   }
 
   private String pieceKey(CheckpointId id, ShardInfo shard, int index) {
@@ -186,6 +220,7 @@ public final class S3Archive implements CheckpointArchive {
                       head -> head.bucket(bucket).key(key).checksumMode(ChecksumMode.ENABLED)));
       return Long.valueOf(length).equals(found.contentLength())
           && Base64.getEncoder().encodeToString(checksum).equals(found.checksumCRC32())
+          && found.lastModified() != null
           && found.lastModified().isAfter(serverTime(found).minus(FRESH));
     } catch (SdkException e) {
       // Another upload is harmless, and reports the problem.
@@ -193,13 +228,19 @@ public final class S3Archive implements CheckpointArchive {
     }
   }
 
-  /** Returns the time of the clock that also sets {@code lastModified}. */
+  /**
+   * Returns the time of the clock that also sets {@code lastModified}, or else this node's time.
+   */
   private static Instant serverTime(S3Response response) {
-    return response
-        .sdkHttpResponse()
-        .firstMatchingHeader("Date")
-        .map(date -> Instant.from(DateTimeFormatter.RFC_1123_DATE_TIME.parse(date)))
-        .orElseGet(Instant::now);
+    try {
+      return response
+          .sdkHttpResponse()
+          .firstMatchingHeader("Date")
+          .map(date -> Instant.from(DateTimeFormatter.RFC_1123_DATE_TIME.parse(date)))
+          .orElseGet(Instant::now);
+    } catch (DateTimeParseException e) {
+      return Instant.now();
+    }
   }
 
   /** Avoids the copy that {@link RequestBody#fromBytes} makes. */
@@ -225,18 +266,18 @@ public final class S3Archive implements CheckpointArchive {
       if (isMissing(key, e)) {
         throw new FileNotFoundException("bucket " + bucket + " has no object " + key);
       }
-      throw new IOException("S3 cannot get " + key + ": " + e.getMessage(), e);
+      throw failure("get " + key, e);
     }
   }
 
   /**
-   * Without an unconditional right to list the bucket, S3 reports a missing object as forbidden.
-   * The list then tells the difference.
+   * Without an unconditional right to list the bucket, S3 reports a missing object as forbidden. A
+   * gateway may answer 404 without an error code. The list then tells the difference.
    */
   private boolean isMissing(String key, SdkException failure) throws IOException {
     return failure instanceof NoSuchKeyException
         || (failure instanceof S3Exception refused
-            && refused.statusCode() == FORBIDDEN
+            && (refused.statusCode() == FORBIDDEN || refused.statusCode() == NOT_FOUND)
             && !keysBelow(key).contains(key));
   }
 
@@ -253,9 +294,9 @@ public final class S3Archive implements CheckpointArchive {
       if (e.statusCode() == PRECONDITION_FAILED) {
         return false;
       }
-      throw new IOException("S3 cannot put manifest " + id + ": " + e.getMessage(), e);
+      throw failure("put manifest " + id + " with If-None-Match", e);
     } catch (SdkException e) {
-      throw new IOException("S3 cannot put manifest " + id + ": " + e.getMessage(), e);
+      throw failure("put manifest " + id, e);
     }
   }
 
@@ -266,8 +307,19 @@ public final class S3Archive implements CheckpointArchive {
 
   @Override
   public void delete(CheckpointId id) throws IOException {
-    call("delete " + id, () -> client.deleteObject(one -> one.bucket(bucket).key(manifests + id)));
+    deleteObject(manifests + id);
     deleteShards(id);
+  }
+
+  private void deleteObject(String key) throws IOException {
+    try {
+      send(() -> client.deleteObject(one -> one.bucket(bucket).key(key)));
+    } catch (SdkException e) {
+      // Unlike Amazon S3, some servers report an object that is already deleted.
+      if (!(e instanceof S3Exception refused && refused.statusCode() == NOT_FOUND)) {
+        throw failure("delete " + key, e);
+      }
+    }
   }
 
   private void deleteShards(CheckpointId id) throws IOException {
@@ -280,7 +332,7 @@ public final class S3Archive implements CheckpointArchive {
   /** Some servers refuse bulk deletions, as a whole or for each object, and allow single ones. */
   private void deleteAll(List<String> keys) throws IOException {
     for (String key : refusedInBulk(keys)) {
-      call("delete " + key, () -> client.deleteObject(one -> one.bucket(bucket).key(key)));
+      deleteObject(key);
     }
   }
 
@@ -299,7 +351,7 @@ public final class S3Archive implements CheckpointArchive {
     } catch (S3Exception e) {
       return keys;
     } catch (SdkException e) {
-      throw new IOException("S3 cannot delete " + keys.get(0) + ": " + e.getMessage(), e);
+      throw failure("delete " + keys.get(0), e);
     }
   }
 
@@ -307,17 +359,11 @@ public final class S3Archive implements CheckpointArchive {
   public void deleteUnfinished() throws IOException {
     // Shards before manifests: a save that ends in between is seen as finished.
     List<CheckpointId> unfinished =
-        call(
-            "list " + shards,
-            () ->
-                idsOf(
-                    client
-                        .listObjectsV2Paginator(
-                            list -> list.bucket(bucket).prefix(shards).delimiter("/"))
-                        .commonPrefixes()
-                        .stream()
-                        .map(CommonPrefix::prefix)
-                        .map(prefix -> prefix.substring(shards.length(), prefix.length() - 1))));
+        idsOf(
+            pages(shards, list -> list.delimiter("/")).stream()
+                .flatMap(page -> page.commonPrefixes().stream())
+                .map(CommonPrefix::prefix)
+                .map(prefix -> prefix.substring(shards.length(), prefix.length() - 1)));
     unfinished.removeAll(list());
     for (CheckpointId id : unfinished) {
       if (isAbandoned(id)) {
@@ -327,17 +373,12 @@ public final class S3Archive implements CheckpointArchive {
   }
 
   private boolean isAbandoned(CheckpointId id) throws IOException {
-    return call(
-        "list the shards of " + id,
-        () ->
-            client
-                .listObjectsV2Paginator(list -> list.bucket(bucket).prefix(shards + id + "/"))
-                .stream()
-                .allMatch(
-                    page -> {
-                      Instant limit = serverTime(page).minus(ABANDONED);
-                      return page.contents().stream()
-                          .allMatch(piece -> piece.lastModified().isBefore(limit));
-                    }));
+    return pages(shards + id + "/", list -> {}).stream()
+        .allMatch(
+            page -> {
+              Instant limit = serverTime(page).minus(ABANDONED);
+              return page.contents().stream()
+                  .allMatch(piece -> piece.lastModified().isBefore(limit));
+            });
   }
 }

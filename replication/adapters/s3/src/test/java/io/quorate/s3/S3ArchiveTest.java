@@ -17,12 +17,15 @@ import io.quorate.replication.checkpoint.SaveProgress;
 import io.quorate.replication.checkpoint.ShardInfo;
 import io.quorate.replication.checkpoint.ShardSource;
 import io.quorate.servers.TestServer;
+import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.FileNotFoundException;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.ZoneOffset;
 import java.time.ZonedDateTime;
@@ -30,6 +33,7 @@ import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -41,6 +45,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.awscore.exception.AwsServiceException;
+import software.amazon.awssdk.core.SdkResponse;
 import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.core.interceptor.Context;
 import software.amazon.awssdk.core.interceptor.ExecutionAttributes;
@@ -48,6 +53,7 @@ import software.amazon.awssdk.core.interceptor.ExecutionInterceptor;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.http.SdkHttpResponse;
 import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 import software.amazon.awssdk.services.s3.model.S3Object;
 
@@ -438,6 +444,100 @@ class S3ArchiveTest {
         server.process().restart();
       }
       assertThat(stepOf(store)).isEqualTo(1);
+    }
+  }
+
+  @Test
+  void a_web_page_is_not_taken_for_an_empty_bucket() {
+    ExecutionInterceptor console =
+        new ExecutionInterceptor() {
+          @Override
+          public Optional<InputStream> modifyHttpResponseContent(
+              Context.ModifyHttpResponse context, ExecutionAttributes attributes) {
+            return Optional.of(
+                new ByteArrayInputStream(
+                    "<html><body>Log in</body></html>".getBytes(StandardCharsets.UTF_8)));
+          }
+        };
+    try (S3Client client = server.connect(console)) {
+      assertThatThrownBy(new S3Archive(client, S3Server.BUCKET, "console")::list)
+          .isInstanceOf(IOException.class)
+          .hasMessageContainingAll("bucket checkpoints", "endpoint");
+    }
+  }
+
+  @Test
+  void a_failure_of_the_credentials_is_named() {
+    S3Client client =
+        watched(
+            (method, arguments) -> {
+              throw new IllegalStateException("token file is missing");
+            });
+
+    assertThatThrownBy(new S3Archive(client, S3Server.BUCKET, "token")::list)
+        .hasMessageContaining("token file is missing");
+  }
+
+  @Test
+  void an_upload_is_repeated_even_if_the_dates_of_the_server_are_unusable() throws Exception {
+    repeatUpload("Fri, 25 Dec 2026 22:19:18 UTC", "Server");
+    repeatUpload("Fri, 25 Dec 2026 22:19:18 GMT", "Last-Modified");
+  }
+
+  private static void repeatUpload(String date, String omitted) throws Exception {
+    ExecutionInterceptor utc =
+        new ExecutionInterceptor() {
+          @Override
+          public SdkHttpResponse modifyHttpResponse(
+              Context.ModifyHttpResponse context, ExecutionAttributes attributes) {
+            return context.httpResponse().toBuilder()
+                .putHeader("Date", date)
+                .removeHeader(omitted)
+                .build();
+          }
+        };
+    try (S3Client client = server.connect(utc)) {
+      CheckpointArchive archive = new S3Archive(client, S3Server.BUCKET, "date");
+      CheckpointId id = new CheckpointId(1, NodeId.of("n"));
+
+      writeShard(archive, id);
+      writeShard(archive, id);
+    }
+
+    assertThat(keysBelow("date/shards/")).hasSize(1);
+  }
+
+  @Test
+  void status_404_without_an_error_code_means_that_an_object_is_missing() throws Exception {
+    S3Client gateway =
+        watched(
+            (method, arguments) -> {
+              if (method.equals("getObjectAsBytes") || method.equals("deleteObject")) {
+                throw refusal(404);
+              }
+            });
+    CheckpointArchive archive = new S3Archive(gateway, S3Server.BUCKET, "gateway");
+    CheckpointId id = new CheckpointId(1, NodeId.of("n"));
+
+    archive.delete(id);
+
+    assertThatThrownBy(() -> archive.readManifest(id)).isInstanceOf(FileNotFoundException.class);
+  }
+
+  @Test
+  void a_list_that_cannot_be_continued_is_not_taken_for_complete() {
+    ExecutionInterceptor truncating =
+        new ExecutionInterceptor() {
+          @Override
+          public SdkResponse modifyResponse(
+              Context.ModifyResponse context, ExecutionAttributes attributes) {
+            return ((ListObjectsV2Response) context.response())
+                .toBuilder().isTruncated(true).build();
+          }
+        };
+    try (S3Client client = server.connect(truncating)) {
+      assertThatThrownBy(new S3Archive(client, S3Server.BUCKET, "truncated")::list)
+          .hasMessageContaining("ListObjectsV2");
     }
   }
 }
