@@ -59,7 +59,10 @@ public final class RedisLevel<V> implements SecondLevel<String, V> {
     this(connection.async(), prefix, encode, decode);
   }
 
-  /** Creates a level that stores values in a Redis Cluster. */
+  /**
+   * Creates a level that stores values in a Redis Cluster. Keep the client's default {@code
+   * DisconnectedBehavior}: otherwise it rejects the first commands to each node.
+   */
   public RedisLevel(
       StatefulRedisClusterConnection<String, byte[]> connection,
       String prefix,
