@@ -351,6 +351,20 @@ class MembershipAndReadsTest {
   }
 
   @Test
+  void item_26_a_chunk_without_an_answer_is_sent_again() {
+    OneCore one = OneCore.ofThree().leadAndCommit(B);
+    one.step(new Input.SnapshotTaken(new SnapshotId(1, 1, 10, 0), 1, one.nowNanos));
+    int chunks = 0;
+
+    for (int i = 0; i < 200; i++) {
+      chunks += one.pass(5).effect(Effect.SendChunk.class).isPresent() ? 1 : 0;
+      one.acknowledgeAll(B);
+    }
+
+    assertThat(chunks).as("sent to C, which is silent").isGreaterThan(1);
+  }
+
+  @Test
   void item_26_a_snapshot_that_arrived_damaged_is_asked_for_from_its_beginning() {
     OneCore one = OneCore.ofThree();
     SnapshotId id = new SnapshotId(9, 1, 3, 1);
