@@ -67,7 +67,7 @@ public record Figure(String name, Kind kind, Map<String, String> tags, DoubleSup
 
     @Override
     public int hashCode() {
-      return System.identityHashCode(component);
+      return 0; // the name and the tags of the figure spread its hash
     }
   }
 
