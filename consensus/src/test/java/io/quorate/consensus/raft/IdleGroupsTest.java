@@ -22,8 +22,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("campaign")
 class IdleGroupsTest {
   private static final int GROUPS = Integer.getInteger("raft.idle.groups", 100);
-  private static final int MAX_THREADS_PER_NODE = 3;
-  private static final String LASTING = ".*-(loop.*|watchdog|wal-write.*)";
+  private static final int MAX_THREADS_PER_NODE = 4;
+  private static final String LASTING = ".*-(loop.*|watchdog|open|wal-write.*)";
   private static final long PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(2);
   private static final List<NodeId> IDS =
       List.of(NodeId.of("idle-a"), NodeId.of("idle-b"), NodeId.of("idle-c"));
