@@ -288,8 +288,8 @@ public final class RaftClient<C, R> implements AutoCloseable {
     /** True once this client has sent a command. */
     private boolean writes;
 
-    /** True from a failure until the next answer. */
-    private boolean searching;
+    /** The members that have failed in this round of attempts; empty after an answer. */
+    private final Set<NodeId> tried = new TreeSet<>();
 
     private final long tickNanos = options.electionTimeout().toNanos() / TICKS_PER_TIMEOUT;
     private int at;
@@ -312,7 +312,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
      * unless this client is trying all members itself.
      */
     NodeId choose() {
-      for (int i = 0; i < members.size() && !searching && service.isSilent(host()); i++) {
+      for (int i = 0; i < members.size() && tried.isEmpty() && service.isSilent(host()); i++) {
         at = (at + 1) % members.size();
       }
       return host();
@@ -330,7 +330,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
      * @param current whether the answer shows that {@code host} is in contact with a leader
      */
     void answered(NodeId host, boolean current) {
-      searching = false;
+      tried.clear();
       if (!learned || !announcing.contains(host)) {
         refresh(host, current);
       }
@@ -422,14 +422,23 @@ public final class RaftClient<C, R> implements AutoCloseable {
     /** Continues with the next member, if {@code host} is still the present one. */
     void failed(NodeId host, Throwable error) {
       failure = NodeHost.operationFailure(error).getMessage();
-      searching = true;
       // The member may have been restarted with an earlier release.
       announcing.remove(host);
       if (host.equals(leader)) {
         leader = null;
       }
+      tried.add(host);
       if (host.equals(host())) {
-        at = (at + 1) % members.size();
+        if (tried.containsAll(members)) {
+          tried.retainAll(Set.of(host));
+        }
+        // Not the next position: former members report different lists, which could hide a voter.
+        at =
+            members.stream()
+                .filter(next -> !tried.contains(next))
+                .findFirst()
+                .map(members::indexOf)
+                .orElse(at);
       }
       if (nowNanos() - learnedNanos >= LEARN_NANOS) {
         // A member that has left the group still knows those that have replaced it.
