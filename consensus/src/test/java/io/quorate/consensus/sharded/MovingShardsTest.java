@@ -49,8 +49,10 @@ class MovingShardsTest {
       simulation.run(Duration.ofSeconds(30));
 
       for (int i = 0; i < COUNTERS; i++) {
+        // The counters keep running, and a read need not see a write that ends after it began.
+        long before = confirmed[i];
         Optional<Versioned<Long>> found = simulation.await(caller.get("count-" + i), LIMIT);
-        assertThat(found.orElseThrow().value()).isBetween(confirmed[i], possible[i]);
+        assertThat(found.orElseThrow().value()).isBetween(before, possible[i]);
         assertThat(confirmed[i]).as("writes of counter %s", i).isGreaterThan(10);
       }
     }
