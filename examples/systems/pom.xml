@@ -154,7 +154,7 @@
             <include>io/quorate/examples/digits/*.java</include>
             <include>io/quorate/examples/systems/*.java</include>
             <include>io/quorate/servers/*.java</include>
-            <include>TemporaryDirectory.java</include>
+            <include>cli/TemporaryDirectory.java</include>
             <include>Visits.java</include>
             <include>tabular/CsvFile.java</include>
             <include>tabular/NumberStyle.java</include>
