@@ -104,8 +104,7 @@ final class LongRequests {
         .request(member, PROBE, PROBE_TIMEOUT)
         .whenComplete(
             (bytes, error) -> {
-              // Only the time tells a member's refusal from a request that could not be sent in
-              // time.
+              // A member that runs refuses the probe at once, so only a late failure means a hang.
               if (error != null && nanos.getAsLong() - sentNanos >= PROBE_TIMEOUT.toNanos()) {
                 Throwable cause = Failures.cause(error);
                 RefusedException refused = new RefusedException(cause.getMessage(), cause);

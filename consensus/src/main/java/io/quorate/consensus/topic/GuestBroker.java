@@ -42,7 +42,7 @@ final class GuestBroker implements Broker {
 
   /** Creates the broker for a bus whose calls end within {@code timeout}. */
   GuestBroker(Environment environment, String name, Collection<NodeId> members, Duration timeout) {
-    // Time for a second attempt, unless the first would then be too short to find the leader.
+    // Half of the time-out leaves room for a second attempt. Finding the leader may take a second.
     Duration half = Collections.max(List.of(timeout.dividedBy(2), LEAST_ATTEMPT));
     RaftOptions usual = RaftOptions.defaults().withElectionTimeout(ELECTION_TIMEOUT);
     RaftOptions options =

@@ -36,7 +36,7 @@ import java.util.function.Supplier;
  * batches are under way becomes the next batch. See {@link Streams} for how the order is kept.
  */
 final class Outbound {
-  /** The patience of a caller without a deadline. */
+  /** The time-out of a caller that has no deadline. */
   static final Duration NO_DEADLINE = Duration.ofNanos(Long.MAX_VALUE);
 
   private static final int OVERHEAD_BYTES = 16;

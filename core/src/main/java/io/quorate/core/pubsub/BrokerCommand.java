@@ -85,8 +85,8 @@ public sealed interface BrokerCommand {
 
   /**
    * Keeps messages until the time of their {@link Message#deliverAt}, and stores those without
-   * such a time at once; one outcome for each. May be repeated on DEDUP topics. As {@link Delete},
-   * for members of the present release alone.
+   * such a time at once; one outcome for each. May be repeated on DEDUP topics. As with {@link
+   * Delete}, all members must run the present release.
    *
    * @param stamp as in {@link Publish}
    */

@@ -164,7 +164,7 @@ public final class ClientService {
   }
 
   private static byte[] roster(RaftDriver<?, ?> driver) {
-    return MemberRequest.ids(driver.board().status());
+    return Roster.encode(driver.board().status());
   }
 
   private void requested(Request request) {

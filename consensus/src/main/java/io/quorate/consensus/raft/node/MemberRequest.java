@@ -1,6 +1,5 @@
 package io.quorate.consensus.raft.node;
 
-import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.MemberView;
 import io.quorate.core.NodeId;
@@ -132,46 +131,12 @@ public record MemberRequest(Optional<Change> change) {
     return new Answer(result, new MemberView(index, changing, members, readIds(in)));
   }
 
-  /** Encodes the voters, the learners and the leader, each preceded by their count. */
-  static byte[] ids(RaftStatus status) {
-    ByteWriter out = new ByteWriter();
-    writeIds(out, status.configuration().voters());
-    writeIds(out, status.configuration().learners());
-    writeIds(out, status.leader().stream().toList());
-    return out.toByteArray();
-  }
-
-  /** Decodes the learners of {@link #ids}; empty if an earlier release has left them out. */
-  static Optional<SortedSet<NodeId>> readLearners(byte[] payload) {
-    ByteReader in = new ByteReader(payload);
-    readIds(in);
-    return in.remaining() == 0 ? Optional.empty() : Optional.of(readIds(in));
-  }
-
-  /**
-   * Decodes the leader of {@link #ids}: a set of one node or none; empty if an earlier release has
-   * left it out.
-   */
-  static Optional<SortedSet<NodeId>> readLeader(byte[] payload) {
-    ByteReader in = new ByteReader(payload);
-    readIds(in);
-    if (in.remaining() > 0) {
-      readIds(in);
-    }
-    return in.remaining() == 0 ? Optional.empty() : Optional.of(readIds(in));
-  }
-
-  /** Decodes the voters of {@link #ids}. */
-  public static SortedSet<NodeId> readIds(byte[] payload) {
-    return readIds(new ByteReader(payload));
-  }
-
-  private static void writeIds(ByteWriter out, Collection<NodeId> ids) {
+  static void writeIds(ByteWriter out, Collection<NodeId> ids) {
     out.varint(ids.size());
     ids.forEach(id -> out.text(id.value()));
   }
 
-  private static SortedSet<NodeId> readIds(ByteReader in) {
+  static SortedSet<NodeId> readIds(ByteReader in) {
     int count = in.varint(MAX_MEMBERS, "members");
     SortedSet<NodeId> ids = new TreeSet<>();
     for (int i = 0; i < count; i++) {

@@ -49,15 +49,6 @@ import org.slf4j.LoggerFactory;
 public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>, ReadQueue.Asker {
   private static final Logger log = LoggerFactory.getLogger(RaftDriver.class);
 
-  /** A change of the leader delays a timer by at most this part of the time that is left. */
-  private static final int TIME_STEPS = 20;
-
-  private static final long MIN_STEP_MILLIS = 1_000;
-  private static final long MAX_STEP_MILLIS = 600_000;
-
-  /** Only timers within this time are worth the last room on a full disk. */
-  private static final long SOON_MILLIS = 3_600_000;
-
   public final CompletableFuture<Void> started = new CompletableFuture<>();
   private final NodeHost host;
   private final Group<C, R> group;
@@ -80,14 +71,11 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   private final Proposals<C, R> proposals;
   private final LeaderCalls calls;
   private final Rest rest;
+  private final TimeEntries timeEntries = new TimeEntries();
   private RaftCore core;
   private long lastHeardNanos;
   private Optional<NodeId> lastLeader = Optional.empty();
   private boolean stopped;
-
-  /** The log time of this node's last election. */
-  private long electedMillis;
-
   private final BooleanSupplier tick = this::tick;
 
   /** Until then, a group without callers needs no tick. */
@@ -364,7 +352,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     contacts.heard(from, birth, nowNanos());
     checkEligibility();
     if (message instanceof Message.Rest) {
-      // There may have been no tick since the last commit, and none follows.
+      // A resting group has no ticks, so a snapshot that is due must be taken now.
       limitMemory();
     }
     step(new Input.Receive(new Member(from, birth), message, nowNanos()));
@@ -375,10 +363,10 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     }
   }
 
-  /** Does not wait for the next tick, which would send another heartbeat first. */
+  /** Lets an idle group rest now, since the next tick would first send another heartbeat. */
   private void restAtOnce() {
     if (!stopped && hasNoWork() && eligibility.obstacle().isEmpty()) {
-      // Before the rest, which this may end.
+      // This comes first, since truncating the log would wake a resting group.
       limitMemory();
       step(new Input.Rest(host.pulse().life(), nowNanos()));
     }
@@ -624,19 +612,9 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
         });
   }
 
-  /**
-   * The log time at which a leader appends an entry for the state machine's next timer. It records
-   * the time on the way too, since the next leader continues with the time of the last entry.
-   */
   private long nextEntryMillis() {
-    long deadline = applier.nextDeadlineMillis();
-    long last = core.log().lastTimeMillis();
-    if (deadline == Long.MAX_VALUE || journal.isFull() && deadline - last > SOON_MILLIS) {
-      return deadline;
-    }
-    // A new leader takes small steps, since leaders may be changing often.
-    long step = Math.min((deadline - last) / TIME_STEPS, last - electedMillis);
-    return Math.min(deadline, last + Math.max(MIN_STEP_MILLIS, Math.min(step, MAX_STEP_MILLIS)));
+    return timeEntries.nextMillis(
+        applier.nextDeadlineMillis(), core.log().lastTimeMillis(), journal.isFull());
   }
 
   /** Returns whether this leader would send only heartbeats. */
@@ -734,7 +712,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
         now.term(),
         now.leader().map(NodeId::value).orElse("none"));
     if (now.role() == Role.LEADER) {
-      electedMillis = core.logTimeMillis();
+      timeEntries.elected(core.logTimeMillis());
       board.meters().elected();
     } else {
       proposals.leadershipLost();

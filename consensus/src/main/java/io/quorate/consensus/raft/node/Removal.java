@@ -79,7 +79,7 @@ final class Removal {
     ClientService.of(driver.environment())
         .endpoint()
         .request(voter, request, TIMEOUT)
-        .thenAccept(answer -> answered(voter, answer, known))
+        .thenAccept(answer -> answered(voter, Roster.read(answer), known))
         .exceptionally(
             error -> {
               log.debug("members not known group={} asked={}", driver.group(), voter, error);
@@ -87,9 +87,9 @@ final class Removal {
             });
   }
 
-  private void answered(NodeId voter, byte[] answer, Electorate known) {
-    SortedSet<NodeId> voters = MemberRequest.readIds(answer);
-    boolean learner = MemberRequest.readLearners(answer).orElse(known.learners()).contains(self());
+  private void answered(NodeId voter, Roster roster, Electorate known) {
+    SortedSet<NodeId> voters = roster.voters();
+    boolean learner = roster.learners().orElse(known.learners()).contains(self());
     if (!searching || voters.isEmpty() || voters.contains(self()) || learner) {
       return;
     }

@@ -19,7 +19,7 @@ import java.util.function.LongSupplier;
 final class VersionClock {
   private static final long MICROS_PER_MILLI = 1_000;
 
-  /** A process follows other clocks this far for all keys, so its writes hide others no longer. */
+  /** A version that is further ahead than this affects only writes to its own key. */
   private static final long MAX_DRIFT_MICROS = 10_000;
 
   /** The end of the time that a {@link Tag} can hold. */

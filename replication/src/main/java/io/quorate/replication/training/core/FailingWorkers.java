@@ -54,7 +54,10 @@ final class FailingWorkers {
         : Math.min(FIRST_PAUSE_NANOS << Math.min(failures - 2, 16), LONGEST_PAUSE_NANOS);
   }
 
-  /** The work of {@code shard} has failed at {@code id}, which makes {@code times} in all. */
+  /**
+   * Records that worker {@code id} has failed on {@code shard}, which has now failed {@code times}
+   * times.
+   */
   void failed(NodeId id, int shard, int times, long nowNanos) {
     if (times > 1) {
       paused = true;
@@ -71,7 +74,7 @@ final class FailingWorkers {
     worker.delivered = false;
   }
 
-  /** Ends the suspensions that are over; {@code unrepeated} tests a shard whose work has failed. */
+  /** Ends the suspensions that are over; {@code unrepeated} is true for a shard not yet redone. */
   void readmit(IntPredicate unrepeated, long nowNanos) {
     paused = paused && nowNanos - resumeNanos < 0;
     for (Worker worker : failing.values()) {

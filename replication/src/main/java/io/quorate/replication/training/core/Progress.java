@@ -75,7 +75,7 @@ abstract sealed class Progress permits LockStep, FreeRun {
     }
   }
 
-  /** Handles work that has failed so many {@code times}; returns false if the job fails too. */
+  /** Handles work that has now failed {@code times} times; returns false if that ends the job. */
   final boolean survives(MasterCore.FailedWork failed, int times, long nowNanos) {
     effects.add(failed);
     if (times >= options.limits().maxFailures()) {
