@@ -1,6 +1,7 @@
 package io.quorate.replication.training;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.sim.SimNode;
@@ -116,6 +117,16 @@ class BrokenWorkerTest {
       down.set(false);
 
       assertThat(job.finish().steps()).isEqualTo(SimulatedJob.STEPS);
+    }
+  }
+
+  @ParameterizedTest
+  @MethodSource("policies")
+  void a_time_out_between_attempts_names_the_failure(TrainingOptions options) {
+    TrainingOptions.Limits endless =
+        new TrainingOptions.Limits(Duration.ofSeconds(20), Duration.ofSeconds(2), 100, 1_000);
+    try (SimulatedJob job = new SimulatedJob(5, options.withLimits(endless), 2, THROWS)) {
+      assertThatThrownBy(job::finish).hasMessageContaining("the device is lost");
     }
   }
 

@@ -356,7 +356,7 @@ final class FreeRun extends Progress {
               + stepsDone()
               + ", still "
               + (inReduction.isEmpty() ? "missing: " + culprits() : "reducing on the master")
-              + ". If gradients take that long, raise stepTimeout in TrainingOptions.Limits");
+              + timeOutAdvice());
     }
   }
 

@@ -252,7 +252,7 @@ final class LockStep extends Progress {
               + options.limits().stepTimeout()
               + ", still "
               + still
-              + ". If gradients take that long, raise stepTimeout in TrainingOptions.Limits");
+              + timeOutAdvice());
     }
   }
 

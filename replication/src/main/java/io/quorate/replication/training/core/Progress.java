@@ -37,6 +37,9 @@ abstract sealed class Progress permits LockStep, FreeRun {
 
   private boolean over;
 
+  /** The last work that has failed more than once; null if there is none. */
+  private MasterCore.FailedWork repeated;
+
   Progress(
       long term,
       TrainingOptions options,
@@ -79,19 +82,34 @@ abstract sealed class Progress permits LockStep, FreeRun {
   final boolean survives(MasterCore.FailedWork failed, int times, long nowNanos) {
     effects.add(failed);
     if (times >= options.limits().maxFailures()) {
-      abort(
-          "step "
-              + failed.step()
-              + ", shard "
-              + failed.shard()
-              + " of worker "
-              + failed.worker()
-              + ": "
-              + failed.reason());
+      abort(describe(failed));
       return false;
+    }
+    if (times > 1) {
+      repeated = failed;
     }
     failing.failed(failed.worker(), failed.shard(), times, nowNanos);
     return true;
+  }
+
+  private static String describe(MasterCore.FailedWork failed) {
+    return "step "
+        + failed.step()
+        + ", shard "
+        + failed.shard()
+        + " of worker "
+        + failed.worker()
+        + ": "
+        + failed.reason();
+  }
+
+  /** The end of the message about a time-out: the failure that is being repeated, and advice. */
+  final String timeOutAdvice() {
+    String cause =
+        repeated != null && hasFailures(repeated.shard())
+            ? ". The same work keeps failing, last in " + describe(repeated)
+            : "";
+    return cause + ". If gradients take that long, raise stepTimeout in TrainingOptions.Limits";
   }
 
   /** The number of parameters. */
