@@ -62,6 +62,15 @@
 
   <build>
     <plugins>
+      <!-- Only the compiler needs the annotation for Kotlin; in the jar it would clash with Kotlin's own. -->
+      <plugin>
+        <artifactId>maven-jar-plugin</artifactId>
+        <configuration>
+          <excludes>
+            <exclude>kotlin/**</exclude>
+          </excludes>
+        </configuration>
+      </plugin>
       <!-- The published suites, which cannot be a dependency of the module that they depend on. -->
       <plugin>
         <groupId>org.codehaus.mojo</groupId>

@@ -13,7 +13,7 @@
 
   <artifactId>quorate-kotlin-recipe</artifactId>
   <name>Quorate from Kotlin</name>
-  <description>The Kotlin recipe of resilience/RECIPES.md, compiled and run</description>
+  <description>Tests of Guard from Kotlin, with the recipe of resilience/RECIPES.md</description>
 
   <properties>
     <kotlin.version>2.2.0</kotlin.version>

@@ -6,12 +6,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import kotlin.internal.LowPriorityInOverloadResolution;
 
 /**
  * Protects calls of one service: the parts of this package, composed in the order that works.
@@ -38,7 +40,8 @@ import java.util.function.Supplier;
 public final class Guard implements Measured {
   /** Work without a target. */
   @FunctionalInterface
-  public interface Work<R, X extends Exception> {
+  public interface Work<R, X extends Exception> extends Callable<R> {
+    @Override
     R call() throws X;
   }
 
@@ -50,7 +53,8 @@ public final class Guard implements Measured {
 
   /** Work at a target. */
   @FunctionalInterface
-  public interface TargetWork<T, R, X extends Exception> {
+  public interface TargetWork<T, R, X extends Exception> extends TargetCallable<T, R> {
+    @Override
     R call(T target) throws X;
   }
 
@@ -62,14 +66,34 @@ public final class Guard implements Measured {
 
   /** Work without a result. */
   @FunctionalInterface
-  public interface Action<X extends Exception> {
+  public interface Action<X extends Exception> extends Task {
+    @Override
     void run() throws X;
   }
 
   /** Work without a result at a target. */
   @FunctionalInterface
-  public interface TargetAction<T, X extends Exception> {
+  public interface TargetAction<T, X extends Exception> extends TargetTask<T> {
+    @Override
     void run(T target) throws X;
+  }
+
+  /** A {@link TargetWork} without an exception type, which Kotlin cannot infer. */
+  @FunctionalInterface
+  public interface TargetCallable<T, R> {
+    R call(T target) throws Exception;
+  }
+
+  /** An {@link Action} without an exception type. */
+  @FunctionalInterface
+  public interface Task {
+    void run() throws Exception;
+  }
+
+  /** A {@link TargetAction} without an exception type. */
+  @FunctionalInterface
+  public interface TargetTask<T> {
+    void run(T target) throws Exception;
   }
 
   /**
@@ -139,15 +163,18 @@ public final class Guard implements Measured {
     return new Builder(name);
   }
 
+  @LowPriorityInOverloadResolution
   public <R, X extends Exception> R call(Work<R, X> work) throws X {
     return answer(null, work);
   }
 
+  @LowPriorityInOverloadResolution
   public <R, X extends Exception> R call(AttemptWork<R, X> work) throws X {
     return answer(null, work);
   }
 
   /** Runs work that has no result. */
+  @LowPriorityInOverloadResolution
   public <X extends Exception> void run(Action<X> action) throws X {
     Objects.requireNonNull(action, "action");
     Work<Void, X> work =
@@ -159,6 +186,7 @@ public final class Guard implements Measured {
   }
 
   /** Runs work that has no result at a target of {@code picker}. */
+  @LowPriorityInOverloadResolution
   public <T, X extends Exception> void runAt(Picker<T> picker, TargetAction<T, X> action)
       throws X {
     Objects.requireNonNull(action, "action");
@@ -171,6 +199,7 @@ public final class Guard implements Measured {
   }
 
   /** Calls a target of {@code picker}; further attempts go to other targets while there are any. */
+  @LowPriorityInOverloadResolution
   public <T, R, X extends Exception> R call(Picker<T> picker, TargetWork<T, R, X> work) throws X {
     return answer(Objects.requireNonNull(picker, "picker"), work);
   }
@@ -185,14 +214,56 @@ public final class Guard implements Measured {
    * Asks {@code fallback} if all else has failed. Not asked about {@code Error}s, and not if the
    * caller was interrupted.
    */
+  @LowPriorityInOverloadResolution
   public <R, X extends Exception> R call(Work<R, X> work, Fallback<R> fallback) throws X {
     return recovering(null, work, fallback);
   }
 
   /** Like {@link #call(Work, Fallback)}, at a target of {@code picker}. */
+  @LowPriorityInOverloadResolution
   public <T, R, X extends Exception> R call(
       Picker<T> picker, TargetWork<T, R, X> work, Fallback<R> fallback) throws X {
     return recovering(Objects.requireNonNull(picker, "picker"), work, fallback);
+  }
+
+  /**
+   * Like {@link #call(Work)}, without an exception type. Kotlin lambdas select this and the other
+   * forms without one; Java lambdas select the forms that keep their exception type.
+   */
+  public <R> R call(Callable<R> work) throws Exception {
+    Work<R, Exception> typed = Objects.requireNonNull(work, "work")::call;
+    return call(typed);
+  }
+
+  /** Like {@link #call(Picker, TargetWork)}, without an exception type. */
+  public <T, R> R call(Picker<T> picker, TargetCallable<T, R> work) throws Exception {
+    TargetWork<T, R, Exception> typed = Objects.requireNonNull(work, "work")::call;
+    return call(picker, typed);
+  }
+
+  /** Like {@link #call(Work, Fallback)}, without an exception type. */
+  public <R> R call(Callable<R> work, Fallback<R> fallback) throws Exception {
+    Work<R, Exception> typed = Objects.requireNonNull(work, "work")::call;
+    return call(typed, fallback);
+  }
+
+  /** Like {@link #call(Picker, TargetWork, Fallback)}, without an exception type. */
+  public <T, R> R call(Picker<T> picker, TargetCallable<T, R> work, Fallback<R> fallback)
+      throws Exception {
+    TargetWork<T, R, Exception> typed = Objects.requireNonNull(work, "work")::call;
+    return call(picker, typed, fallback);
+  }
+
+  /** Like {@link #run(Action)}, without an exception type. */
+  public void run(Task action) throws Exception {
+    Action<Exception> typed = Objects.requireNonNull(action, "action")::run;
+    run(typed);
+  }
+
+  /** Like {@link #runAt(Picker, TargetAction)}, without an exception type. */
+  public <T> void runAt(Picker<T> picker, TargetTask<T> action) throws Exception {
+    TargetAction<T, Exception> typed = Objects.requireNonNull(action, "action")::run;
+    runAt(picker, typed);
   }
 
   /**

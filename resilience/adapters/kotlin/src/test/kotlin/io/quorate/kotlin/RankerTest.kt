@@ -31,8 +31,6 @@ class SuspendingGuard(private val guard: Guard) {
         }.await()
 }
 
-fun <R> Guard.blocking(work: () -> R): R = call<R, Exception>(Guard.Work { work() })
-
 class RankerTest {
     private val guard = SuspendingGuard(
         Guard.named("ranker").retry(Retry.idempotent(3).withBackoff(Backoff.none())).build()
@@ -48,16 +46,6 @@ class RankerTest {
 
         assertThat(ranked).isEqualTo("items ranked")
         assertThat(requests).isEqualTo(3)
-    }
-
-    @Test
-    fun `blocking work needs no types`() {
-        var requests = 0
-        val guard = Guard.named("ranker").retry(Retry.idempotent(2)).build()
-
-        val ranked = guard.blocking { if (++requests < 2) throw IOException("reset") else 7 }
-
-        assertThat(ranked).isEqualTo(7)
     }
 
     @Test
