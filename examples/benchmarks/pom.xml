@@ -30,7 +30,7 @@
       <dependency>
         <groupId>org.jgroups</groupId>
         <artifactId>jgroups</artifactId>
-        <version>5.5.2.Final</version>
+        <version>5.5.7.Final</version>
       </dependency>
     </dependencies>
   </dependencyManagement>
@@ -170,7 +170,7 @@
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-clients</artifactId>
-      <version>3.9.1</version>
+      <version>4.4.0</version>
     </dependency>
     <dependency>
       <groupId>org.jgroups</groupId>
@@ -186,7 +186,7 @@
     <dependency>
       <groupId>com.alipay.sofa</groupId>
       <artifactId>jraft-core</artifactId>
-      <version>1.3.15.bugfix</version>
+      <version>1.4.1</version>
       <exclusions>
         <!-- A Netty of 2019 in one jar: it runs on the single modules of ours as well. -->
         <exclusion>
@@ -198,7 +198,7 @@
     <dependency>
       <groupId>io.microraft</groupId>
       <artifactId>microraft</artifactId>
-      <version>0.7</version>
+      <version>0.9</version>
       <exclusions>
         <!-- Its POM passes on seventeen jars of Maven and JUnit 3, which it does not use. -->
         <exclusion>
@@ -267,7 +267,7 @@
     <dependency>
       <groupId>com.hazelcast</groupId>
       <artifactId>hazelcast</artifactId>
-      <version>5.5.0</version>
+      <version>5.7.0</version>
     </dependency>
     <dependency>
       <groupId>org.infinispan</groupId>

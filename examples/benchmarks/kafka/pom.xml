@@ -1,6 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Not a module: brings the jars of a Kafka broker, which TopicBench starts in a JVM of its own.
-     mvn -f examples/benchmarks/kafka dependency:copy-dependencies -DoutputDirectory=DIRECTORY -->
+<!-- Not a module: brings the jars of a Kafka broker, which KafkaPeer starts in a JVM of its own. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0"
          xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
@@ -16,7 +15,7 @@
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka_2.13</artifactId>
-      <version>3.9.1</version>
+      <version>4.4.0</version>
     </dependency>
     <!-- The broker binds to the first SLF4J only. -->
     <dependency>

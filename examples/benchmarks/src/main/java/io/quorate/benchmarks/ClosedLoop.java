@@ -1,8 +1,11 @@
 package io.quorate.benchmarks;
 
 import com.sun.management.OperatingSystemMXBean;
+import com.sun.management.ThreadMXBean;
 import java.lang.management.ManagementFactory;
 import java.util.Arrays;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletionStage;
@@ -16,9 +19,6 @@ import java.util.function.IntFunction;
  * own drivers, so that figures that depend on a driver are detected.
  */
 final class ClosedLoop {
-  /** The results; times in microseconds, processor time per operation. */
-  record Outcome(double perSecond, double p50, double p999, double cpu, long failed) {}
-
   private static final int MOST_TIMES = 1 << 22;
 
   private ClosedLoop() {}
@@ -34,6 +34,7 @@ final class ClosedLoop {
     long[] nanos = new long[MOST_TIMES];
     AtomicInteger done = new AtomicInteger();
     AtomicLong failed = new AtomicLong();
+    Map<Long, Long> allocatedBefore = allocated();
     long cpuBefore = system.getProcessCpuTime();
     long begin = System.nanoTime();
     long end = begin + (long) (seconds * 1e9);
@@ -55,13 +56,31 @@ final class ClosedLoop {
     int count = done.get();
     double elapsed = (System.nanoTime() - begin) / 1e9;
     double cpu = (system.getProcessCpuTime() - cpuBefore) / 1e3 / Math.max(1, count);
+    double bytes = (double) allocatedSince(allocatedBefore) / Math.max(1, count);
     for (int slot = 0; slot < depth; slot++) {
       free.take();
     }
     long[] sorted = Arrays.copyOf(nanos, Math.min(count, MOST_TIMES));
     Arrays.sort(sorted);
     return new Outcome(
-        count / elapsed, at(sorted, 0.5) / 1e3, at(sorted, 0.999) / 1e3, cpu, failed.get());
+        count / elapsed, at(sorted, 0.5) / 1e3, at(sorted, 0.99) / 1e3, cpu, bytes, failed.get());
+  }
+
+  /** The bytes that each living thread has allocated, by its id. */
+  private static Map<Long, Long> allocated() {
+    ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+    Map<Long, Long> bytes = new HashMap<>();
+    for (long id : threads.getAllThreadIds()) {
+      bytes.put(id, threads.getThreadAllocatedBytes(id));
+    }
+    return bytes;
+  }
+
+  /** Misses the allocations of threads that have ended meanwhile. */
+  private static long allocatedSince(Map<Long, Long> before) {
+    return allocated().entrySet().stream()
+        .mapToLong(now -> Math.max(0, now.getValue() - before.getOrDefault(now.getKey(), 0L)))
+        .sum();
   }
 
   private static long at(long[] sorted, double quantile) {

@@ -1,9 +1,8 @@
 package io.quorate.benchmarks;
 
 import io.quorate.consensus.bench.Peer;
+import io.quorate.consensus.bench.TopicPeer;
 import io.quorate.replication.peers.Candidate;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletionStage;
 import java.util.function.IntFunction;
@@ -12,15 +11,18 @@ import java.util.function.IntFunction;
  * A row of {@link SpeedTable}: one kind of operation with a given number in flight.
  *
  * @param valueBytes the size of written values
- * @param readPercent the percentage of reads, for stores
  */
-record SpeedRow(What what, int valueBytes, int readPercent, int depth) {
+record SpeedRow(What what, int valueBytes, int depth) {
   /** The kind of operation. */
   enum What {
-    RAFT_PUT("Raft puts"),
-    RAFT_READ("confirmed reads"),
-    RAFT_LEASE_READ("lease reads"),
-    STORE("quorum store");
+    PUT("puts"),
+    READ("confirmed reads"),
+    LEASE_READ("lease reads"),
+    WRITE("writes"),
+    MIXED("50 % reads"),
+    PUBLISH("published"),
+    /** Messages that a subscriber receives during {@link #PUBLISH}. */
+    DELIVER("received");
 
     private final String words;
 
@@ -42,41 +44,10 @@ record SpeedRow(What what, int valueBytes, int readPercent, int depth) {
     }
   }
 
-  static List<SpeedRow> all() {
-    List<SpeedRow> rows = new ArrayList<>();
-    for (int depth : new int[] {1, 64, 256, 1024}) {
-      rows.add(new SpeedRow(What.RAFT_PUT, 100, 0, depth));
-    }
-    for (int depth : new int[] {1, 64, 256, 1024}) {
-      rows.add(new SpeedRow(What.RAFT_PUT, 1024, 0, depth));
-    }
-    for (int depth : new int[] {1, 64, 256}) {
-      rows.add(new SpeedRow(What.RAFT_READ, 100, 100, depth));
-    }
-    for (int depth : new int[] {1, 64, 256}) {
-      rows.add(new SpeedRow(What.RAFT_LEASE_READ, 100, 100, depth));
-    }
-    for (int readPercent : new int[] {0, 50}) {
-      for (int depth : new int[] {64, 256}) {
-        rows.add(new SpeedRow(What.STORE, 100, readPercent, depth));
-      }
-    }
-    return rows;
-  }
-
-  boolean isOfStores() {
-    return what == What.STORE;
-  }
-
   @Override
   public String toString() {
-    String kind =
-        switch (what) {
-          case RAFT_PUT -> valueBytes == 100 ? ", 100 B" : ", 1 KiB";
-          case STORE -> readPercent == 0 ? ", writes" : ", 50/50";
-          default -> "";
-        };
-    return what.words + kind + " | " + depth;
+    String size = valueBytes < 1024 ? valueBytes + " B" : valueBytes / 1024 + " KiB";
+    return what.words + ", " + size + " | " + depth;
   }
 
   /** Returns the operation on a Raft group. */
@@ -86,8 +57,8 @@ record SpeedRow(What what, int valueBytes, int readPercent, int depth) {
     return slot -> {
       byte[] key = RAFT_KEYS[next[0]++ % KEYS];
       return switch (what) {
-        case RAFT_PUT -> peer.put(key, value);
-        case RAFT_READ -> peer.read(key);
+        case PUT -> peer.put(key, value);
+        case READ -> peer.read(key);
         default -> peer.leaseRead(key);
       };
     };
@@ -101,10 +72,16 @@ record SpeedRow(What what, int valueBytes, int readPercent, int depth) {
     return slot -> {
       int operation = next[0]++ & Integer.MAX_VALUE;
       String key = STORE_KEYS[random.nextInt(KEYS)];
-      return random.nextInt(100) < readPercent
+      return what == What.MIXED && random.nextBoolean()
           ? map.get(operation, key)
           : map.put(operation, key, value);
     };
+  }
+
+  /** Returns the operation on a topic. */
+  IntFunction<CompletionStage<?>> on(TopicPeer topic) {
+    byte[] value = value();
+    return slot -> topic.publish(value);
   }
 
   private byte[] value() {

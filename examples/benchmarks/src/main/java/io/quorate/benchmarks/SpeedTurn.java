@@ -4,6 +4,7 @@ import io.quorate.consensus.bench.Disk;
 import io.quorate.consensus.bench.Load;
 import io.quorate.consensus.bench.Peer;
 import io.quorate.consensus.bench.Products;
+import io.quorate.consensus.bench.TopicPeer;
 import io.quorate.replication.peers.Candidate;
 import io.quorate.replication.peers.Comparison;
 import java.io.BufferedReader;
@@ -20,15 +21,10 @@ import java.util.logging.Level;
 import java.util.logging.Logger;
 
 /**
- * The process of one product in {@link SpeedTable}: {@code SpeedTurn PRODUCT DIRECTORY SECONDS}.
- * For each line that it reads it starts the product, measures all rows by both drivers and closes
- * it.
+ * The process of one product in {@link SpeedTable}: {@code SpeedTurn SUBJECT PRODUCT DIRECTORY
+ * SECONDS}. For each line that it reads it starts the product, measures all rows and closes it.
  */
 final class SpeedTurn {
-  /** The names of the drivers: the modules' own, and {@link ClosedLoop}. */
-  static final String OURS = "own";
-
-  static final String INDEPENDENT = "independent";
   static final String OVER = "-- over";
 
   /** Time before the first figure, and before the first one of another kind, for the compiler. */
@@ -48,9 +44,10 @@ final class SpeedTurn {
 
   public static void main(String[] arguments) throws Exception {
     PEERS.setLevel(Level.OFF);
-    String product = arguments[0];
-    Path directory = Path.of(arguments[1]);
-    SpeedTurn turn = new SpeedTurn(Double.parseDouble(arguments[2]));
+    Subject subject = Subject.valueOf(arguments[0]);
+    String product = arguments[1];
+    Path directory = Path.of(arguments[2]);
+    SpeedTurn turn = new SpeedTurn(Double.parseDouble(arguments[3]));
     BufferedReader turns =
         new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
     while (turns.readLine() != null) {
@@ -58,32 +55,14 @@ final class SpeedTurn {
       Files.createDirectories(directory);
       System.out.printf(
           Locale.ROOT,
-          "machine|%.1f|%.0f|%.0f%n",
+          "machine;%.1f;%.0f;%.0f%n",
           Load.loadAverage(),
           Disk.fsyncMicros(directory),
           RoundTrip.medianMicros());
-      if (Products.all().containsKey(product)) {
-        try (Peer peer = Products.all().get(product).start(directory)) {
-          // MicroRaft stores nothing here, so its writes are not comparable.
-          boolean keepsNothing = product.startsWith("microraft");
-          for (SpeedRow row : SpeedRow.all()) {
-            if (!row.isOfStores()) {
-              turn.warmUp(row, row.on(peer));
-              if (!keepsNothing || row.what() != SpeedRow.What.RAFT_PUT) {
-                turn.measure(row, row.on(peer));
-              }
-            }
-          }
-        }
-      } else {
-        try (Candidate map = Comparison.start(product, directory)) {
-          for (SpeedRow row : SpeedRow.all()) {
-            if (row.isOfStores()) {
-              turn.warmUp(row, row.on(map));
-              turn.measure(row, row.on(map));
-            }
-          }
-        }
+      switch (subject) {
+        case RAFT -> turn.raft(product, directory);
+        case STORE -> turn.store(product, directory);
+        case TOPICS -> turn.topics(product, directory);
       }
       Disk.delete(directory);
       System.out.println(OVER);
@@ -91,50 +70,77 @@ final class SpeedTurn {
     System.exit(0);
   }
 
+  private void raft(String product, Path directory) throws Exception {
+    try (Peer peer = Products.all().get(product).start(directory)) {
+      // MicroRaft stores nothing here, so its writes are not comparable.
+      boolean keepsNothing = product.startsWith("microraft");
+      for (SpeedRow row : Subject.RAFT.rows()) {
+        if (!keepsNothing || row.what() != SpeedRow.What.PUT) {
+          measure(row, row.on(peer));
+        }
+      }
+    }
+  }
+
+  private void store(String product, Path directory) throws Exception {
+    try (Candidate map = Comparison.start(product, directory)) {
+      for (SpeedRow row : Subject.STORE.rows()) {
+        measure(row, row.on(map));
+      }
+    }
+  }
+
+  private void topics(String product, Path directory) throws Exception {
+    try (TopicPeer topic = TopicPeer.start(product, directory)) {
+      for (SpeedRow row : Subject.TOPICS.rows()) {
+        if (row.what() == SpeedRow.What.PUBLISH) {
+          warmUp(row, row.on(topic));
+          awaitSubscribers(topic);
+          long before = topic.delivered();
+          long begin = System.nanoTime();
+          Outcome outcome = ClosedLoop.run(row.depth(), seconds, row.on(topic));
+          double each = (double) (topic.delivered() - before) / TopicPeer.SUBSCRIBERS;
+          print(row, outcome.encode());
+          print(
+              new SpeedRow(SpeedRow.What.DELIVER, row.valueBytes(), row.depth()),
+              outcome.withPerSecond(each * 1e9 / (System.nanoTime() - begin)).encode());
+        }
+      }
+    }
+  }
+
+  /** Waits until the subscribers have caught up, so that a row does not pay for an earlier one. */
+  private static void awaitSubscribers(TopicPeer topic) throws InterruptedException {
+    long seen;
+    do {
+      seen = topic.delivered();
+      Thread.sleep(200);
+    } while (topic.delivered() > seen);
+  }
+
   private void warmUp(SpeedRow row, IntFunction<CompletionStage<?>> operation)
       throws InterruptedException {
     boolean first = warm.isEmpty();
     if (warm.add(row.what())) {
-      try {
-        ClosedLoop.run(256, first ? WARM_UP_SECONDS : MORE_SECONDS, operation);
-      } catch (UnsupportedOperationException e) {
-        // A product without this operation is not measured either.
-        return;
-      }
+      ClosedLoop.run(256, first ? WARM_UP_SECONDS : MORE_SECONDS, operation);
     }
   }
 
   private void measure(SpeedRow row, IntFunction<CompletionStage<?>> operation)
       throws InterruptedException {
     try {
-      print(row, INDEPENDENT, ClosedLoop.run(row.depth(), seconds, operation));
-      Load.Outcome own =
+      warmUp(row, operation);
+      Outcome outcome = ClosedLoop.run(row.depth(), seconds, operation);
+      Load.Outcome second =
           Load.run(row.depth(), seconds, slot -> operation.apply(slot).toCompletableFuture());
-      print(
-          row,
-          OURS,
-          new ClosedLoop.Outcome(
-              own.perSecond(),
-              own.p50Millis() * 1e3,
-              own.p999Millis() * 1e3,
-              own.cpuMicrosPerOp(),
-              own.failures()));
+      print(row, outcome.encode() + ";" + second.perSecond());
     } catch (UnsupportedOperationException e) {
       // The product does not offer this operation: its cell stays empty.
       return;
     }
   }
 
-  private static void print(SpeedRow row, String driver, ClosedLoop.Outcome outcome) {
-    System.out.printf(
-        Locale.ROOT,
-        "row|%d|%s|%f|%f|%f|%f|%d%n",
-        SpeedRow.all().indexOf(row),
-        driver,
-        outcome.perSecond(),
-        outcome.p50(),
-        outcome.p999(),
-        outcome.cpu(),
-        outcome.failed());
+  private static void print(SpeedRow row, String results) {
+    System.out.println("row;" + row + ";" + results);
   }
 }

@@ -63,9 +63,10 @@ final class KafkaPeer implements TopicPeer {
         .waitFor();
     broker = java(directory, classPath, "kafka.Kafka", config.toString());
     Map<String, Object> common = Map.of("bootstrap.servers", "127.0.0.1:" + port);
+    // With the default linger of 5 ms, a closed loop would measure little but that wait.
     producer =
         new KafkaProducer<>(
-            with(common, Map.of("acks", "all", "max.block.ms", 60_000)),
+            with(common, Map.of("acks", "all", "linger.ms", 0, "max.block.ms", 60_000)),
             new ByteArraySerializer(),
             new ByteArraySerializer());
     producer.send(new ProducerRecord<>(TOPIC, new byte[1])).get(60, TimeUnit.SECONDS);

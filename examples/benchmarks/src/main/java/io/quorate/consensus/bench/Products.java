@@ -19,8 +19,10 @@ public final class Products {
     products.put("quorate", at -> new QuoratePeer(at, true, 1));
     products.put("quorate-2loops", at -> new QuoratePeer(at, true, 2));
     products.put("quorate-memory", at -> new QuoratePeer(at, false, 1));
+    products.put("quorate-disk", at -> new QuoratePeer(at, true, 1, true));
     products.put("jgroups-raft", at -> new JGroupsRaftPeer(at, true));
-    products.put("sofa-jraft", at -> new SofaJRaftPeer(at, true));
+    products.put("sofa-jraft", at -> new SofaJRaftPeer(at, PeerState::inHeap));
+    products.put("sofa-jraft-rocksdb", at -> new SofaJRaftPeer(at, PeerState::inRocksDb));
     products.put("ratis", RatisPeer::new);
     products.put("microraft-netty", at -> new MicroRaftPeer(new KryoWire()));
     products.put("microraft-memory", at -> new MicroRaftPeer(new MicroRaftPeer.HandOver()));

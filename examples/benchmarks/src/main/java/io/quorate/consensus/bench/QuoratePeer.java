@@ -4,6 +4,7 @@ import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.consensus.store.StoreOptions;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.MetricsRegistry;
@@ -22,6 +23,10 @@ final class QuoratePeer implements Peer {
   private final ConsistentStore<byte[], byte[]> leader;
 
   QuoratePeer(Path directory, boolean durable, int loops) throws Exception {
+    this(directory, durable, loops, false);
+  }
+
+  QuoratePeer(Path directory, boolean durable, int loops, boolean onDisk) throws Exception {
     List<NodeId> ids = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
     for (NodeId id : ids) {
       EnvironmentOptions options =
@@ -37,7 +42,12 @@ final class QuoratePeer implements Peer {
     for (Environment environment : environments) {
       Raft raft = Raft.open(environment, durable ? options : options.unsafeInMemory());
       rafts.add(raft);
-      stores.add(ConsistentStore.open(raft, "map", ids, Codec.BYTES, Codec.BYTES));
+      // This class also runs with the jars of a release, which has no StoreOptions.
+      stores.add(
+          onDisk
+              ? ConsistentStore.open(
+                  raft, "map", ids, Codec.BYTES, Codec.BYTES, new StoreOptions(true))
+              : ConsistentStore.open(raft, "map", ids, Codec.BYTES, Codec.BYTES));
     }
     stores.get(0).put(new byte[16], new byte[1]).get(30, TimeUnit.SECONDS);
     leader = Mesh.leader(stores);

@@ -19,12 +19,11 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
 
 /**
- * sofa-jraft over Bolt, with its RocksDB log; synced, votes too, when durable. Its checksum of log
+ * sofa-jraft over Bolt, with its RocksDB log; synced, votes too. Its checksum of log
  * entries stays off, as by default. It runs on this project's Netty, not on the one of 2019 that it
  * asks for.
  */
@@ -33,33 +32,33 @@ final class SofaJRaftPeer implements Peer {
 
   private final List<RaftGroupService> services = new ArrayList<>();
   private final Node leader;
-  private final Map<ByteBuffer, byte[]> state;
+  private final List<PeerState> states = new ArrayList<>();
+  private final PeerState state;
 
-  SofaJRaftPeer(Path directory, boolean durable) throws Exception {
+  SofaJRaftPeer(Path directory, Function<Path, PeerState> newState) throws Exception {
     int basePort = 8_200 + (int) (ProcessHandle.current().pid() % 50) * 4;
     Configuration members = new Configuration();
     for (int i = 0; i < 3; i++) {
       members.addPeer(new PeerId("127.0.0.1", basePort + i));
     }
-    List<Puts> machines = new ArrayList<>();
     for (PeerId peer : members.listPeers()) {
       Path at = directory.resolve("jraft-" + peer.getPort());
       Files.createDirectories(at);
       RaftOptions raft = new RaftOptions();
-      raft.setSync(durable);
-      raft.setSyncMeta(durable);
-      Puts machine = new Puts();
+      raft.setSync(true);
+      raft.setSyncMeta(true);
+      PeerState own = newState.apply(at.resolve("state"));
       NodeOptions options = new NodeOptions();
       options.setRaftOptions(raft);
       options.setInitialConf(members);
-      options.setFsm(machine);
+      options.setFsm(new Puts(own));
       options.setSnapshotIntervalSecs(0);
       options.setLogUri(at.resolve("log").toString());
       options.setRaftMetaUri(at.resolve("meta").toString());
       RaftGroupService service = new RaftGroupService("bench", peer, options);
       service.start();
       services.add(service);
-      machines.add(machine);
+      states.add(own);
     }
     int found = -1;
     while (found < 0) {
@@ -69,7 +68,7 @@ final class SofaJRaftPeer implements Peer {
       }
     }
     leader = services.get(found).getRaftNode();
-    state = machines.get(found).values;
+    state = states.get(found);
   }
 
   @Override
@@ -100,7 +99,7 @@ final class SofaJRaftPeer implements Peer {
         new ReadIndexClosure() {
           @Override
           public void run(Status status, long index, byte[] context) {
-            complete(future, status, state.get(ByteBuffer.wrap(key)));
+            complete(future, status, state.get().apply(key));
           }
         });
     return future;
@@ -115,13 +114,20 @@ final class SofaJRaftPeer implements Peer {
   }
 
   @Override
-  public void close() {
+  public void close() throws InterruptedException {
     services.forEach(RaftGroupService::shutdown);
+    for (RaftGroupService service : services) {
+      service.join();
+    }
+    states.forEach(each -> each.close().run());
   }
 
-  /** Reads come on other threads than puts, so this map is a concurrent one. */
   private static final class Puts extends StateMachineAdapter {
-    final Map<ByteBuffer, byte[]> values = new ConcurrentHashMap<>();
+    private final PeerState state;
+
+    Puts(PeerState state) {
+      this.state = state;
+    }
 
     @Override
     public void onApply(Iterator entries) {
@@ -131,7 +137,7 @@ final class SofaJRaftPeer implements Peer {
         data.get(key);
         byte[] value = new byte[data.remaining()];
         data.get(value);
-        values.put(ByteBuffer.wrap(key), value);
+        state.put().accept(key, value);
         Closure done = entries.done();
         if (done != null) {
           done.run(Status.OK());

@@ -1,9 +1,22 @@
 package io.quorate.consensus.bench;
 
+import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 
 /** A topic with three subscribers. */
-interface TopicPeer extends AutoCloseable {
+public interface TopicPeer extends AutoCloseable {
+  int SUBSCRIBERS = 3;
+
+  /** Starts a product. The system property {@code kafka} names the folder with a broker's jars. */
+  static TopicPeer start(String product, Path directory) throws Exception {
+    return switch (product) {
+      case "quorate" -> new QuorateTopicPeer(directory);
+      case "hazelcast" -> new HazelcastTopicPeer();
+      case "kafka" -> new KafkaPeer(System.getProperty("kafka"), directory);
+      default -> throw new IllegalArgumentException("unknown product " + product);
+    };
+  }
+
   /** Publishes; completes when the product acknowledges it. */
   CompletableFuture<?> publish(byte[] payload);
 
