@@ -6,6 +6,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.channels.NonWritableChannelException;
 import java.nio.file.Path;
+import java.util.Optional;
 import java.util.Set;
 
 /** One real file. */
@@ -21,8 +22,21 @@ final class DirectoryFile implements StorageFile {
   private final FileChannel channel;
   private final Set<FileChannel> open;
 
+  /** Empty if the file is only read. */
+  private final Optional<OpenNames.Name> name;
+
   /** Takes itself out of {@code open} when it is closed. */
   DirectoryFile(String path, Path file, FileChannel channel, Set<FileChannel> open) {
+    this(path, file, channel, open, Optional.empty());
+  }
+
+  DirectoryFile(
+      String path,
+      Path file,
+      FileChannel channel,
+      Set<FileChannel> open,
+      Optional<OpenNames.Name> name) {
+    this.name = name;
     this.path = path;
     this.file = file;
     this.channel = channel;
@@ -100,11 +114,13 @@ final class DirectoryFile implements StorageFile {
     } catch (IOException e) {
       throw DirectoryFailure.changing("force", file, e);
     }
+    name.ifPresent(OpenNames.Name::check);
   }
 
   @Override
   public void close() {
     open.remove(channel);
+    name.ifPresent(OpenNames.Name::close);
     try {
       channel.close();
     } catch (IOException e) {

@@ -24,8 +24,10 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 
 /** Real files. */
@@ -49,9 +51,15 @@ final class DirectoryStorage implements Storage {
   private final Set<FileChannel> channels = Collections.synchronizedSet(new LinkedHashSet<>());
 
   private final Set<DirectoryLock> locks = Collections.synchronizedSet(new LinkedHashSet<>());
+  private final OpenNames names;
   private volatile boolean closed;
 
   DirectoryStorage(Path root) {
+    this(root, System::nanoTime);
+  }
+
+  DirectoryStorage(Path root, LongSupplier nanos) {
+    this.names = new OpenNames(nanos);
     this.root = root.toAbsolutePath().normalize();
     this.posix = this.root.getFileSystem().supportedFileAttributeViews().contains("posix");
     this.ownerOnlyFile = posix ? rights("rw-------") : new FileAttribute<?>[0];
@@ -104,7 +112,10 @@ final class DirectoryStorage implements Storage {
             Problem.LOCKED, "cannot open " + file + ": it is a lock file, and closing it would"
                 + " release the lock");
       }
-      return new DirectoryFile(path, file, opened(FileChannel.open(file, how)), channels);
+      FileChannel channel = opened(FileChannel.open(file, how));
+      return how == READ
+          ? new DirectoryFile(path, file, channel, channels)
+          : writable(path, file, channel);
     } catch (IOException e) {
       throw how == READ
           ? DirectoryFailure.reading("read", file, e)
@@ -116,10 +127,18 @@ final class DirectoryStorage implements Storage {
   public StorageFile create(String path) {
     Path file = resolve(path);
     try {
-      return new DirectoryFile(
-          path, file, opened(FileChannel.open(file, CREATE, ownerOnlyFile)), channels);
+      return writable(path, file, opened(FileChannel.open(file, CREATE, ownerOnlyFile)));
     } catch (IOException e) {
       throw DirectoryFailure.changing("create", file, e);
+    }
+  }
+
+  private StorageFile writable(String path, Path file, FileChannel channel) throws IOException {
+    try {
+      return new DirectoryFile(path, file, channel, channels, Optional.of(names.add(file)));
+    } catch (IOException e) {
+      closeAfter(e, channel);
+      throw e;
     }
   }
 
@@ -168,10 +187,14 @@ final class DirectoryStorage implements Storage {
     if (Files.isDirectory(source) || Files.isDirectory(target)) {
       throw new StorageException("cannot rename " + source + " to " + target + ": a directory");
     }
+    List<OpenNames.Name> moved = names.detach(source);
+    names.detach(target);
     try {
       Files.move(
           source, target, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+      moved.forEach(name -> name.attach(target));
     } catch (IOException e) {
+      moved.forEach(name -> name.attach(source));
       throw DirectoryFailure.changing("rename to " + target, source, e);
     }
   }
@@ -179,6 +202,7 @@ final class DirectoryStorage implements Storage {
   @Override
   public void delete(String path) {
     Path file = resolve(path);
+    names.detach(file);
     try {
       Files.deleteIfExists(file);
     } catch (IOException e) {

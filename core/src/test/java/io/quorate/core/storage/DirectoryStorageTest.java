@@ -17,6 +17,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -181,6 +182,43 @@ class DirectoryStorageTest extends StorageConformance {
       assertThatThrownBy(() -> emptyStorage().lock("lock")).isInstanceOf(StorageException.class);
       type.getMethod("close").invoke(theirs);
       emptyStorage().lock("lock").close();
+    }
+  }
+
+  @Test
+  void a_file_whose_directory_was_moved_or_replaced_cannot_be_forced() throws IOException {
+    AtomicLong nanos = new AtomicLong();
+    Path root = directory.resolve("data");
+    try (Storage storage = new DirectoryStorage(root, nanos::get)) {
+      StorageFile file = storage.create("log.new");
+      storage.rename("log.new", "log");
+      file.force(false);
+
+      Files.move(root, directory.resolve("old"));
+      // Syncs in quick succession share a check.
+      file.force(false);
+      nanos.addAndGet(OpenNames.CHECK_NANOS);
+
+      assertThatThrownBy(() -> file.force(false))
+          .isInstanceOf(StorageException.class)
+          .hasMessageContaining(root.resolve("log") + ": it was deleted, moved or replaced");
+      Files.createDirectory(root);
+      Files.copy(directory.resolve("old/log"), root.resolve("log"));
+      assertThatThrownBy(() -> file.force(false)).isInstanceOf(StorageException.class);
+    }
+  }
+
+  @Test
+  void files_that_the_storage_itself_has_deleted_or_replaced_can_be_forced() {
+    try (Storage storage = emptyStorage()) {
+      StorageFile deleted = storage.create("a");
+      StorageFile replaced = storage.create("b");
+      StorageFile moved = storage.create("c");
+
+      storage.delete("a");
+      storage.rename("c", "b");
+
+      List.of(deleted, replaced, moved).forEach(file -> file.force(false));
     }
   }
 }

@@ -1,0 +1,108 @@
+package io.quorate.core.storage;
+
+import io.quorate.core.storage.StorageException.Problem;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.LongSupplier;
+
+/**
+ * The names of the files that a storage has open for writing. If another program deletes or
+ * replaces such a file, writes and syncs still succeed, but a restart does not find the data.
+ * Thread-safe.
+ */
+final class OpenNames {
+  /** The shortest interval between two checks of a file, so that frequent syncs share one. */
+  static final long CHECK_NANOS = 10_000_000;
+
+  private final LongSupplier nanos;
+  private final Set<Name> open = new LinkedHashSet<>();
+
+  OpenNames(LongSupplier nanos) {
+    this.nanos = nanos;
+  }
+
+  /** Records the name of a file that has just been opened. */
+  Name add(Path path) throws IOException {
+    Name name = new Name(path, keyOf(path));
+    synchronized (this) {
+      open.add(name);
+    }
+    return name;
+  }
+
+  /** Ends the checks of {@code path}, before the storage itself deletes or renames the file. */
+  synchronized List<Name> detach(Path path) {
+    List<Name> detached = open.stream().filter(name -> path.equals(name.path)).toList();
+    detached.forEach(name -> name.path = null);
+    return detached;
+  }
+
+  private synchronized void remove(Name name) {
+    open.remove(name);
+  }
+
+  /** Returns null on file systems without such keys, where only a deletion is detected. */
+  private static Object keyOf(Path path) throws IOException {
+    return Files.readAttributes(path, BasicFileAttributes.class).fileKey();
+  }
+
+  /** The name of one open file. */
+  final class Name {
+    private final Object key;
+
+    /** Null while the name is detached. */
+    private volatile Path path;
+
+    private volatile long checkedNanos = nanos.getAsLong() - CHECK_NANOS;
+
+    private Name(Path path, Object key) {
+      this.path = path;
+      this.key = key;
+    }
+
+    /** Resumes the checks after a rename. */
+    void attach(Path newPath) {
+      path = newPath;
+    }
+
+    /** Throws if the name no longer refers to the open file. */
+    void check() {
+      Path expected = path;
+      long nowNanos = nanos.getAsLong();
+      if (expected == null || nowNanos - checkedNanos < CHECK_NANOS) {
+        return;
+      }
+      if (!isAt(expected) && expected.equals(path)) {
+        throw new StorageException(
+            Problem.MISSING,
+            "cannot force "
+                + expected
+                + ": it was deleted, moved or replaced while in use, so a restart would not find"
+                + " its data; stop a node before you change its directory");
+      }
+      checkedNanos = nowNanos;
+    }
+
+    private boolean isAt(Path expected) {
+      try {
+        return Objects.equals(key, keyOf(expected));
+      } catch (NoSuchFileException e) {
+        return false;
+      } catch (IOException e) {
+        // Other failures, such as changed permissions, are no sign that the data is lost.
+        return true;
+      }
+    }
+
+    void close() {
+      remove(this);
+    }
+  }
+}
