@@ -4,8 +4,11 @@ import io.netty.channel.ChannelHandlerContext;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.NoServiceException;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
@@ -18,7 +21,14 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
   /** Cost of a message besides its payload while the message waits for its handler. */
   private static final int MESSAGE_OVERHEAD_BYTES = 64;
 
+  /** The time in which a peer must answer to keep its node id against a later process. */
+  private static final long PROBE_NANOS = TimeUnit.SECONDS.toNanos(1);
+
   private final Acceptor acceptor;
+
+  /** Connections of later processes with this peer's id, which wait for the result of a probe. */
+  private final List<AcceptedConnection> rivals = new ArrayList<>();
+
   private final InFlightRequests inFlight;
   private final AtomicLong undeliveredBytes = new AtomicLong();
   private volatile boolean pausedByHandlers;
@@ -32,7 +42,8 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
   interface Acceptor {
     /**
      * A peer wants to come in. Returns what speaks against it, or an empty string; then {@code
-     * proceed} is run on the connection's loop once no older connection of the peer is left.
+     * proceed} is run on the connection's loop once no older connection of the peer is left. If an
+     * earlier process of the peer is connected, {@link AcceptedConnection#defendAgainst} decides.
      */
     String admit(AcceptedConnection connection, Hello hello, Runnable proceed);
 
@@ -74,12 +85,7 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
         introduce();
         return;
       }
-      problem = problem.isEmpty() ? acceptor.admit(this, hello, this::introduce) : problem;
-      if (!problem.isEmpty()) {
-        writer().magic();
-        writer().control(Frame.REFUSED, problem.getBytes(StandardCharsets.UTF_8));
-        closeAfterFlush(CloseReason.HANDSHAKE_REFUSED, problem);
-      }
+      admitUnless(problem);
     } else if (kind == Frame.READY && introduced && !hello.isVisit()) {
       if (payload.length != Long.BYTES || Frame.longAt(payload, 0) != nonce) {
         throw new FrameException(CloseReason.MALFORMED_FRAME, "READY with a wrong nonce");
@@ -89,6 +95,19 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
     } else {
       throw new FrameException(
           CloseReason.UNEXPECTED_FRAME, "frame of kind " + kind + " during the handshake");
+    }
+  }
+
+  /** Refuses the peer if there is a {@code known} problem, or if the acceptor finds one. */
+  private void admitUnless(String known) {
+    if (isEnding()) {
+      return;
+    }
+    String problem = known.isEmpty() ? acceptor.admit(this, hello, this::introduce) : known;
+    if (!problem.isEmpty()) {
+      writer().magic();
+      writer().control(Frame.REFUSED, problem.getBytes(StandardCharsets.UTF_8));
+      closeAfterFlush(CloseReason.HANDSHAKE_REFUSED, problem);
     }
   }
 
@@ -329,6 +348,66 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
         });
   }
 
+  /**
+   * Refuses {@code rival}, a later process with the same node id, if this peer is still alive.
+   * Otherwise closes this connection, and lets the rival apply again. Any thread.
+   */
+  void defendAgainst(AcceptedConnection rival) {
+    onLoop(
+        () -> {
+          rivals.add(rival);
+          if (isEnding()) {
+            answerRivals("");
+          } else if (!isEstablished()) {
+            closeForRivals();
+          } else if (rivals.size() == 1) {
+            probe(rival);
+          }
+        });
+  }
+
+  private void probe(AcceptedConnection rival) {
+    long lastReadNanos = readNanos();
+    context()
+        .executor()
+        .schedule(
+            () -> {
+              if (!rivals.contains(rival)) {
+                return;
+              }
+              // The PONG may be queued behind other frames.
+              if (readNanos() != lastReadNanos || pausedByChoice()) {
+                pong();
+              } else {
+                closeForRivals();
+              }
+            },
+            Math.min(PROBE_NANOS, shared.timeouts().handshake().toNanos() / 2),
+            TimeUnit.NANOSECONDS);
+    writer().ping();
+  }
+
+  private void closeForRivals() {
+    close(CloseReason.REPLACED, hello.node() + " has restarted");
+  }
+
+  @Override
+  void pong() {
+    if (!rivals.isEmpty()) {
+      answerRivals(
+          "another process is connected as "
+              + hello.node()
+              + " from "
+              + host()
+              + "; give each process its own node id");
+    }
+  }
+
+  private void answerRivals(String problem) {
+    rivals.forEach(rival -> rival.onLoop(() -> rival.admitUnless(problem)));
+    rivals.clear();
+  }
+
   /** Closes it and then runs {@code proceed} on the loop of {@code newer}; any thread. */
   void replaceBy(AcceptedConnection newer, Runnable proceed) {
     onLoop(
@@ -373,12 +452,14 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
     shared.metrics().closed(reason).increment();
     shared.warnings().connectionEnded(reason, peerName(), detail);
     acceptor.ended(this);
+    answerRivals("");
   }
 
   private String peerName() {
-    if (isEstablished()) {
-      return hello.node().value();
-    }
+    return isEstablished() ? hello.node().value() : host();
+  }
+
+  private String host() {
     return context().channel().remoteAddress() instanceof java.net.InetSocketAddress address
         ? address.getAddress().getHostAddress()
         : "unknown";

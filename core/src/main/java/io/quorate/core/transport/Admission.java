@@ -8,6 +8,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.function.IntSupplier;
 
 /**
  * Closes connections at once that are over a limit, before they cost more than a descriptor. Sits
@@ -20,10 +21,14 @@ final class Admission extends ChannelInboundHandlerAdapter {
   private final TransportLimits limits;
   private final TransportMetrics metrics;
   private final Warnings warnings;
+  private final IntSupplier reserved;
   private final Map<InetAddress, Integer> unproven = new HashMap<>();
   private int open;
 
-  Admission(TransportLimits limits, TransportMetrics metrics, Warnings warnings) {
+  /** {@code reserved} returns the number of peers that may connect beyond the limit. */
+  Admission(
+      TransportLimits limits, TransportMetrics metrics, Warnings warnings, IntSupplier reserved) {
+    this.reserved = reserved;
     this.limits = limits;
     this.metrics = metrics;
     this.warnings = warnings;
@@ -65,7 +70,8 @@ final class Admission extends ChannelInboundHandlerAdapter {
 
   /** Counts the connection in; or returns the name of the limit that speaks against it. */
   private synchronized String admit(InetAddress host) {
-    if (open >= limits.maxConnections()) {
+    // Only the handshake shows whether a connection is reserved, so there is room for some more.
+    if (open >= limits.maxConnections() + reserved.getAsInt() + limits.maxHandshakesPerAddress()) {
       return "maxConnections";
     }
     int fromHost = unproven.getOrDefault(host, 0);

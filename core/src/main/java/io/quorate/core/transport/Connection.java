@@ -81,6 +81,9 @@ abstract class Connection extends ChannelInboundHandlerAdapter {
   /** Counts a period, three of which fit the idle timeout; may clean up. */
   abstract void period();
 
+  /** Called when the peer has answered a PING. */
+  void pong() {}
+
   final FrameWriter writer() {
     return writer;
   }
@@ -269,6 +272,7 @@ abstract class Connection extends ChannelInboundHandlerAdapter {
       writer.pong();
       control();
     } else if (kind == Frame.PONG) {
+      pong();
       control();
     } else {
       frame(decoder);
@@ -355,7 +359,7 @@ abstract class Connection extends ChannelInboundHandlerAdapter {
   /**
    * Returns whether it is by this node's choice that nothing is read, not for want of room to send.
    */
-  private boolean pausedByChoice() {
+  final boolean pausedByChoice() {
     return (paused & ~PAUSED_BY_WRITES) != 0;
   }
 

@@ -17,6 +17,7 @@ import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -55,6 +56,9 @@ final class TcpTransport implements Transport, Carrier, Link.Dialer, AcceptedCon
 
   /** The one accepted connection of each peer that has introduced itself. */
   private final SortedMap<NodeId, AcceptedConnection> accepted = new TreeMap<>();
+
+  /** The peers that may connect beyond the limit. Only looked up. */
+  private final Set<NodeId> reserved = ConcurrentHashMap.newKeySet();
 
   private final Channel server;
   private final Address address;
@@ -277,7 +281,13 @@ final class TcpTransport implements Transport, Carrier, Link.Dialer, AcceptedCon
   }
 
   @Override
+  public void reserveConnection(NodeId peer) {
+    reserved.add(peer);
+  }
+
+  @Override
   public synchronized void removePeer(NodeId peer) {
+    reserved.remove(peer);
     Link link = links.remove(peer);
     if (link != null) {
       link.close("peer " + peer + " was removed", () -> {});
@@ -454,7 +464,7 @@ final class TcpTransport implements Transport, Carrier, Link.Dialer, AcceptedCon
             .channel(loops.kind().serverSocket())
             .option(ChannelOption.SO_BACKLOG, BACKLOG)
             .option(ChannelOption.SO_REUSEADDR, true)
-            .handler(new Admission(limits, shared.metrics(), shared.warnings()))
+            .handler(new Admission(limits, shared.metrics(), shared.warnings(), reserved::size))
             .childOption(ChannelOption.TCP_NODELAY, true)
             .childOption(ChannelOption.SO_KEEPALIVE, true)
             .childOption(
@@ -489,6 +499,15 @@ final class TcpTransport implements Transport, Carrier, Link.Dialer, AcceptedCon
       former = accepted.get(hello.node());
       if (former != null && former.hello().incarnation() > hello.incarnation()) {
         return "a newer incarnation of " + hello.node() + " is connected";
+      }
+      int limit = shared.limits().maxConnections();
+      if (former == null && accepted.size() >= limit && !reserved.contains(hello.node())) {
+        shared.metrics().refusedConnections.increment();
+        return self() + " has reached its limit of " + limit + " connections (maxConnections)";
+      }
+      if (former != null && former.hello().incarnation() < hello.incarnation()) {
+        former.defendAgainst(connection);
+        return "";
       }
       accepted.put(hello.node(), connection);
     }

@@ -60,6 +60,13 @@ public interface Transport {
     return address();
   }
 
+  /**
+   * Accepts the connection of {@code peer} even if other nodes have used up {@link
+   * TransportLimits#maxConnections}. Components call this for their members, so that clients cannot
+   * lock out a member that restarts. Idempotent; lasts until {@link #removePeer}.
+   */
+  default void reserveConnection(NodeId peer) {}
+
   /** Forgets {@code peer}: closes connections to it; pending requests to it fail. */
   void removePeer(NodeId peer);
 

@@ -13,7 +13,8 @@ package io.quorate.core.transport;
  *     refused
  * @param maxRequestBytesInFlight payloads of requests on one connection that this node has taken
  *     and not answered; what is more is refused; at least {@code maxPayloadBytes}
- * @param maxConnections connections accepted at a time; more are closed at once
+ * @param maxConnections nodes that may be connected to this one at a time; more are refused,
+ *     except for those with a {@linkplain Transport#reserveConnection reserved connection}
  * @param maxHandshakesPerAddress accepted connections from one IP address that have not proven who
  *     they are; more are closed at once
  */

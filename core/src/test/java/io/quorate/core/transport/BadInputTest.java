@@ -386,6 +386,34 @@ class BadInputTest {
   }
 
   @Test
+  void item_14_a_second_process_with_the_id_of_a_live_peer_is_refused() throws IOException {
+    restart(options().withTimeouts(timeouts().withHandshake(LONG)));
+    assertGoodPeerServed();
+
+    assertRefusedHello(
+        Wire.hello("test", "good", Long.MAX_VALUE, 7, 0), "another process is connected as good");
+
+    assertThat(closed(CloseReason.REPLACED)).isZero();
+  }
+
+  @Test
+  void item_14_a_later_process_takes_the_place_of_a_silent_one() throws IOException {
+    restart(options().withTimeouts(timeouts().withHandshake(LONG)));
+    try (RawPeer silent = RawPeer.established(address(), "x");
+        RawPeer later = RawPeer.connect(address())) {
+      silent.send(Wire.request(1, 0, 1_000_000_000_000L, bytes("echo:1")));
+      assertAnswer(silent.read(Frame.RESPONSE), 1);
+
+      later.send(Wire.MAGIC, Wire.hello("test", "x", Long.MAX_VALUE, 7, 0));
+      later.send(Wire.ready(later.readHelloNonce()), Wire.service(0, "svc"));
+
+      later.send(Wire.request(1, 0, 1_000_000_000_000L, bytes("echo:1")));
+      assertAnswer(later.read(Frame.RESPONSE), 1);
+    }
+    awaitClosed(CloseReason.REPLACED, 1);
+  }
+
+  @Test
   void item_18_services_whose_names_have_one_hash_code_are_found() throws IOException {
     try (RawPeer peer = RawPeer.established(address(), "x")) {
       int count = Services.MAX_SERVICES - 1;

@@ -493,6 +493,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     core = recovered;
     calmUntilNanos = nowNanos();
     sender.begin(core.member().birth());
+    reserveConnections();
     contacts.heard(core.member().id(), core.member().birth(), nowNanos());
     log.info(
         "raft started group={} term={} lastIndex={}",
@@ -510,6 +511,10 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
       started.completeExceptionally(applier.failure());
     }
     awake();
+  }
+
+  private void reserveConnections() {
+    core.log().configuration().members().forEach(environment().transport()::reserveConnection);
   }
 
   @Override
@@ -676,6 +681,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     } else if (effect instanceof Effect.Became e) {
       became(e);
     } else if (effect instanceof Effect.Reconfigured e) {
+      reserveConnections();
       log.info(
           "raft members changed group={} index={} members={}",
           group.name(),
