@@ -221,6 +221,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
 
   /** The table has gone over to another placement. */
   private void replan() {
+    topology().state().nodes().forEach(environment.transport()::reserveConnection);
     coordinator.replan(topology().epoch(), environment.clock().monotonicNanos());
     settle();
   }
