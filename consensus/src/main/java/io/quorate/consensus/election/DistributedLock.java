@@ -77,6 +77,8 @@ public final class DistributedLock {
   /**
    * Takes the lock when it is free and all earlier requests have had it; empty if that takes longer
    * than {@code patience}. Requests of processes that have died or stopped waiting are passed over.
+   * If the store does not answer when the patience ends, fails with the reason within the time-out
+   * of a read.
    */
   public CompletableFuture<Optional<Held>> acquire(Duration patience) {
     Claim<Optional<Held>> claim = new Claim<>(store.environment());

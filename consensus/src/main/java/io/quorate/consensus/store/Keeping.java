@@ -30,6 +30,9 @@ final class Keeping implements Kept, Releasable {
    */
   private static final long TOKENS_PER_LOG_ID = 10_000;
 
+  /** Faster answers never count as late: another attempt would hardly be faster. */
+  private static final long LATE_NANOS = 1_000_000_000;
+
   private static final int SPARE_PART = 10;
   private static final int RENEWALS_PER_TTL = 3;
   private static final int ATTEMPTS_PER_TTL = 20;
@@ -108,8 +111,13 @@ final class Keeping implements Kept, Releasable {
               Keeping kept =
                   new Keeping(
                       access, command.changes(), result.version(), command.logId(), givenNanos);
+              kept.begin(givenNanos);
+              if (!command.conditions().isEmpty() && kept.isTooLate(givenNanos)) {
+                kept.close();
+                throw new RefusedException("the answer of the store came too late for a renewal");
+              }
               return CompletableFuture.completedFuture(
-                  new Taking.Attempt<>(Optional.of(kept.begin()), result.version()));
+                  new Taking.Attempt<>(Optional.of(kept), result.version()));
             });
   }
 
@@ -129,14 +137,18 @@ final class Keeping implements Kept, Releasable {
                             command.conditions(), command.changes(), List.of(), logId)));
   }
 
-  private Keeping begin() {
+  /** Returns whether a new value has been delayed for so long that it would be lost at once. */
+  private boolean isTooLate(long givenNanos) {
+    return nowNanos() - givenNanos > Math.max(LATE_NANOS, ttlNanos - ttlNanos / RENEWALS_PER_TTL);
+  }
+
+  private void begin(long givenNanos) {
     access.kept().add(this);
     onLoop(
         () -> {
-          goOn(ttlNanos / RENEWALS_PER_TTL);
+          renewLater(givenNanos);
           checkTime();
         });
-    return this;
   }
 
   @Override
@@ -311,6 +323,10 @@ final class Keeping implements Kept, Releasable {
       return;
     }
     keptUntilNanos = keptUntil(givenNanos);
+    renewLater(givenNanos);
+  }
+
+  private void renewLater(long givenNanos) {
     // Counted from the request, since the answer may have taken a good part of the time to live.
     long sinceNanos = nowNanos() - givenNanos;
     goOn(Math.max(ttlNanos / ATTEMPTS_PER_TTL, ttlNanos / RENEWALS_PER_TTL - sinceNanos));

@@ -1,11 +1,13 @@
 package io.quorate.consensus.store;
 
+import io.quorate.consensus.replica.Awaited;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 
 /**
  * If all conditions hold, then the first changes, else the second; all at one index.
@@ -15,9 +17,11 @@ import java.util.List;
  * @param evenIfFull see {@link Transaction#evenIfFull}
  */
 record StoreCommand(
-    List<Condition> conditions, List<Change> changes, List<Change> otherwise, long logId, boolean evenIfFull) {
+    List<Condition> conditions, List<Change> changes, List<Change> otherwise, long logId, boolean evenIfFull)
+    implements Awaited {
   static final long ANY_LOG = -1;
 
+  private static final long OUTAGE_MILLIS = 60_000;
   private static final int VERSION = 1;
   private static final int PUT = 0;
   private static final int PUT_FOR_A_TIME = 1;
@@ -94,6 +98,21 @@ record StoreCommand(
     }
     return otherwise.stream().allMatch(change -> change.value() == null)
         && changes.stream().allMatch(change -> change.value() == null || renews(change));
+  }
+
+  /**
+   * The command that takes a lock is awaited while the lock may exist: without the result, the lock
+   * could be neither used nor released. Log time stands still in an outage, hence the extra minute.
+   */
+  @Override
+  public long extraNanos() {
+    boolean takes =
+        logId != ANY_LOG
+            && !conditions.isEmpty()
+            && conditions.get(0).kind() == Condition.Kind.ABSENT
+            && !changes.isEmpty()
+            && changes.get(0).ttlMillis() != 0;
+    return takes ? TimeUnit.MILLISECONDS.toNanos(changes.get(0).ttlMillis() + OUTAGE_MILLIS) : 0;
   }
 
   private boolean renews(Change change) {

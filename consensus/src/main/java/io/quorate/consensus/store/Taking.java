@@ -1,10 +1,13 @@
 package io.quorate.consensus.store;
 
+import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.Claim;
 import io.quorate.consensus.replica.Ends;
 import io.quorate.consensus.time.Spans;
 import io.quorate.core.EventLoop;
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.Failures;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -25,6 +28,11 @@ final class Taking<T extends Registration> implements Access.PageReader {
 
   /** The interval at which competing callers request a turn again. */
   private static final long COMPETE_NANOS = 1_000_000_000;
+
+  /** The interval at which the store is checked while an answer is overdue. */
+  private static final long CHECK_NANOS = 1_000_000_000;
+
+  private static final int MAX_CHECKS = 10;
 
   private final Access access;
   private final EventLoop loop;
@@ -53,6 +61,9 @@ final class Taking<T extends Registration> implements Access.PageReader {
 
   /** The failure of the last attempt, or null. */
   private Throwable failure;
+
+  /** The checks that the store has answered since the end of the caller's patience. */
+  private int checks;
 
   private boolean ended;
 
@@ -95,9 +106,8 @@ final class Taking<T extends Registration> implements Access.PageReader {
     claim.whenAbandoned(() -> onLoop(this::giveUp));
     onLoop(
         () -> {
-          if (turn.patient()) {
-            deadline = later(deadlineNanos - nowNanos(), this::patienceEnded);
-          }
+          long waitNanos = turn.patient() ? deadlineNanos - nowNanos() : CHECK_NANOS;
+          deadline = later(waitNanos, this::checkStore);
           ask();
         });
     return claim;
@@ -237,10 +247,33 @@ final class Taking<T extends Registration> implements Access.PageReader {
     }
   }
 
-  private void patienceEnded() {
-    // An attempt in progress may still succeed.
-    if (!trying) {
+  /** Tests the store, since a silent line looks the same during an outage as behind a holder. */
+  private void checkStore() {
+    if (!ended) {
+      access
+          .get(turn.resource().bytes(), Read.LINEARIZABLE, found -> true)
+          .whenComplete((answered, error) -> onLoop(() -> checked(error)));
+    }
+  }
+
+  private void checked(Throwable error) {
+    if (ended) {
+      return;
+    }
+    if (error != null) {
+      failure = Failures.cause(error);
       giveUp();
+    } else if (++checks > MAX_CHECKS) {
+      failure = new IndeterminateException("the store answers reads, but not this request");
+      giveUp();
+    } else if (turn.patient() && !trying && failure == null && leaderlessNanos == 0) {
+      giveUp();
+    } else {
+      deadline = later(CHECK_NANOS, this::checkStore);
+      if (turn.patient()) {
+        // The caller may not have been in the line, so the resource may be free.
+        attempt();
+      }
     }
   }
 

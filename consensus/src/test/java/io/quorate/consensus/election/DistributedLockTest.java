@@ -1,11 +1,14 @@
 package io.quorate.consensus.election;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
@@ -18,6 +21,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class DistributedLockTest {
   private static final List<NodeId> IDS = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
@@ -203,6 +209,57 @@ class DistributedLockTest {
 
     assertThat(simulation.await(next, LIMIT)).isPresent();
     assertThat(simulation.nowNanos() - freedNanos).isLessThan(Duration.ofMillis(200).toNanos());
+  }
+
+  @ParameterizedTest
+  @CsvSource({"300, 600", "300, 1", "10, 600"})
+  void a_lost_answer_does_not_block_the_lock(int ttlSeconds, int patienceSeconds) {
+    int leader = leader();
+    int caller = (leader + 1) % 3;
+    take(caller, LIMIT).close();
+    simulation.run(Duration.ofSeconds(1));
+    long index = status(leader).lastIndex();
+    CompletableFuture<Optional<DistributedLock.Held>> first =
+        lock(caller, Duration.ofSeconds(ttlSeconds)).acquire(Duration.ofSeconds(patienceSeconds));
+    simulation.runUntil(() -> status(leader).lastIndex() > index, LIMIT);
+
+    simulation.network().isolate(IDS.get(caller));
+    simulation.run(Duration.ofSeconds(20));
+    assertThat(first.isCompletedExceptionally()).isEqualTo(patienceSeconds == 1);
+    simulation.network().heal();
+
+    if (patienceSeconds == 1) {
+      assertThat(simulation.await(lock(leader, LIMIT).acquire(LIMIT), LIMIT)).isPresent();
+    } else {
+      DistributedLock.Held held = simulation.await(first, LIMIT).orElseThrow();
+      simulation.run(Duration.ofSeconds(ttlSeconds));
+      assertThat(held.isHeld()).isTrue();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 5})
+  void a_short_wait_during_an_outage_fails_with_the_reason(int outageSeconds) {
+    int caller = (leader() + 1) % 3;
+    simulation.network().isolate(IDS.get(caller));
+    simulation.run(Duration.ofSeconds(outageSeconds));
+
+    CompletableFuture<?> result = lock(caller, LIMIT).acquire(Duration.ofMillis(200));
+    simulation.run(Duration.ofSeconds(6));
+
+    assertThatThrownBy(() -> result.getNow(null))
+        .hasCauseInstanceOf(RefusedException.class)
+        .hasMessageContaining("no leader");
+  }
+
+  private int leader() {
+    simulation.await(nodes.get(0).service().ready(), LIMIT);
+    simulation.run(Duration.ofSeconds(1));
+    return IDS.indexOf(status(0).leader().orElseThrow());
+  }
+
+  private RaftStatus status(int node) {
+    return nodes.get(node).service().node().status();
   }
 
   private DistributedLock.Held take(int node, Duration ttl) {

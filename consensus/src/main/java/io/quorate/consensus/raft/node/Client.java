@@ -3,6 +3,7 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.core.Proposal;
+import io.quorate.consensus.replica.Awaited;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.MemoryBudget;
@@ -45,6 +46,10 @@ public final class Client<C, R> {
   private static final long MAX_PAUSE_NANOS = 500_000_000;
 
   private static final int MAX_USUAL_BYTES = 4 << 10;
+
+  /** Replicas keep the results of all commands after an unanswered one, so the wait is limited. */
+  private static final int MAX_AFTER_EXTENDED = 10_000;
+
   static final int MAX_BATCH_BYTES = 512 << 10;
 
   private final Routes<R> routes;
@@ -174,6 +179,9 @@ public final class Client<C, R> {
     }
     long deadlineNanos = routes.nowNanos() + Math.min(timeoutNanos, withinNanos);
     Operation<R> operation = new Operation<>(this, bytes, deadlineNanos, answer);
+    if (command instanceof Awaited awaited) {
+      operation.extraNanos = awaited.extraNanos();
+    }
     Operation<R> before;
     do {
       before = arrived.get();
@@ -297,13 +305,29 @@ public final class Client<C, R> {
   /** Removes the operations whose time is up from the window. */
   private List<Operation<R>> takeLate(long nowNanos) {
     List<Operation<R>> late = new ArrayList<>();
-    while (!window.isEmpty() && nowNanos - window.peekFirst().deadlineNanos > 0) {
+    while (!window.isEmpty() && isLate(window.peekFirst(), nowNanos)) {
       late.add(window.pollFirst());
     }
-    if (shortened) {
-      window.removeIf(each -> nowNanos - each.deadlineNanos > 0 && late.add(each));
+    if (shortened || !window.isEmpty() && window.peekFirst().extended) {
+      window.removeIf(each -> isLate(each, nowNanos) && late.add(each));
     }
     return late;
+  }
+
+  /** Returns whether the time of {@code operation} is up; extends it first if that is allowed. */
+  private boolean isLate(Operation<R> operation, long nowNanos) {
+    boolean due = nowNanos - operation.deadlineNanos > 0;
+    if (due && operation.extraNanos > 0) {
+      operation.deadlineNanos = nowNanos + operation.extraNanos;
+      operation.extraNanos = 0;
+      operation.extended = true;
+      due = false;
+    }
+    return due
+        || operation.extended
+            && (operation.isDone()
+                || !operation.mayHaveBegun()
+                || nextSequence - operation.sequence > MAX_AFTER_EXTENDED);
   }
 
   /** The reason why {@code late} has not been accepted until now. */

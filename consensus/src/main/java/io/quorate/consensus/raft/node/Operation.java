@@ -1,5 +1,6 @@
 package io.quorate.consensus.raft.node;
 
+import io.quorate.consensus.replica.Awaited;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
@@ -14,7 +15,7 @@ public final class Operation<R> implements Completion<R> {
       AtomicIntegerFieldUpdater.newUpdater(Operation.class, "done");
 
   final byte[] command;
-  final long deadlineNanos;
+  long deadlineNanos;
   private final Client<?, R> client;
   private final Answer<? super R> answer;
 
@@ -23,6 +24,12 @@ public final class Operation<R> implements Completion<R> {
 
   /** The previous operation, while both wait in the queue. */
   Operation<R> previous;
+
+  /** The time by which the deadline may be extended, see {@link Awaited}; 0 once it has been. */
+  long extraNanos;
+
+  /** True if the deadline has been extended. */
+  boolean extended;
 
   long session;
   long sequence;

@@ -1,0 +1,10 @@
+package io.quorate.consensus.replica;
+
+/**
+ * A command whose result may be needed even after the usual time-out, for example to release a lock
+ * that the command has acquired.
+ */
+public interface Awaited {
+  /** The additional time to wait for the result if the command may be in the log; 0 for none. */
+  long extraNanos();
+}
