@@ -42,7 +42,13 @@ final class StoreMember {
   private final Map<CompletableFuture<byte[]>, NodeId> passedOn = new LinkedHashMap<>();
 
   private final Set<ParkedWatch> watches = new LinkedHashSet<>();
+
+  /** The watchers in this process. */
+  private final Set<Access.PageReader> readers = Collections.synchronizedSet(new LinkedHashSet<>());
+
+  private boolean askingWhy;
   private Set<NodeId> voters = Set.of();
+  private long knownLogId;
   private boolean ticking;
 
   StoreMember(
@@ -71,8 +77,13 @@ final class StoreMember {
     List.copyOf(passedOn.entrySet()).stream()
         .filter(entry -> !status.leader().equals(Optional.of(entry.getValue())))
         .forEach(entry -> entry.getKey().cancel(false));
-    if (status.leader().isEmpty()) {
+    if (isCutOff()) {
       List.copyOf(watches).forEach(ParkedWatch::refuse);
+      askWhyCutOff();
+    }
+    if (knownLogId != status.logId()) {
+      knownLogId = status.logId();
+      List.copyOf(watches).forEach(watch -> watch.look(false));
     }
     if (!voters.equals(status.configuration().voters())) {
       voters = status.configuration().voters();
@@ -264,8 +275,8 @@ final class StoreMember {
         return;
       }
       RecentChanges recent = replica.recent();
-      // A replica without commands belongs to its leader's log. The first index fits every log.
-      long log = replica.index() > 0 ? replica.logId() : logId();
+      // The leader's term names a new log before this replica has applied any command of it.
+      long log = logId();
       boolean otherLog = knownLog >= 0 && fromIndex > 1 && knownLog != log;
       // The caller knows no changes of the present log, so a gap is reported.
       Question.Changes changes = recent.after(otherLog ? 0 : fromIndex, filter, replica.index());

@@ -3,6 +3,7 @@ package io.quorate.consensus.store;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.election.DistributedLock;
+import io.quorate.consensus.raft.Configuration;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
@@ -99,6 +100,19 @@ class RestoredClusterTest {
 
     assertThat(told.get(0)).isInstanceOf(StoreEvent.Gap.class);
     assertThat(told).last().isEqualTo(new StoreEvent.Put<>("price", "new", version));
+  }
+
+  @Test
+  void a_watcher_outside_hears_of_a_gap_as_soon_as_the_log_has_diverged() {
+    List<StoreEvent<String, String>> told = new ArrayList<>();
+    await(server.service().put("other", "1"));
+    await(guest.watch(WatchOptions.key("price"), told::add).begun());
+    simulation.run(Duration.ofSeconds(1));
+
+    await(server.service().node().unsafeForceMembers(Configuration.of(List.of(MEMBER), List.of())));
+    simulation.run(Duration.ofSeconds(2));
+
+    assertThat(told).singleElement().isInstanceOf(StoreEvent.Gap.class);
   }
 
   @Test
