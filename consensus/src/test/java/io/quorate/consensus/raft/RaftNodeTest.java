@@ -93,10 +93,11 @@ class RaftNodeTest {
       cluster.simulation.run(Duration.ofSeconds(2));
 
       assertThat(figure(node, "raft_leads")).isEqualTo(1);
+      assertThat(figure(node, "raft_elections_won")).isEqualTo(1);
       node.service().raft().close();
       cluster.simulation.run(Duration.ofSeconds(2));
       assertThat(((MetricsRegistry) node.environment().metrics()).readings())
-          .noneMatch(reading -> reading.toString().contains("raft_leader_known"));
+          .noneMatch(reading -> reading.toString().matches(".*raft_.*group.*counter.*"));
     }
   }
 

@@ -46,7 +46,7 @@ public final class Commands<C, R> {
   private final Codec<R> results;
   private final boolean own;
   private final Sessions<R> sessions;
-  private final Metrics.Counter failures;
+  private final Metrics metrics;
 
   /** Exceptions already logged with a stack trace; one for each origin is enough. */
   private final Set<String> traced = new HashSet<>();
@@ -60,9 +60,7 @@ public final class Commands<C, R> {
     this.results = group.results();
     this.own = group.isOwn();
     this.sessions = new Sessions<>(sessionTimeoutMillis);
-    metrics.describe(
-        "raft_failed_commands", "Commands for which the state machine threw an exception.");
-    this.failures = metrics.counter("raft_failed_commands", "group", group.name());
+    this.metrics = metrics;
   }
 
   String group() {
@@ -162,7 +160,7 @@ public final class Commands<C, R> {
   }
 
   private Sessions.Failure failed(long index, RuntimeException cause) {
-    failures.increment();
+    metrics.counter(RaftMeters.FAILED_COMMANDS, "group", group).increment();
     boolean first = traced.size() < MAX_TRACES && traced.add(place(cause));
     log.warn(
         "command failed and is skipped on every node group={} index={} reason={}",

@@ -9,8 +9,10 @@ import java.util.function.LongSupplier;
 
 /** The metrics of one group. */
 public final class RaftMeters {
-  private final Metrics.Counter committed;
-  private final Metrics.Counter elections;
+  static final String FAILED_COMMANDS = "raft_failed_commands";
+
+  private Metrics.Counter committed = amount -> {};
+  private Metrics.Counter elections = amount -> {};
   private volatile long commitIndex;
   private volatile long appliedIndex;
   private volatile long lastIndex;
@@ -21,19 +23,19 @@ public final class RaftMeters {
 
   private final Metrics metrics;
   private final String group;
-  private final List<String> gauges = new ArrayList<>();
+  private final List<String> names = new ArrayList<>();
 
   RaftMeters(Metrics metrics, String group) {
     this.metrics = metrics;
     this.group = group;
-    metrics.describe("raft_committed_entries", "Log entries that this node knows to be committed.");
-    committed = metrics.counter("raft_committed_entries", "group", group);
-    metrics.describe("raft_elections_won", "Times this node became leader.");
-    elections = metrics.counter("raft_elections_won", "group", group);
   }
 
   /** Registers the metrics, after an earlier group of the same name has ended. */
   void open() {
+    committed =
+        counter("raft_committed_entries", "Log entries that this node knows to be committed.");
+    elections = counter("raft_elections_won", "Times this node became leader.");
+    counter(FAILED_COMMANDS, "Commands for which the state machine threw an exception.");
     gauge("raft_leader_known", "1 while this node knows the leader.", () -> leaderKnown ? 1 : 0);
     gauge("raft_leads", "1 while this node is the leader.", () -> leads ? 1 : 0);
     gauge("raft_term", "Current term of this node.", () -> term);
@@ -50,12 +52,18 @@ public final class RaftMeters {
   private void gauge(String name, String help, LongSupplier value) {
     metrics.describe(name, help);
     metrics.gauge(name, value, "group", group);
-    gauges.add(name);
+    names.add(name);
+  }
+
+  private Metrics.Counter counter(String name, String help) {
+    metrics.describe(name, help);
+    names.add(name);
+    return metrics.counter(name, "group", group);
   }
 
   /** Removes the metrics after an orderly end, so that the last values trigger no alarm. */
   void close() {
-    gauges.forEach(name -> metrics.remove(name, "group", group));
+    names.forEach(name -> metrics.remove(name, "group", group));
   }
 
   /**
