@@ -68,7 +68,7 @@ public final class Questions {
   /** Passes a question to the state machine of {@code driver}, and sends the answer. */
   static <C, R> void answer(RaftDriver<C, R> driver, Request request, ByteReader in) {
     Read mode = readMode(in);
-    if (mode instanceof Read.AtLeast && driver.isOutside()) {
+    if (driver.isOutside()) {
       // The state of this node does not advance, so the client has to find a member.
       request.refuse(driver.whyNoLeader());
       return;
