@@ -109,6 +109,9 @@ interface Access extends AutoCloseable {
 
     void change(Happening change);
 
+    /** Reports that no more changes arrive. Called on any thread, and must not block. */
+    default void failed(Throwable reason) {}
+
     /**
      * Processes all changes of a page, until {@code closed}; {@code gap} is 0 if no change is
      * missing.

@@ -95,9 +95,15 @@ final class LocalAccess implements Access {
 
   @Override
   public Registration watch(long fromIndex, KeyFilter filter, PageReader reader) {
-    return new LocalWatch(
-            machine.recent(), fromIndex, filter, reader, environment().callbackExecutor())
-        .begin();
+    Registration reporting = member.reportFailure(reader);
+    LocalWatch watch =
+        new LocalWatch(
+                machine.recent(), fromIndex, filter, reader, environment().callbackExecutor())
+            .begin();
+    return () -> {
+      reporting.close();
+      watch.close();
+    };
   }
 
   @Override

@@ -129,7 +129,9 @@ final class RemoteWatch implements Registration {
         .thenAccept(this::polled)
         .whenComplete(
             (done, error) -> {
-              if (error != null && !Ends.isFinal(error)) {
+              if (error != null && Ends.isFinal(error)) {
+                reader.failed(Failures.cause(error));
+              } else if (error != null) {
                 later();
               }
             });

@@ -4,11 +4,15 @@ import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
+import io.quorate.consensus.replica.Ends;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
+import io.quorate.core.Registration;
+import io.quorate.core.callback.Failures;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.transport.Request;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -89,6 +93,43 @@ final class StoreMember {
       voters = status.configuration().voters();
       // An answer makes the clients query the members, before those that they know are gone.
       List.copyOf(watches).forEach(watch -> watch.look(true));
+    }
+  }
+
+  /**
+   * Reports to {@code reader} when this node has stopped or was removed, until the result is
+   * closed. Thread-safe.
+   */
+  Registration reportFailure(Access.PageReader reader) {
+    readers.add(reader);
+    onLoop(this::askWhyCutOff);
+    return () -> readers.remove(reader);
+  }
+
+  private boolean isCutOff() {
+    return node.status().leader().isEmpty() || node.failure().isPresent();
+  }
+
+  /** Reads until there is a leader, since a failed read tells an election from an end. */
+  private void askWhyCutOff() {
+    if (askingWhy || readers.isEmpty() || !isCutOff()) {
+      return;
+    }
+    askingWhy = true;
+    node.read(replica -> true, Read.LINEARIZABLE)
+        .whenComplete((answered, error) -> onLoop(() -> learnedWhy(error)));
+  }
+
+  private void learnedWhy(Throwable error) {
+    askingWhy = false;
+    if (error != null && Ends.isHopeless(error) && isCutOff()) {
+      List<Access.PageReader> affected;
+      synchronized (readers) {
+        affected = List.copyOf(readers);
+      }
+      affected.forEach(reader -> reader.failed(Failures.cause(error)));
+    } else {
+      later(TICK_NANOS, this::askWhyCutOff);
     }
   }
 

@@ -123,6 +123,11 @@ final class ViewAccess implements Access {
           }
 
           @Override
+          public void failed(Throwable reason) {
+            reader.failed(reason);
+          }
+
+          @Override
           public void change(Happening change) {
             reader.change(
                 new Happening(

@@ -1,16 +1,18 @@
 package io.quorate.consensus.store;
 
 import io.quorate.core.Registration;
+import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 
 /** A watcher, which may first have to determine the present index. Thread-safe. */
-final class Watching implements StoreWatch {
+final class Watching implements StoreWatch, Access.PageReader {
   private final Access access;
   private final KeyFilter filter;
   private final Access.PageReader reader;
   private final Reply<Long> begun;
+  private final CompletableFuture<Throwable> failure = new CompletableFuture<>();
   private Registration reading;
   private boolean closed;
 
@@ -26,7 +28,7 @@ final class Watching implements StoreWatch {
       if (closed) {
         return this;
       }
-      reading = access.watch(fromIndex, filter, reader);
+      reading = access.watch(fromIndex, filter, this);
     }
     begun.settle(fromIndex, null);
     return this;
@@ -66,6 +68,7 @@ final class Watching implements StoreWatch {
       begin(fromIndex);
     } else {
       begun.settle(null, error);
+      failed(Failures.cause(error));
     }
   }
 
@@ -79,6 +82,26 @@ final class Watching implements StoreWatch {
   }
 
   @Override
+  public CompletableFuture<Throwable> failure() {
+    return Reply.of(access.environment(), failure.copy());
+  }
+
+  @Override
+  public void gap(long resumeIndex) {
+    reader.gap(resumeIndex);
+  }
+
+  @Override
+  public void change(Happening change) {
+    reader.change(change);
+  }
+
+  @Override
+  public void failed(Throwable reason) {
+    failure.complete(reason);
+  }
+
+  @Override
   public void close() {
     Registration open;
     synchronized (this) {
@@ -89,5 +112,6 @@ final class Watching implements StoreWatch {
       open.close();
     }
     begun.cancel(false);
+    failure.cancel(false);
   }
 }

@@ -652,4 +652,55 @@ class OutsideTest {
   private boolean inOffice(SimNode<LeaderElection> node) {
     return node.isRunning() && node.service().isLeader();
   }
+
+  @Test
+  void a_removed_member_does_not_delay_the_reads_of_a_client() {
+    startMembers();
+    await(members.get(0).service().node().removeMember(id("c"), LIMIT));
+    simulation.run(Duration.ofSeconds(10));
+
+    for (int i = 0; i < 8; i++) {
+      simulation.await(guest("g" + i).service().get("k"), Duration.ofMillis(500));
+    }
+  }
+
+  @Test
+  void a_watch_reports_that_its_member_was_removed_and_continues_if_it_is_added_again() {
+    startMembers();
+    List<StoreEvent<String, String>> told = new ArrayList<>();
+    StoreWatch watch = members.get(2).service().watch(WatchOptions.all(), told::add);
+    await(watch.begun());
+    simulation.network().isolate(id("c"));
+    simulation.run(LIMIT);
+    simulation.network().heal();
+    simulation.run(LIMIT);
+    assertThat(watch.failure()).isNotDone();
+
+    await(members.get(0).service().node().removeMember(id("c"), LIMIT));
+
+    assertThat(await(watch.failure())).hasMessageContaining("member of group kv");
+    await(members.get(0).service().node().addMember(id("c"), LIMIT));
+    await(members.get(0).service().put("k", "v"));
+    simulation.runUntil(() -> told.size() == 1, LIMIT);
+  }
+
+  @Test
+  void a_watch_reports_that_its_member_has_stopped_or_its_store_was_closed() {
+    startMembers();
+    ConsistentStore<String, String> guest = guest("g").service();
+    ConsistentStore<String, String> view =
+        members.get(2).service().view("v/", Codec.STRING, Codec.STRING);
+    StoreWatch outside = guest.watch(WatchOptions.all(), event -> {});
+    StoreWatch inside = view.watch(WatchOptions.all(), event -> {});
+    await(outside.begun());
+    await(inside.begun());
+
+    members.get(2).disk().failNextSync();
+    guest.put("k", "v");
+
+    assertThat(await(inside.failure())).hasMessageContaining("the log has stopped");
+    assertThat(outside.failure()).isNotDone();
+    guest.close();
+    assertThat(await(outside.failure())).hasMessageContaining("closed");
+  }
 }

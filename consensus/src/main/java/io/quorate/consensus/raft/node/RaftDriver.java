@@ -613,6 +613,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
           if (isRunning()) {
             step(new Input.Wake(false, nowNanos()));
             awake();
+            board.wakeFollowers();
           }
         });
   }

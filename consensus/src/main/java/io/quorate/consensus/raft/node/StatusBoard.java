@@ -111,6 +111,11 @@ public final class StatusBoard<C, R> {
             last.configuration()));
   }
 
+  /** Notifies the followers of a change that the status does not show. */
+  void wakeFollowers() {
+    followers.forEach(follower -> follower.accept(status()));
+  }
+
   private void show(RaftStatus next) {
     status = next;
     meters.status(next);
