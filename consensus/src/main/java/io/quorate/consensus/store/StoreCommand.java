@@ -101,18 +101,17 @@ record StoreCommand(
   }
 
   /**
-   * The command that takes a lock is awaited while the lock may exist: without the result, the lock
-   * could be neither used nor released. Log time stands still in an outage, hence the extra minute.
+   * A command that takes or renews a lock is awaited while the lock may exist: without the new
+   * version, the lock could not be released. Log time stands still in an outage, hence the extra
+   * minute.
    */
   @Override
   public long extraNanos() {
-    boolean takes =
-        logId != ANY_LOG
-            && !conditions.isEmpty()
-            && conditions.get(0).kind() == Condition.Kind.ABSENT
-            && !changes.isEmpty()
-            && changes.get(0).ttlMillis() != 0;
-    return takes ? TimeUnit.MILLISECONDS.toNanos(changes.get(0).ttlMillis() + OUTAGE_MILLIS) : 0;
+    long ttlMillis =
+        logId == ANY_LOG || conditions.isEmpty() || changes.isEmpty()
+            ? 0
+            : changes.get(0).ttlMillis();
+    return ttlMillis == 0 ? 0 : TimeUnit.MILLISECONDS.toNanos(ttlMillis + OUTAGE_MILLIS);
   }
 
   private boolean renews(Change change) {

@@ -252,6 +252,24 @@ class DistributedLockTest {
         .hasMessageContaining("no leader");
   }
 
+  @Test
+  void a_lock_can_be_released_after_the_answer_to_a_renewal_was_lost() {
+    int leader = leader();
+    int holder = (leader + 1) % 3;
+    DistributedLock.Held held = take(holder, Duration.ofMinutes(1));
+    simulation.run(Duration.ofSeconds(19));
+    long index = status(leader).lastIndex();
+    simulation.runUntil(() -> status(leader).lastIndex() > index, LIMIT);
+    simulation.network().isolate(IDS.get(holder));
+    simulation.run(Duration.ofSeconds(6));
+
+    held.close();
+    simulation.network().heal();
+
+    assertThat(simulation.await(lock(leader, LIMIT).acquire(Duration.ofSeconds(20)), LIMIT))
+        .isPresent();
+  }
+
   private int leader() {
     simulation.await(nodes.get(0).service().ready(), LIMIT);
     simulation.run(Duration.ofSeconds(1));
