@@ -272,6 +272,33 @@ class StoreOnDiskTest {
     assertHasAll(leader, 500);
   }
 
+  @ParameterizedTest
+  @CsvSource({"true, raft/big/run-", "false, raft/big/snapshot-"})
+  void a_leader_whose_snapshot_was_deleted_lets_another_one_fill_a_new_disk(
+      boolean setting, String prefix) {
+    onDisk = setting;
+    start();
+    for (int round = 0; round < 6; round++) {
+      fill(0, 500);
+    }
+    simulation.run(Duration.ofSeconds(5));
+    int leader = IDS.indexOf(store(0).node().status().leader().orElseThrow());
+    Environment environment = nodes.get(leader).environment();
+    List<String> paths =
+        nodes.get(leader).disk().paths().stream().filter(path -> path.startsWith(prefix)).toList();
+    assertThat(paths).isNotEmpty();
+    environment
+        .blockingExecutor("operator")
+        .execute(() -> paths.forEach(environment.storage()::delete));
+    int empty = (leader + 1) % 3;
+    nodes.get(empty).crash();
+    nodes.get(empty).wipe();
+    nodes.get(empty).restart();
+
+    await(store(empty).ready());
+    assertHasAll(empty, 500);
+  }
+
   @Test
   void a_new_disk_is_filled_while_writing_goes_on() {
     start();

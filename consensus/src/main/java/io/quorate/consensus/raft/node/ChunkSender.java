@@ -95,7 +95,12 @@ final class ChunkSender {
         "cannot read a snapshot",
         () -> {
           Optional<byte[]> chunk = files.chunk(id, offset, length);
-          driver.loop().execute(() -> chunk.ifPresent(bytes -> wasRead(to, next, bytes)));
+          driver
+              .loop()
+              .execute(
+                  () ->
+                      chunk.ifPresentOrElse(
+                          bytes -> wasRead(to, next, bytes), () -> driver.snapshots().missing(id)));
         });
     return next;
   }

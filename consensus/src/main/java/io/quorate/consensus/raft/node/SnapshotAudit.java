@@ -1,16 +1,17 @@
 package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.core.SnapshotId;
-import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.StorageException;
+import io.quorate.core.storage.StorageException.Problem;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks a snapshot that a member has rejected. A leader whose own files are damaged would send
- * them again for ever; it hands the leadership over instead. Owned by the group's loop.
+ * Checks a snapshot that a member has rejected, or that cannot be sent. A leader whose own files
+ * are damaged would send them again for ever; it hands the leadership over instead. Owned by the
+ * group's loop.
  */
 final class SnapshotAudit {
   /** Members also reject intact snapshots, for example while their disk is full. */
@@ -57,16 +58,18 @@ final class SnapshotAudit {
           try {
             files.verify(stored);
             parts.check(stored.parts());
-          } catch (CorruptionException e) {
-            driver.loop().execute(() -> damaged(stored.id(), e));
           } catch (StorageException e) {
-            // A newer snapshot may have replaced it.
-            log.debug("snapshot not checked group={}", driver.group(), e);
+            if (e.problem() == Problem.DAMAGED || e.problem() == Problem.MISSING) {
+              // Has no effect if a newer snapshot has replaced this one.
+              driver.loop().execute(() -> damaged(stored.id(), e));
+            } else {
+              log.debug("snapshot not checked group={}", driver.group(), e);
+            }
           }
         });
   }
 
-  private void damaged(SnapshotId id, CorruptionException cause) {
+  private void damaged(SnapshotId id, StorageException cause) {
     if (id.equals(checked)) {
       damage = cause.getMessage() + "; restart this node with RaftOptions.withRepair";
     }

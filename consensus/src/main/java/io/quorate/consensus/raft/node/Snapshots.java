@@ -145,6 +145,13 @@ public final class Snapshots<C, R> {
     sending.send(effect);
   }
 
+  /** Handles a snapshot without a file, which is normal only if a newer one has replaced it. */
+  void missing(SnapshotId id) {
+    if (latest != null && id.equals(latest.id())) {
+      audit.suspect(latest);
+    }
+  }
+
   /** The reason why other members cannot be sent the latest snapshot; empty if there is none. */
   String trouble() {
     return audit.damageOf(latest);
