@@ -83,10 +83,11 @@ public final class SharedSemaphore {
     Duration countable = Taking.requirePatience(patience);
     long id = StoreService.of(access.environment()).newCallerId();
     Turn turn = new Turn(KeyFilter.ALL, permits, count, id, 0, !patience.isZero());
-    return new Taking<Kept>(access, turn, countable, () -> attempt(turn)).begin();
+    return new Taking<Kept>(access, turn, countable, () -> attempt(turn, permits)).begin();
   }
 
-  private CompletableFuture<Taking.Attempt<Kept>> attempt(Turn turn) {
+  /** Chooses again, up to {@code retries} times, if another caller has taken a chosen permit. */
+  private CompletableFuture<Taking.Attempt<Kept>> attempt(Turn turn, int retries) {
     // Includes permits of processes that still use a higher number.
     Access.Range all =
         new Access.Range(store.encode(0L), store.encode((long) MAX_PERMITS), MAX_PERMITS);
@@ -96,7 +97,12 @@ public final class SharedSemaphore {
             taken ->
                 taken.found().size() + turn.size() > permits
                     ? notTaken(taken.index())
-                    : take(some(free(taken.found()), turn)));
+                    : take(some(free(taken.found()), turn))
+                        .thenCompose(
+                            outcome ->
+                                outcome.taken().isEmpty() && retries > 0
+                                    ? attempt(turn, retries - 1)
+                                    : CompletableFuture.completedFuture(outcome)));
   }
 
   private List<byte[]> free(List<Access.Found> taken) {

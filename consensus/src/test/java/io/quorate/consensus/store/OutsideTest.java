@@ -703,4 +703,19 @@ class OutsideTest {
     guest.close();
     assertThat(await(outside.failure())).hasMessageContaining("closed");
   }
+
+  @Test
+  void callers_that_try_at_the_same_time_all_get_free_permits() {
+    startMembers();
+    for (int round = 0; round < 10; round++) {
+      List<CompletableFuture<Optional<Kept>>> calls =
+          members.stream()
+              .map(member -> member.service().view("permits/", Codec.LONG, Codec.STRING))
+              .map(view -> SharedSemaphore.of(view, 3, "owner", LIMIT).tryAcquire(1))
+              .toList();
+
+      calls.stream().map(call -> await(call).orElseThrow()).toList().forEach(Kept::close);
+      simulation.run(Duration.ofSeconds(1));
+    }
+  }
 }
