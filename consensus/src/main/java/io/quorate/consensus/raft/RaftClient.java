@@ -199,10 +199,13 @@ public final class RaftClient<C, R> implements AutoCloseable {
       return;
     }
     if (leftNanos <= 0) {
+      String why =
+          query.mode() instanceof Read.AtLeast atLeast && atLeast.index() > 0
+              ? "index " + atLeast.index() + " has not been applied, or " + guest.whyNoLeader()
+              : guest.whyNoLeader();
       reply.settle(
           null,
-          new RefusedException(
-              "no answer within " + options.operationTimeout() + ": " + guest.whyNoLeader()));
+          new RefusedException("no answer within " + options.operationTimeout() + ": " + why));
       return;
     }
     NodeId host = guest.choose();

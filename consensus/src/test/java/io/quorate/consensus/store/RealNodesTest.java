@@ -80,6 +80,27 @@ class RealNodesTest {
     await(atA.ready());
   }
 
+  @Test
+  void a_second_process_with_the_id_of_a_member_fails_with_the_reason() {
+    Environment a = start(member(A).withPeers());
+    ConsistentStore<String, String> atA = open(a);
+    ConsistentStore<String, String> first =
+        open(start(member(B).withPeers(a.transport().address())));
+    await(atA.ready());
+    await(first.ready());
+
+    ConsistentStore<String, String> second =
+        open(
+            start(
+                member(B)
+                    .withPeers(a.transport().address())
+                    .withDataDirectory(directory.resolve("second"))));
+
+    assertThatThrownBy(() -> await(second.put("k", "v")))
+        .hasMessageContaining("another process is connected as b");
+    await(first.put("k", "v"));
+  }
+
   private static String refusalBy(Environment server, Environment client) {
     client.transport().setPeer(server.self(), server.transport().address());
     return await(

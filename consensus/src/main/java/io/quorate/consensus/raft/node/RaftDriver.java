@@ -247,7 +247,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     String why =
         removal.isCertain()
             ? removal.reason()
-            : contacts.whyNoLeader(core.log().configuration(), nowNanos());
+            : contacts.whyNoLeader(core.log().configuration(), nowNanos()) + removal.lastRefusal();
     if (core.isDoubted()) {
       why +=
           "; the directory of "

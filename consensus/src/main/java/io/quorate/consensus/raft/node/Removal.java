@@ -2,6 +2,8 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.SortedSet;
@@ -28,6 +30,9 @@ final class Removal {
   /** The voters in the last such list. */
   private SortedSet<NodeId> remaining = new TreeSet<>();
 
+  /** The reason why a voter has refused the latest query or was not reached; empty if none. */
+  private String refusal = "";
+
   private long sinceNanos;
   private boolean searching;
   private boolean certain;
@@ -49,6 +54,11 @@ final class Removal {
         + remaining;
   }
 
+  /** The end of a message about a missing leader; empty if no voter has refused a query. */
+  String lastRefusal() {
+    return searching && !refusal.isEmpty() ? "; the last failure was: " + refusal : "";
+  }
+
   private NodeId self() {
     return driver.environment().self();
   }
@@ -63,10 +73,12 @@ final class Removal {
     long now = driver.nowNanos();
     if (!searching) {
       searching = true;
+      refusal = "";
       sinceNanos = now;
     } else if (now - sinceNanos >= PERIOD_NANOS && known.members().contains(self())) {
       sinceNanos = now;
       witnesses.clear();
+      refusal = "";
       known.voters().stream()
           .filter(voter -> !voter.equals(self()))
           .forEach(voter -> ask(voter, known));
@@ -82,6 +94,9 @@ final class Removal {
         .thenAccept(answer -> answered(voter, Roster.read(answer), known))
         .exceptionally(
             error -> {
+              if (Failures.cause(error) instanceof RefusedException refused) {
+                refusal = refused.getMessage();
+              }
               log.debug("members not known group={} asked={}", driver.group(), voter, error);
               return null;
             });
