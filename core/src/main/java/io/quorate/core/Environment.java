@@ -1,5 +1,6 @@
 package io.quorate.core;
 
+import io.quorate.core.runtime.RealEnvironment;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Datagrams;
 import io.quorate.core.transport.InMemoryNetwork;
@@ -10,6 +11,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 
@@ -34,7 +36,7 @@ public interface Environment extends AutoCloseable {
    * @throws IllegalStateException if the listen address is in use
    */
   static Environment real(EnvironmentOptions options) {
-    return new RealEnvironment(options, node -> Network.sockets(node, options.transport()));
+    return start(options, node -> Network.sockets(node, options.transport()));
   }
 
   /**
@@ -57,8 +59,12 @@ public interface Environment extends AutoCloseable {
    * @throws IllegalStateException if the listen address is in use
    */
   static Environment inMemory(EnvironmentOptions options, InMemoryNetwork network) {
-    return new RealEnvironment(
-        options, node -> Network.inMemory(node, options.transport(), network));
+    return start(options, node -> Network.inMemory(node, options.transport(), network));
+  }
+
+  private static Environment start(
+      EnvironmentOptions options, Function<Network.Node, Network> join) {
+    return new RealEnvironment(options, join, MemoryShares.ofHeap(), MemoryBudget.ofHeap());
   }
 
   /** The node this environment belongs to. */

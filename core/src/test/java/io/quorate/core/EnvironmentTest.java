@@ -196,7 +196,7 @@ class EnvironmentTest {
 
       assertThatThrownBy(
               () -> {
-                for (int i = 0; i < BlockingExecutors.MAX_WAITING_TASKS + 2; i++) {
+                for (int i = 0; i < 65_536 + 2; i++) {
                   executor.execute(() -> {});
                 }
               })

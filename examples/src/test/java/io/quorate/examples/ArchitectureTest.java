@@ -242,13 +242,13 @@ class ArchitectureTest {
   /** Classes that are the door, and what each opens it for. */
   private static final Map<String, String> DOORS =
       Map.ofEntries(
-          Map.entry("io.quorate.core.RealEnvironment", "joins the real parts"),
-          Map.entry("io.quorate.core.ProcessKeeper", "keeps the process running"),
-          Map.entry("io.quorate.core.SystemClock", "the clock"),
-          Map.entry("io.quorate.core.BlockingExecutors", "names threads that may block"),
-          Map.entry("io.quorate.core.CallbackThreads", "looks after threads for users' code"),
-          Map.entry("io.quorate.core.ElasticThreads", "threads that may block"),
-          Map.entry("io.quorate.core.LoopWatchdog", "notices stuck event loops"),
+          Map.entry("io.quorate.core.runtime.RealEnvironment", "joins the real parts"),
+          Map.entry("io.quorate.core.runtime.ProcessKeeper", "keeps the process running"),
+          Map.entry("io.quorate.core.runtime.SystemClock", "the clock"),
+          Map.entry("io.quorate.core.runtime.BlockingExecutors", "names threads that may block"),
+          Map.entry("io.quorate.core.runtime.CallbackThreads", "runs user code"),
+          Map.entry("io.quorate.core.runtime.ElasticThreads", "threads that may block"),
+          Map.entry("io.quorate.core.runtime.LoopWatchdog", "notices stuck event loops"),
           Map.entry("io.quorate.core.callback.Uninterrupted", "waits on whichever thread closes"),
           Map.entry("io.quorate.core.pubsub.bus.BusSubscription", "notices an interrupt"),
           Map.entry("io.quorate.core.pubsub.bus.Closing", "passes on an interrupt"),
@@ -291,7 +291,7 @@ class ArchitectureTest {
   /** Classes that make collections of hash order and iterate, and why no order gets out. */
   private static final Map<String, String> ORDER_FREE =
       Map.ofEntries(
-          Map.entry("io.quorate.core.CallbackThreads", "counts"),
+          Map.entry("io.quorate.core.runtime.CallbackThreads", "counts"),
           Map.entry("io.quorate.core.pubsub.bus.BusMeters", "adds numbers"),
           Map.entry("io.quorate.partitioning.Membership", "iterates linked maps only"),
           Map.entry(
@@ -499,10 +499,8 @@ class ArchitectureTest {
           "RaftStatus",
           "RateSchedule",
           // Package-private parts that need package-private members or extend a sealed type.
-          "ElasticThreads",
           "MessageCodec",
           "PartitionerPlacement",
-          "RealEnvironment",
           "RowAdagrad",
           "RowAdam",
           "RowSgd",

@@ -1,5 +1,6 @@
-package io.quorate.core;
+package io.quorate.core.runtime;
 
+import io.quorate.core.EventLoop;
 import io.quorate.core.callback.ApplicationClasses;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

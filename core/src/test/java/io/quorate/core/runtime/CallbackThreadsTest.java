@@ -1,7 +1,12 @@
-package io.quorate.core;
+package io.quorate.core.runtime;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.Environment;
+import io.quorate.core.EnvironmentOptions;
+import io.quorate.core.EventLoop;
+import io.quorate.core.Metrics;
+import io.quorate.core.NodeId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

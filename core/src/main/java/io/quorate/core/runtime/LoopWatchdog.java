@@ -1,5 +1,8 @@
-package io.quorate.core;
+package io.quorate.core.runtime;
 
+import io.quorate.core.Clock;
+import io.quorate.core.EventLoop;
+import io.quorate.core.Metrics;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.RejectedExecutionException;

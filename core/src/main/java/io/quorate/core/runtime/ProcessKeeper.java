@@ -1,4 +1,4 @@
-package io.quorate.core;
+package io.quorate.core.runtime;
 
 import java.lang.Thread.UncaughtExceptionHandler;
 import java.util.Queue;

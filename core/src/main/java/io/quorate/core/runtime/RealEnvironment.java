@@ -1,5 +1,15 @@
-package io.quorate.core;
+package io.quorate.core.runtime;
 
+import io.quorate.core.Clock;
+import io.quorate.core.Environment;
+import io.quorate.core.EnvironmentOptions;
+import io.quorate.core.EventLoop;
+import io.quorate.core.Faults;
+import io.quorate.core.MemoryBudget;
+import io.quorate.core.MemoryShares;
+import io.quorate.core.Metrics;
+import io.quorate.core.NodeId;
+import io.quorate.core.Registration;
 import io.quorate.core.callback.Belongings;
 import io.quorate.core.callback.OpenReplies;
 import io.quorate.core.callback.Uninterrupted;
@@ -30,7 +40,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** The world as it is: this machine's clocks, threads, sockets and files. */
-final class RealEnvironment implements Environment {
+public final class RealEnvironment implements Environment {
   private static final Logger log = LoggerFactory.getLogger(RealEnvironment.class);
 
   /** The time that components may take to close before the environment does. */
@@ -54,7 +64,9 @@ final class RealEnvironment implements Environment {
 
   private final ProcessKeeper keeper = new ProcessKeeper();
 
-  /** Completed if the heap is full. That takes no memory, and neither does its effect on the next. */
+  /**
+   * Completed if the heap is full. That takes no memory, and neither does its effect on the next.
+   */
   private final CompletableFuture<Void> heapIsFull = new CompletableFuture<>();
 
   private final CompletableFuture<Void> ended;
@@ -66,7 +78,12 @@ final class RealEnvironment implements Environment {
   private final CompletionException fatal;
   private final Thread emergencyCloser;
 
-  RealEnvironment(EnvironmentOptions options, Function<Network.Node, Network> join) {
+  /** Starts a node; {@code shares} and {@code budget} are common to all nodes of the process. */
+  public RealEnvironment(
+      EnvironmentOptions options,
+      Function<Network.Node, Network> join,
+      MemoryShares shares,
+      MemoryBudget budget) {
     this.options = options;
     this.noMemory = reason("node " + options.self() + " had no memory left");
     CompletableFuture<Void> failed = CompletableFuture.failedFuture(noMemory);
@@ -74,8 +91,8 @@ final class RealEnvironment implements Environment {
     this.fatal = reason("an event loop of node " + options.self() + " has failed");
     this.emergencyCloser =
         new Thread(null, this::close, "quorate-" + options.self() + "-close", 0, false);
-    belongings.shared(MemoryShares.class, MemoryShares::ofHeap);
-    belongings.shared(MemoryBudget.class, MemoryBudget::ofHeap);
+    belongings.shared(MemoryShares.class, () -> shares);
+    belongings.shared(MemoryBudget.class, () -> budget);
     this.storage = options.dataDirectory().map(Storage::directory);
     String threadPrefix = "quorate-" + options.self() + "-";
     this.network =
@@ -318,8 +335,7 @@ final class RealEnvironment implements Environment {
     }
   }
 
-  private boolean hasEnded(Belongings.Ending ending, long nanos)
-      throws InterruptedException {
+  private boolean hasEnded(Belongings.Ending ending, long nanos) throws InterruptedException {
     try {
       ending.ended().get(nanos, TimeUnit.NANOSECONDS);
     } catch (TimeoutException e) {

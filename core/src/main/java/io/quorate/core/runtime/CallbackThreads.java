@@ -1,5 +1,7 @@
-package io.quorate.core;
+package io.quorate.core.runtime;
 
+import io.quorate.core.EventLoop;
+import io.quorate.core.Metrics;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

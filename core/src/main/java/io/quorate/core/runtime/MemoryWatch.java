@@ -1,4 +1,4 @@
-package io.quorate.core;
+package io.quorate.core.runtime;
 
 import java.util.function.Consumer;
 

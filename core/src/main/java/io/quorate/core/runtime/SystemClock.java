@@ -1,4 +1,6 @@
-package io.quorate.core;
+package io.quorate.core.runtime;
+
+import io.quorate.core.Clock;
 
 /** The clocks of this machine. */
 final class SystemClock implements Clock {
