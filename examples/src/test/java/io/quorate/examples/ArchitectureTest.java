@@ -297,8 +297,8 @@ class ArchitectureTest {
           Map.entry(
               "io.quorate.replication.checkpoint.CheckpointFiles", "iterates sorted sets only"),
           Map.entry("io.quorate.resilience.LevelChanges", "tries each of them in time"),
-          Map.entry("io.quorate.resilience.ValueStore", "removes all of them"),
-          Map.entry("io.quorate.resilience.Loads", "makes all of them void"),
+          Map.entry("io.quorate.resilience.cache.ValueStore", "removes all of them"),
+          Map.entry("io.quorate.resilience.cache.Loads", "makes all of them void"),
           Map.entry("io.quorate.resilience.balance.HealthChecker", "iterates linked maps only"),
           Map.entry(
               "io.quorate.replication.checkpoint.ReplicatedCheckpointStore",

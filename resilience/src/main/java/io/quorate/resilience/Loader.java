@@ -1,6 +1,9 @@
 package io.quorate.resilience;
 
 import io.quorate.resilience.StaleCache.Entry;
+import io.quorate.resilience.cache.Load;
+import io.quorate.resilience.cache.Loads;
+import io.quorate.resilience.cache.ValueStore;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -23,7 +26,7 @@ final class Loader<K, V> {
 
   private final StaleCache.Options options;
   private final Function<K, CompletionStage<V>> source;
-  private final ValueStore<K, V> store;
+  private final ValueStore<K, Entry<V>> store;
 
   /** Null if there is none. */
   private final GuardedLevel<K, V> second;
@@ -39,7 +42,7 @@ final class Loader<K, V> {
   Loader(
       StaleCache.Options options,
       Function<K, CompletionStage<V>> source,
-      ValueStore<K, V> store,
+      ValueStore<K, Entry<V>> store,
       GuardedLevel<K, V> second,
       Loads<K, V> loads,
       LongSupplier clock,
@@ -197,7 +200,7 @@ final class Loader<K, V> {
   private void keepMeanwhile(Load<K, V> load, Entry<V> found) {
     load.lock();
     try {
-      if (!load.isVoid) {
+      if (!load.isVoid()) {
         store.put(load.key, found);
       }
     } finally {
@@ -262,13 +265,13 @@ final class Loader<K, V> {
       if (!loads.over(load)) {
         return null;
       }
-      if (loaded != null && !load.isVoid) {
+      if (loaded != null && !load.isVoid()) {
         // Stores the value before it removes the load: a caller that finds no load must find the
         // value.
         change = keep(load.key, loaded, isNew);
       } else if (thrown == null && loaded == null) {
-        load.isGone = true;
-        change = load.isVoid ? null : forget(load.key);
+        load.markGone();
+        change = load.isVoid() ? null : forget(load.key);
       }
     } finally {
       load.unlock();
@@ -326,7 +329,7 @@ final class Loader<K, V> {
             : Failures.unwrapped(thrown);
     loads.remember(load);
     load.end(null, failure, timer.executor());
-    if (!load.isGone) {
+    if (!load.isGone()) {
       warnIfHidden(load.key, failure);
     }
   }

@@ -1,5 +1,6 @@
 package io.quorate.resilience;
 
+import io.quorate.resilience.cache.Order;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.ReentrantLock;

@@ -1,5 +1,6 @@
 package io.quorate.resilience;
 
+import io.quorate.resilience.window.Latencies;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Executor;
@@ -92,7 +93,7 @@ final class Pipeline {
         retry == null || parts.budget != null ? parts.budget : RetryBudget.defaults(nowNanos);
     hedge = parts.hedge;
     hedgeBudget = hedge == null ? null : RetryBudget.of(hedge.ratio(), 0, 10, nowNanos);
-    latencies = hedge == null ? null : new Latencies(hedge.quantile());
+    latencies = hedge == null ? null : new Latencies(hedge.quantile(), Hedge.MIN_SAMPLES);
     context = parts.context;
     executor = parts.executor;
     interrupts = parts.interrupts;

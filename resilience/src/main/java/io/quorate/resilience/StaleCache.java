@@ -1,5 +1,8 @@
 package io.quorate.resilience;
 
+import io.quorate.resilience.cache.Load;
+import io.quorate.resilience.cache.Loads;
+import io.quorate.resilience.cache.ValueStore;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -155,7 +158,7 @@ public final class StaleCache<K, V> {
   private static final int MIN_CHANGES = 1000;
 
   private final Options options;
-  private final ValueStore<K, V> store;
+  private final ValueStore<K, Entry<V>> store;
   /** Null if there is none. */
   private final GuardedLevel<K, V> second;
   private final LongSupplier clock;
@@ -171,7 +174,7 @@ public final class StaleCache<K, V> {
             ? ValueStore.bounded(options.maxEntries())
             : ValueStore.of(parts.store);
     clock = parts.clock;
-    loads = new Loads<>(options, clock);
+    loads = new Loads<>(options.maxEntries, options.firstPause, options.longestPause, clock);
     second =
         parts.second == null
             ? null
@@ -315,7 +318,7 @@ public final class StaleCache<K, V> {
               }
               // Looked up again: it may have been invalidated, or replaced, while it was loaded.
               Entry<V> now = store.get(load.key);
-              Entry<V> old = now != null || load.isVoid || load.isGone ? now : held;
+              Entry<V> old = now != null || load.isVoid() || load.isGone() ? now : held;
               // Asked again: the load may have taken the value past its time.
               if (old != null && loader.ageNanos(old) <= options.stale.toNanos()) {
                 staleHits.increment();

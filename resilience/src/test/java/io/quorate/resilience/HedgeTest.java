@@ -5,6 +5,7 @@ import static io.quorate.resilience.Breakers.SECOND;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.resilience.window.Latencies;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -97,7 +98,7 @@ class HedgeTest {
 
   @Test
   void the_wait_follows_the_quantile_of_recent_latencies() {
-    Latencies latencies = new Latencies(0.95);
+    Latencies latencies = new Latencies(0.95, Hedge.MIN_SAMPLES);
     SplittableRandom random = new SplittableRandom(1);
     for (int i = 0; i < 10_000; i++) {
       latencies.record(random.nextInt(100) < 96 ? 5 * MILLI : 500 * MILLI);
@@ -116,7 +117,7 @@ class HedgeTest {
   @Test
   void a_quantile_is_exact_within_a_bucket() {
     for (double quantile : new double[] {0.5, 0.9, 0.99}) {
-      Latencies latencies = new Latencies(quantile);
+      Latencies latencies = new Latencies(quantile, Hedge.MIN_SAMPLES);
       for (int i = 1; i <= 1024; i++) {
         latencies.record(i * 1000L);
       }

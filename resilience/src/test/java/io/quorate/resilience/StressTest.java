@@ -2,6 +2,7 @@ package io.quorate.resilience;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.resilience.window.Latencies;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -195,7 +196,7 @@ class StressTest {
         AdaptiveLimit.of(
             "s", new AdaptiveLimit.Options(3, 1, 8, 1.5, Duration.ofMillis(1)));
     Throttle throttle = Throttle.named("s");
-    Latencies latencies = new Latencies(0.9);
+    Latencies latencies = new Latencies(0.9, Hedge.MIN_SAMPLES);
     AtomicInteger inside = new AtomicInteger();
     AtomicInteger most = new AtomicInteger();
     ExecutorService pool = Executors.newFixedThreadPool(4);

@@ -1,2 +1,2 @@
-/** Lock-free sliding windows that count calls and failures. Not exported. */
+/** Lock-free sliding windows over calls, failures and latencies. Not exported. */
 package io.quorate.resilience.window;

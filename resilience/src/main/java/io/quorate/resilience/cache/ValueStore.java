@@ -1,16 +1,15 @@
-package io.quorate.resilience;
+package io.quorate.resilience.cache;
 
-import io.quorate.resilience.StaleCache.Entry;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.atomic.AtomicIntegerArray;
 
-/** The storage for the values of a {@link StaleCache}. Thread-safe. */
-interface ValueStore<K, V> {
+/** The storage for the entries of a {@code StaleCache}. Thread-safe. */
+public interface ValueStore<K, V> {
   /** Returns null if there is no entry. */
-  Entry<V> get(K key);
+  V get(K key);
 
-  void put(K key, Entry<V> entry);
+  void put(K key, V entry);
 
   void remove(K key);
 
@@ -19,15 +18,15 @@ interface ValueStore<K, V> {
   int size();
 
   /** A user-provided store, which limits its own size. */
-  static <K, V> ValueStore<K, V> of(ConcurrentMap<K, Entry<V>> map) {
+  static <K, V> ValueStore<K, V> of(ConcurrentMap<K, V> map) {
     return new ValueStore<>() {
       @Override
-      public Entry<V> get(K key) {
+      public V get(K key) {
         return map.get(key);
       }
 
       @Override
-      public void put(K key, Entry<V> entry) {
+      public void put(K key, V entry) {
         map.put(key, entry);
       }
 
@@ -66,12 +65,12 @@ interface ValueStore<K, V> {
     private static final int MAX_LOOKS = 16;
 
     private static final class Held<K, V> {
-      final Entry<V> entry;
+      final V entry;
       final Order<K> queue;
       final Order.Place<K> place;
       volatile boolean used;
 
-      Held(Entry<V> entry, Order<K> queue, Order.Place<K> place, boolean used) {
+      Held(V entry, Order<K> queue, Order.Place<K> place, boolean used) {
         this.entry = entry;
         this.queue = queue;
         this.place = place;
@@ -94,7 +93,7 @@ interface ValueStore<K, V> {
     }
 
     @Override
-    public Entry<V> get(K key) {
+    public V get(K key) {
       Held<K, V> held = map.get(key);
       if (held == null) {
         return null;
@@ -109,7 +108,7 @@ interface ValueStore<K, V> {
     }
 
     @Override
-    public void put(K key, Entry<V> entry) {
+    public void put(K key, V entry) {
       map.compute(
           key,
           (k, held) ->
@@ -129,7 +128,7 @@ interface ValueStore<K, V> {
       }
     }
 
-    private Held<K, V> added(K key, Entry<V> entry, Order<K> queue) {
+    private Held<K, V> added(K key, V entry, Order<K> queue) {
       return new Held<>(entry, queue, queue.add(key), false);
     }
 

@@ -1,8 +1,7 @@
-package io.quorate.resilience;
+package io.quorate.resilience.cache;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.quorate.resilience.StaleCache.Entry;
 import org.junit.jupiter.api.Test;
 
 class ValueStoreTest {
@@ -28,12 +27,12 @@ class ValueStoreTest {
   void clearing_removes_a_value_that_an_eviction_is_just_passing_over() {
     ValueStore<Key, String> store = ValueStore.bounded(1);
     Key used = new Key();
-    store.put(used, new Entry<>("old", 0));
+    store.put(used, "old");
     store.get(used); // moves it to the lasting queue
     store.get(used);
     used.whenCompared = store::clear;
 
-    store.put(new Key(), new Entry<>("other", 0));
+    store.put(new Key(), "other");
 
     assertThat(store.get(used)).isNull();
   }

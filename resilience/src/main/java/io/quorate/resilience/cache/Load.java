@@ -1,4 +1,4 @@
-package io.quorate.resilience;
+package io.quorate.resilience.cache;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -6,23 +6,24 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * A load of one key of a {@link StaleCache}: under way, or failed and remembered for a while.
+ * A load of one key of a {@code StaleCache}: under way, or failed and remembered for a while.
  *
- * <p>Its lock orders its end against what makes it void, so that a value is stored before it is
- * removed, or not at all. No code of users runs under it but the store's.
+ * <p>The lock orders the end of the load against an invalidation, so that a value is stored before
+ * it is removed, or not at all. The only user code that runs under the lock is that of the store.
  */
-final class Load<K, V> extends ReentrantLock {
-  final K key;
+public final class Load<K, V> extends ReentrantLock {
+  public final K key;
 
-  /** Those who wait, a future each: one who cancels his own, or is slow, does nothing to others. */
-  private final ConcurrentLinkedQueue<CompletableFuture<V>> waiting =
-      new ConcurrentLinkedQueue<>();
+  /** One future for each caller, so that a cancelled or slow caller does not affect the others. */
+  private final ConcurrentLinkedQueue<CompletableFuture<V>> waiting = new ConcurrentLinkedQueue<>();
+
   /** Complete when the load is over. */
   private final CompletableFuture<V> end = new CompletableFuture<>();
 
   // Guarded by the lock.
   boolean over;
-  /** The key was invalidated or given a value since: what is being loaded does not count. */
+
+  /** The key was invalidated or given a value since this load began. */
   volatile boolean isVoid;
 
   /** The source has no value for the key any more. */
@@ -32,7 +33,8 @@ final class Load<K, V> extends ReentrantLock {
   int failures;
   long endedNanos;
   long pauseNanos;
-  /** Where it stands among the failures that are remembered. */
+
+  /** The position among the remembered failures. */
   volatile Order.Place<Load<K, V>> place;
 
   Load(K key, int failures) {
@@ -40,19 +42,33 @@ final class Load<K, V> extends ReentrantLock {
     this.failures = failures;
   }
 
+  /** Returns whether the loaded value must not be stored, because the key has changed. */
+  public boolean isVoid() {
+    return isVoid;
+  }
+
+  /** Returns whether the source no longer has a value for the key. */
+  public boolean isGone() {
+    return isGone;
+  }
+
+  public void markGone() {
+    isGone = true;
+  }
+
   boolean isOver() {
     return end.isDone();
   }
 
-  /** Returns whether it has failed so short a time ago that another load would be too early. */
+  /** Returns whether the load has failed so recently that another load would be too early. */
   boolean isPausing(long nowNanos) {
     long elapsedNanos = nowNanos - endedNanos;
     // A clock that has stepped back must not make the pause longer.
     return end.isCompletedExceptionally() && elapsedNanos >= 0 && elapsedNanos < pauseNanos;
   }
 
-  /** A future of the value for one who asks. */
-  CompletableFuture<V> future() {
+  /** Returns a future of the value for one caller. */
+  public CompletableFuture<V> future() {
     if (end.isDone()) {
       return end.copy();
     }
@@ -65,10 +81,10 @@ final class Load<K, V> extends ReentrantLock {
   }
 
   /**
-   * Tells all who wait, the last one here and those before him on {@code executor}: what one of
-   * them does with the answer must not keep it from the others.
+   * Completes the futures of all callers: the last on this thread, the others on {@code executor},
+   * so that a slow callback does not delay the other callers.
    */
-  void end(V value, Throwable failure, Executor executor) {
+  public void end(V value, Throwable failure, Executor executor) {
     complete(end, value, failure);
     CompletableFuture<V> next = waiting.poll();
     while (next != null) {

@@ -1,4 +1,4 @@
-package io.quorate.resilience;
+package io.quorate.resilience.cache;
 
 import java.util.concurrent.locks.ReentrantLock;
 
@@ -6,9 +6,9 @@ import java.util.concurrent.locks.ReentrantLock;
  * A linked list in insertion order. Adding, removing any element, and reading the first take
  * constant time. Thread-safe; the lock is held for a few steps.
  */
-final class Order<E> {
+public final class Order<E> {
   /** An element's position, used to remove it. */
-  static final class Place<E> {
+  public static final class Place<E> {
     final E element;
     // Guarded by the lock.
     private Place<E> before = this;
@@ -26,11 +26,11 @@ final class Order<E> {
 
   private volatile int size;
 
-  int size() {
+  public int size() {
     return size;
   }
 
-  Place<E> add(E element) {
+  public Place<E> add(E element) {
     Place<E> place = new Place<>(element);
     lock.lock();
     try {
@@ -42,7 +42,7 @@ final class Order<E> {
   }
 
   /** Removes an element; false if it was removed before. */
-  boolean remove(Place<E> place) {
+  public boolean remove(Place<E> place) {
     lock.lock();
     try {
       return unlink(place);
@@ -68,7 +68,7 @@ final class Order<E> {
   }
 
   /** The first element; null if the list is empty. */
-  E first() {
+  public E first() {
     lock.lock();
     try {
       return end.after.element;

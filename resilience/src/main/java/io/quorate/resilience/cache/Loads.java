@@ -1,5 +1,6 @@
-package io.quorate.resilience;
+package io.quorate.resilience.cache;
 
+import java.time.Duration;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -9,15 +10,17 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
- * The loads of a {@link StaleCache}, with at most one valid load per key: under way, or failed and
+ * The loads of a {@code StaleCache}, with at most one valid load per key: under way, or failed and
  * remembered for a while. Their number is bounded. At the limit, the oldest failures are dropped;
  * if all loads are under way, further values are loaded for their callers and not stored.
  */
-final class Loads<K, V> {
+public final class Loads<K, V> {
   /** Loads tracked even for the smallest cache, so that each key is loaded once. */
   private static final int MIN_LOADS = 1000;
 
-  private final StaleCache.Options options;
+  private final int maxLoads;
+  private final long firstPauseNanos;
+  private final long longestPauseNanos;
   private final LongSupplier clock;
   private final ConcurrentMap<K, Load<K, V>> loads = new ConcurrentHashMap<>();
 
@@ -29,12 +32,15 @@ final class Loads<K, V> {
 
   private final LongAdder failed = new LongAdder();
 
-  Loads(StaleCache.Options options, LongSupplier clock) {
-    this.options = options;
+  /** The pause after a failed load doubles from {@code firstPause} up to {@code longestPause}. */
+  public Loads(int maxEntries, Duration firstPause, Duration longestPause, LongSupplier clock) {
+    this.maxLoads = Math.max(MIN_LOADS, maxEntries);
+    this.firstPauseNanos = firstPause.toNanos();
+    this.longestPauseNanos = longestPause.toNanos();
     this.clock = clock;
   }
 
-  long failed() {
+  public long failed() {
     return failed.sum();
   }
 
@@ -43,7 +49,7 @@ final class Loads<K, V> {
    *
    * @param begin starts a new load
    */
-  Load<K, V> load(K key, Consumer<Load<K, V>> begin) {
+  public Load<K, V> load(K key, Consumer<Load<K, V>> begin) {
     while (true) {
       Load<K, V> before = loads.get(key);
       if (before != null && (!before.isOver() || before.isPausing(clock.getAsLong()))) {
@@ -69,8 +75,7 @@ final class Loads<K, V> {
   }
 
   private boolean isFull() {
-    int most = Math.max(MIN_LOADS, options.maxEntries());
-    return loads.size() + voidLoads.get() >= most && !forgotFailure();
+    return loads.size() + voidLoads.get() >= maxLoads && !forgotFailure();
   }
 
   /** Makes room by dropping the oldest failure; false if there is none. */
@@ -90,7 +95,7 @@ final class Loads<K, V> {
   }
 
   /** Makes a change of {@code key} that no load started earlier can overwrite. */
-  <C> C makeVoid(K key, Supplier<C> change) {
+  public <C> C makeVoid(K key, Supplier<C> change) {
     Load<K, V> load = loads.get(key);
     if (load == null) {
       return change.get();
@@ -113,14 +118,14 @@ final class Loads<K, V> {
   }
 
   /** Invalidates all loads started so far. */
-  void makeAllVoid() {
+  public void makeAllVoid() {
     for (K key : loads.keySet()) {
       makeVoid(key, () -> null);
     }
   }
 
   /** Marks {@code load} as ended; true for the first caller. */
-  boolean over(Load<K, V> load) {
+  public boolean over(Load<K, V> load) {
     load.lock();
     try {
       if (load.over) {
@@ -137,17 +142,16 @@ final class Loads<K, V> {
   }
 
   /** Removes a successful load, whose value is stored by now if the load is valid. */
-  void forget(Load<K, V> load) {
+  public void forget(Load<K, V> load) {
     loads.remove(load.key, load);
   }
 
   /** Keeps a failed load for a while, for longer with each consecutive failure. */
-  void remember(Load<K, V> load) {
+  public void remember(Load<K, V> load) {
     failed.increment();
-    long first = options.firstPause().toNanos();
-    boolean isLong = load.failures >= Long.numberOfLeadingZeros(first) - 1;
-    long doubled = isLong ? Long.MAX_VALUE : first << load.failures;
-    load.pauseNanos = Math.min(doubled, options.longestPause().toNanos());
+    boolean isLong = load.failures >= Long.numberOfLeadingZeros(firstPauseNanos) - 1;
+    long doubled = isLong ? Long.MAX_VALUE : firstPauseNanos << load.failures;
+    load.pauseNanos = Math.min(doubled, longestPauseNanos);
     load.endedNanos = clock.getAsLong();
     load.failures = load.isGone ? 0 : Math.min(load.failures + 1, 62);
     load.lock();

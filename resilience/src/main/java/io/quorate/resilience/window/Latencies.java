@@ -1,4 +1,4 @@
-package io.quorate.resilience;
+package io.quorate.resilience.window;
 
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicIntegerArray;
@@ -8,25 +8,28 @@ import java.util.concurrent.atomic.AtomicIntegerArray;
  * halved every {@value #HALVE_EVERY} latencies, so that older ones fade. Safe for use by many
  * threads, lock free; the quantile is worked out once per {@value #REFRESH_EVERY} latencies.
  */
-final class Latencies {
+public final class Latencies {
   private static final int PER_DOUBLING = 8;
   private static final int BUCKETS = 48 * PER_DOUBLING;
   private static final int HALVE_EVERY = 2048;
   private static final int REFRESH_EVERY = 32;
 
   private final double quantile;
+  private final int minSamples;
   private final AtomicIntegerArray counts = new AtomicIntegerArray(BUCKETS);
   private final AtomicInteger recorded = new AtomicInteger();
   private volatile long quantileNanos;
 
-  Latencies(double quantile) {
+  /** Tracks {@code quantile}, which is known once there are {@code minSamples} latencies. */
+  public Latencies(double quantile, int minSamples) {
+    this.minSamples = minSamples;
     this.quantile = quantile;
   }
 
-  void record(long nanos) {
+  public void record(long nanos) {
     counts.incrementAndGet(bucket(Math.max(1, nanos)));
     int count = recorded.incrementAndGet();
-    if (count % REFRESH_EVERY == 0 || count == Hedge.MIN_SAMPLES) {
+    if (count % REFRESH_EVERY == 0 || count == minSamples) {
       quantileNanos = computed();
     }
     // One thread sees this number, and that one halves.
@@ -38,11 +41,11 @@ final class Latencies {
     }
   }
 
-  boolean isReady() {
-    return recorded.get() >= Hedge.MIN_SAMPLES;
+  public boolean isReady() {
+    return recorded.get() >= minSamples;
   }
 
-  long quantileNanos() {
+  public long quantileNanos() {
     return quantileNanos;
   }
 
