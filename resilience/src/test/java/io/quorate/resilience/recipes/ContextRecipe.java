@@ -11,7 +11,7 @@ final class ContextRecipe {
   final Guard guard =
       Guard.named("ranker").retry(Retry.idempotent(3)).context(ContextRecipe::capture).build();
 
-  /** Called on the caller's thread; what it returns runs a task on another one. */
+  /** Runs on the caller's thread. The returned executor restores that thread's context. */
   static Executor capture() {
     Map<String, String> callers = MDC.getCopyOfContextMap();
     return task -> {

@@ -49,10 +49,10 @@ final class GrpcRecipe {
           .deadline(Duration.ofSeconds(5))
           .retry(Retry.idempotent(3))
           .breaker()
-          .classify(GrpcRecipe::judge)
+          .classify(GrpcRecipe::classify)
           .build();
 
-  private static final Set<Status.Code> IN_TROUBLE =
+  private static final Set<Status.Code> SERVER_FAILURES =
       Set.of(
           Status.Code.UNAVAILABLE,
           Status.Code.RESOURCE_EXHAUSTED,
@@ -60,10 +60,10 @@ final class GrpcRecipe {
           Status.Code.INTERNAL,
           Status.Code.UNKNOWN);
 
-  /** Any other status is an answer: {@code NOT_FOUND}, say. */
-  static Outcome judge(Object result, Throwable error) {
+  /** Any other status, such as {@code NOT_FOUND}, is a valid answer. */
+  static Outcome classify(Object result, Throwable error) {
     return error instanceof StatusRuntimeException answer
-            && !IN_TROUBLE.contains(answer.getStatus().getCode())
+            && !SERVER_FAILURES.contains(answer.getStatus().getCode())
         ? Outcome.SUCCESS
         : Outcome.Classifier.standard().of(result, error);
   }

@@ -29,13 +29,13 @@ final class HttpRecipe {
       Guard.named("catalog")
           .deadline(Duration.ofSeconds(20))
           .timeout(Duration.ofSeconds(5))
-          .retry(Retry.idempotent(3).withRetryAfterResult(HttpResponse.class, HttpRecipe::asked))
+          .retry(Retry.idempotent(3).withRetryAfterResult(HttpResponse.class, HttpRecipe::pause))
           .breaker()
-          .classify(HttpRecipe::judge)
+          .classify(HttpRecipe::classify)
           .build();
 
-  /** A status is an answer; only these say that the server is in trouble. */
-  static Outcome judge(Object result, Throwable error) {
+  /** Only these status codes count as failures of the server. */
+  static Outcome classify(Object result, Throwable error) {
     return result instanceof HttpResponse<?> response
             && (response.statusCode() == 429 || response.statusCode() >= 500)
         ? Outcome.FAILURE
@@ -43,7 +43,7 @@ final class HttpRecipe {
   }
 
   /** Reads {@code Retry-After}: a number of seconds, or a date. */
-  static Optional<Duration> asked(HttpResponse<?> response) {
+  static Optional<Duration> pause(HttpResponse<?> response) {
     return response
         .headers()
         .firstValue("Retry-After")
@@ -66,7 +66,7 @@ final class HttpRecipe {
           .deadline(Duration.ofSeconds(20))
           .retry(Retry.ifNotSent(3))
           .breaker()
-          .classify(HttpRecipe::judge)
+          .classify(HttpRecipe::classify)
           .build();
 
   private static final Set<String> SECRETS = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
@@ -75,15 +75,15 @@ final class HttpRecipe {
     SECRETS.addAll(Set.of("Authorization", "Cookie", "Proxy-Authorization"));
   }
 
-  /** Sends an order that must not be taken twice: each hop is a call of its own. */
+  /** Sends an order that must not be placed twice. Each redirect is a separate call. */
   HttpResponse<String> order(HttpRequest order) throws Exception {
     HttpRequest request = order;
     for (int hop = 1; ; hop++) {
       HttpRequest sent = request;
       HttpResponse<String> answer = orders.call(() -> client.send(sent, BodyHandlers.ofString()));
       Optional<String> location = answer.headers().firstValue("Location");
-      boolean isPassedOn = answer.statusCode() == 307 || answer.statusCode() == 308;
-      if (!isPassedOn || location.isEmpty() || hop == 5) {
+      boolean isRedirect = answer.statusCode() == 307 || answer.statusCode() == 308;
+      if (!isRedirect || location.isEmpty() || hop == 5) {
         return answer;
       }
       URI next = sent.uri().resolve(location.get());

@@ -25,19 +25,19 @@ final class JdbcRecipe {
             .timeout(timeout)
             .retry(Retry.idempotent(3))
             .breaker()
-            .classify(JdbcRecipe::judge)
+            .classify(JdbcRecipe::classify)
             .limit(Bulkhead.of("database", 10)) // as many as the pool has connections
             .waitForPermit(Duration.ofMillis(200))
             .build();
   }
 
-  /** Deadlocks and lost connections pass; an error in the query says nothing of the database. */
-  static Outcome judge(Object result, Throwable error) {
-    boolean isOfTheQuery =
+  /** Deadlocks and lost connections count as failures; an invalid query does not. */
+  static Outcome classify(Object result, Throwable error) {
+    boolean isInvalidQuery =
         error instanceof SQLException
             && !(error instanceof SQLTransientException)
             && !(error instanceof SQLRecoverableException);
-    return isOfTheQuery ? Outcome.IGNORED : Outcome.Classifier.standard().of(result, error);
+    return isInvalidQuery ? Outcome.IGNORED : Outcome.Classifier.standard().of(result, error);
   }
 
   long count(String query) throws SQLException {
@@ -45,7 +45,7 @@ final class JdbcRecipe {
         attempt -> {
           try (Connection connection = source.getConnection();
               PreparedStatement statement = connection.prepareStatement(query)) {
-            // Most drivers do not notice an interrupt, and none a cancellation before the query.
+            // Most drivers ignore interrupts. The time-out covers a cancellation that is too early.
             attempt.onCancel(statement::cancel);
             statement.setQueryTimeout((int) Math.min(60, 1 + attempt.remaining().toSeconds()));
             try (ResultSet rows = statement.executeQuery()) {

@@ -40,7 +40,7 @@ final class ServerRecipe {
   }
 
   private void answer(HttpExchange exchange) throws IOException {
-    Deadline deadline = allowed(exchange.getRequestHeaders().getFirst("X-Timeout-Millis"));
+    Deadline deadline = deadlineIn(exchange.getRequestHeaders().getFirst("X-Timeout-Millis"));
     int status = 200;
     String text;
     try {
@@ -63,8 +63,8 @@ final class ServerRecipe {
     exchange.close();
   }
 
-  /** The time that the caller still has for us; for ever if it does not say. */
-  private static Deadline allowed(String millis) {
+  /** The caller's deadline; none if the header is missing or invalid. */
+  private static Deadline deadlineIn(String millis) {
     return millis != null && millis.matches("\\d{1,9}")
         ? Deadline.after(Duration.ofMillis(Long.parseLong(millis)))
         : Deadline.none();

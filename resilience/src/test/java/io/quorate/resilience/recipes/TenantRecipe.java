@@ -13,7 +13,7 @@ final class TenantRecipe {
 
   private final RateLimiterRegistry tokens = RateLimiterRegistry.perSecond("tokens", 1_000);
 
-  /** Refuses a tenant that has used up its tokens, and says when to come again. */
+  /** Refuses a tenant that has used up its tokens, and says when to retry. */
   String complete(String tenant, String prompt) {
     tokens.limiter(tenant).acquire(prompt.split(" ").length);
     return model.apply(prompt);
