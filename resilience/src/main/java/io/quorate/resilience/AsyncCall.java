@@ -2,7 +2,6 @@ package io.quorate.resilience;
 
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -472,11 +471,7 @@ final class AsyncCall<T, R> extends CallResult<R> {
 
   private void remember(Failed last) {
     for (Failed each = last; each != null; each = each.next) {
-      earlier = earlier.isEmpty() ? new ArrayList<>(2) : earlier;
-      if (earlier.size() == Failures.MAX_KEPT) {
-        earlier.remove(earlier.size() - 1);
-      }
-      earlier.add(each.failure);
+      earlier = p.remember(earlier, each.failure);
     }
   }
 

@@ -421,6 +421,21 @@ final class Pipeline {
   }
 
   /**
+   * Adds {@code failure} to the bounded list of a call's earlier failures. The list keeps the first
+   * failures, the latest, and at least one that may have taken effect, if there was any.
+   */
+  List<Throwable> remember(List<Throwable> earlier, Throwable failure) {
+    List<Throwable> kept = earlier.isEmpty() ? new ArrayList<>(2) : earlier;
+    if (kept.size() == Failures.MAX_KEPT) {
+      int last = kept.size() - 1;
+      boolean isNeeded = mayHaveTakenEffect(kept.get(last)) && !mayHaveTakenEffect(failure);
+      kept.remove(isNeeded ? last - 1 : last);
+    }
+    kept.add(failure);
+    return kept;
+  }
+
+  /**
    * The failure to report to the caller after {@code attempts}, of which {@code earlier} and {@code
    * last} have failed: the last failure, unless that one has had no effect and an earlier one may
    * have had. What was sent is never reported as not sent.

@@ -1,6 +1,5 @@
 package io.quorate.resilience;
 
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CancellationException;
 
@@ -94,7 +93,7 @@ final class SyncCall {
         p.countFailure(uncounted);
         throw Failures.<RuntimeException>sneak(lastWord(p, thrown, earlier, number));
       }
-      earlier = with(earlier, thrown);
+      earlier = p.remember(earlier, thrown);
       if (picker != null) {
         tried = tried.count() == 0 ? Tried.empty() : tried;
         tried.add(target);
@@ -140,16 +139,6 @@ final class SyncCall {
       }
     }
     return false;
-  }
-
-  /** Keeps the first failures and the latest; their number is bounded. */
-  private static List<Throwable> with(List<Throwable> earlier, Throwable failure) {
-    List<Throwable> kept = earlier.isEmpty() ? new ArrayList<>(2) : earlier;
-    if (kept.size() == Failures.MAX_KEPT) {
-      kept.remove(kept.size() - 1);
-    }
-    kept.add(failure);
-    return kept;
   }
 
   /** Waits before the next attempt; false if interrupted, with the interrupt flag set again. */
