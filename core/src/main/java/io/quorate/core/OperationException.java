@@ -1,5 +1,8 @@
 package io.quorate.core;
 
+import java.util.Objects;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -11,11 +14,30 @@ import java.util.function.BooleanSupplier;
  * is idempotent.
  *
  * <p>As a {@link BooleanSupplier} it tells the same to code that does not know this module, such as
- * {@code Retry.ifNotSent} of {@code quorate-resilience}.
+ * {@code Retry.ifNotSent} of {@code quorate-resilience}. The exceptions of that module do the same,
+ * so {@link #hadNoEffect} works for the failures of all modules.
  */
 public abstract class OperationException extends RuntimeException implements BooleanSupplier {
   protected OperationException(String message, Throwable cause) {
     super(message, cause);
+  }
+
+  /**
+   * Returns whether the operation that ended with {@code failure} certainly had no effect, so that
+   * a retry is safe. Accepts any failure of any module, as thrown by a call or passed on by a
+   * future in a {@link CompletionException} or an {@link ExecutionException}.
+   *
+   * @return true for a {@link RefusedException} and for a {@code RejectedException} of a guard;
+   *     false if the effect is unknown, which includes exceptions from outside this library
+   */
+  public static boolean hadNoEffect(Throwable failure) {
+    Throwable cause = Objects.requireNonNull(failure, "failure");
+    // Only these two wrappers: other code may have had effects before it wrapped a refusal.
+    while (cause instanceof CompletionException || cause instanceof ExecutionException) {
+      cause = cause.getCause();
+    }
+    return cause instanceof BooleanSupplier mayHaveTakenEffect
+        && !mayHaveTakenEffect.getAsBoolean();
   }
 
   /** Returns whether the operation may have taken effect, or may still do so. */

@@ -468,6 +468,8 @@ class ArchitectureTest {
     assertThat(Conventions.deviations(classes(Unconventional.class)))
         .map(line -> line.substring(line.indexOf(": ") + 2))
         .containsExactlyInAnyOrder("open", "ready", "ended", "close", "listen", "Duration");
+    assertThat(Conventions.deviations(classes(Unrelated.class)))
+        .containsExactly("Unrelated: answer hadNoEffect", "Unrelated: extend a common exception");
   }
 
   @Test
@@ -652,6 +654,13 @@ class ArchitectureTest {
 
     @Override
     void close();
+  }
+
+  /** Only scanned, never run. */
+  static final class Unrelated extends RuntimeException {
+    boolean mayHaveTakenEffect() {
+      return false;
+    }
   }
 
   /** Only scanned, never run. */

@@ -21,6 +21,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -68,6 +69,11 @@ final class Conventions {
       if (type.isAssignableTo(Throwable.class)
           && FAILURES.stream().noneMatch(type::isAssignableTo)) {
         found.add(type.getSimpleName() + ": extend a common exception");
+      }
+      if (type.isAssignableTo(Throwable.class)
+          && type.tryGetMethod("mayHaveTakenEffect").isPresent()
+          && !type.isAssignableTo(BooleanSupplier.class)) {
+        found.add(type.getSimpleName() + ": answer hadNoEffect");
       }
       for (JavaMethod method : type.getMethods()) {
         if (method.getModifiers().contains(JavaModifier.PUBLIC)

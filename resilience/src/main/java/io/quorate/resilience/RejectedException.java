@@ -1,6 +1,7 @@
 package io.quorate.resilience;
 
 import java.time.Duration;
+import java.util.function.BooleanSupplier;
 
 /**
  * A call was refused here, before it was sent: it has had no effect and never will. Refusals are
@@ -9,7 +10,7 @@ import java.time.Duration;
  * <p>Made to be cheap: no stack trace, and the message is put together when it is asked for. Once
  * serialised, a refusal keeps its words alone.
  */
-public abstract class RejectedException extends RuntimeException {
+public abstract class RejectedException extends RuntimeException implements BooleanSupplier {
   private RejectedException(String message) {
     super(message, null, false, false);
   }
@@ -28,9 +29,15 @@ public abstract class RejectedException extends RuntimeException {
     return new DeadlineExceeded(callee);
   }
 
-  /** Always false; fits where failures are asked whether they may have taken effect. */
+  /** Always false: the call was not sent. */
   public final boolean mayHaveTakenEffect() {
     return false;
+  }
+
+  /** The same as {@link #mayHaveTakenEffect}, for code that does not depend on this module. */
+  @Override
+  public final boolean getAsBoolean() {
+    return mayHaveTakenEffect();
   }
 
   /** In how long another try may be let in, as far as is known now; 0 if it is not. */

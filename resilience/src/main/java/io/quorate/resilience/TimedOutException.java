@@ -1,7 +1,9 @@
 package io.quorate.resilience;
 
+import java.util.function.BooleanSupplier;
+
 /** An attempt, or the call as a whole, took too long. It may have taken effect, or may yet. */
-public final class TimedOutException extends RuntimeException {
+public final class TimedOutException extends RuntimeException implements BooleanSupplier {
   private final boolean deadline;
 
   /** The time that the attempt had. */
@@ -20,9 +22,15 @@ public final class TimedOutException extends RuntimeException {
     this.nanos = nanos;
   }
 
-  /** Always true; fits where failures are asked whether they may have taken effect. */
+  /** Always true: the call may have been sent. */
   public boolean mayHaveTakenEffect() {
     return true;
+  }
+
+  /** The same as {@link #mayHaveTakenEffect}, for code that does not depend on this module. */
+  @Override
+  public boolean getAsBoolean() {
+    return mayHaveTakenEffect();
   }
 
   /** Returns whether the time of the whole call is up, not only that of one attempt. */
