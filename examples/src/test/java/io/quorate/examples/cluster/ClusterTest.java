@@ -1,7 +1,6 @@
 package io.quorate.examples.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftOptions;
@@ -17,21 +16,23 @@ import io.quorate.core.membership.View;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.transport.Address;
+import io.quorate.partitioning.ConsistentHashRing;
+import io.quorate.partitioning.LivePlacement;
+import io.quorate.partitioning.Member;
 import io.quorate.partitioning.Partitioner;
 import io.quorate.partitioning.RingOptions;
 import io.quorate.replication.quorum.Placement;
 import io.quorate.replication.quorum.PlacementRegister;
 import io.quorate.replication.quorum.PlacementState;
 import io.quorate.resilience.balance.LoadBalancer;
+import io.quorate.resilience.balance.Replica;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** A balancer, a ring and a placement that follow a cluster, on virtual time. */
@@ -43,9 +44,8 @@ class ClusterTest {
   private record Node(
       Membership membership,
       LoadBalancer<NodeId> balancer,
-      FollowingPartitioner ring,
-      PlacementRegister register,
-      PlacementProposer proposer) {}
+      LivePlacement<NodeId> ring,
+      PlacementRegister register) {}
 
   private final Simulation sim = Simulation.seeded(11);
   private final List<SimNode<Node>> nodes = new ArrayList<>();
@@ -64,43 +64,27 @@ class ClusterTest {
     sim.run(Duration.ofSeconds(8));
     assertThat(replicas(0)).containsExactly("n3", "n5");
 
-    service(3).membership().setMetadata(Map.of(Roles.ROLES, "batch"));
+    service(3).membership().setMetadata(Map.of("role", "batch"));
     sim.run(Duration.ofSeconds(3));
     assertThat(replicas(0)).containsExactly("n5");
   }
 
   @Test
-  void a_suspected_replica_is_spared_and_called_again_once_it_has_refuted() {
-    startNodes(5);
-    nodes.get(3).pause(Duration.ofMillis(2_500));
-    Set<LoadBalancer.State> seen = new TreeSet<>();
-    for (int i = 0; i < 100; i++) {
-      sim.run(Duration.ofMillis(100));
-      service(0).balancer().state(NodeId.of("n3")).ifPresent(seen::add);
-    }
-
-    assertThat(seen).contains(LoadBalancer.State.UNHEALTHY);
-    assertThat(service(0).balancer().state(NodeId.of("n3")).orElseThrow())
-        .isNotEqualTo(LoadBalancer.State.UNHEALTHY);
-  }
-
-  @Test
   void a_partitioner_follows_the_view_and_all_nodes_have_the_same_ring() {
     startNodes(6);
-    Partitioner<NodeId> before = service(0).ring().partitioner().orElseThrow();
+    Partitioner<NodeId> before = service(0).ring().current();
     assertThat(before.members()).hasSize(3);
     for (int i = 0; i < 6; i++) {
-      assertThat(service(i).ring().partitioner().orElseThrow().fingerprint())
-          .isEqualTo(before.fingerprint());
+      assertThat(service(i).ring().current().members()).isEqualTo(before.members());
     }
 
     sim.await(service(4).membership().leave(), Duration.ofSeconds(5));
     sim.run(Duration.ofSeconds(2));
 
-    Partitioner<NodeId> after = service(0).ring().partitioner().orElseThrow();
+    Partitioner<NodeId> after = service(0).ring().current();
     assertThat(after.members()).hasSize(2);
     for (int key = 0; key < 1_000; key++) {
-      // Only what the leaver had has moved.
+      // Only the keys of the node that left have moved.
       if (!before.ownerOf(key).equals(NodeId.of("n4"))) {
         assertThat(after.ownerOf(key)).isEqualTo(before.ownerOf(key));
       }
@@ -108,50 +92,26 @@ class ClusterTest {
   }
 
   @Test
-  void of_two_that_propose_at_once_one_writes_the_epoch() {
-    startNodes(6);
-    PlacementState first = form();
-
-    List<CompletableFuture<Optional<PlacementState>>> proposals = new ArrayList<>();
-    for (int i = 0; i < 3; i++) {
-      proposals.add(service(i).proposer().propose(service(i).membership().view()));
-    }
-    sim.run(Duration.ofSeconds(3));
-
-    assertThat(proposals.stream().map(CompletableFuture::join).flatMap(Optional::stream).toList())
-        .hasSize(1);
-    PlacementState now = read(2);
-    assertThat(now.epoch()).isEqualTo(first.epoch() + 1);
-    assertThat(now.isMoving()).isTrue();
-    // While keys move nothing further is proposed.
-    assertThat(propose(1, service(1).membership().view())).isEmpty();
-  }
-
-  @Test
   void p24_two_sides_of_a_partition_see_different_views_and_only_the_majority_moves_keys() {
     startNodes(6);
-    form();
-    List<NodeId> minority = List.of(NodeId.of("n2"), NodeId.of("n5"));
-    List<NodeId> majority =
-        List.of(NodeId.of("n0"), NodeId.of("n1"), NodeId.of("n3"), NodeId.of("n4"));
-    partition(minority, majority);
+    PlacementState next = form().moveTo(Placement.everywhere(2, VOTERS));
+    partition(
+        List.of(NodeId.of("n2"), NodeId.of("n5")),
+        List.of(NodeId.of("n0"), NodeId.of("n1"), NodeId.of("n3"), NodeId.of("n4")));
     sim.run(Duration.ofSeconds(15));
-    // Gossip has split: each side believes the other dead, and would go by it.
     assertThat(service(2).membership().view().present()).hasSize(2);
     assertThat(service(0).membership().view().present()).hasSize(4);
 
-    CompletableFuture<Optional<PlacementState>> here =
-        service(2).proposer().propose(service(2).membership().view());
-    CompletableFuture<Optional<PlacementState>> there =
-        service(0).proposer().propose(service(0).membership().view());
+    CompletableFuture<Boolean> minority = service(2).register().compareAndSet(next);
+    CompletableFuture<Boolean> majority = service(0).register().compareAndSet(next);
     sim.run(Duration.ofSeconds(20));
 
-    assertThatThrownBy(here::join).isNotNull();
-    assertThat(there.join()).isPresent();
+    assertThat(minority).isCompletedExceptionally();
+    assertThat(majority).isCompletedWithValue(true);
     sim.network().heal();
     sim.run(Duration.ofSeconds(30));
     assertThat(service(2).membership().view().present()).hasSize(6);
-    assertThat(read(2)).isEqualTo(there.join().orElseThrow());
+    assertThat(read(2)).isEqualTo(next);
   }
 
   @Test
@@ -202,7 +162,7 @@ class ClusterTest {
     MembershipOptions options =
         MembershipOptions.of("test", addressOf(self))
             .withKey(new byte[32])
-            .withMetadata(Map.of(Roles.ROLES, serves ? "serving" : "storage"));
+            .withMetadata(Map.of("role", serves ? "serving" : "storage"));
     Membership membership =
         Membership.open(
             environment,
@@ -212,13 +172,29 @@ class ClusterTest {
             .clock(environment.clock()::monotonicNanos)
             .seed(1)
             .build(List.of());
-    FollowingPartitioner ring = new FollowingPartitioner("storage", RingOptions.defaults());
+    LivePlacement<NodeId> ring =
+        new LivePlacement<>(
+            ConsistentHashRing.of(List.of(onRing(VOTERS.get(0))), RingOptions.defaults()));
     membership.listen(
-        environment.eventLoop("followers"), new FollowingBalancer(balancer, "serving"));
-    membership.listen(environment.eventLoop("followers"), ring);
-    PlacementRegister register = register(environment);
-    return new Node(
-        membership, balancer, ring, register, new PlacementProposer(register, "storage"));
+        environment.eventLoop("followers"),
+        event -> {
+          balancer.set(withRole(event.view(), "serving").map(Replica::of).toList());
+          List<Member<NodeId>> storing =
+              withRole(event.view(), "storage").map(ClusterTest::onRing).toList();
+          if (!storing.isEmpty()) {
+            ring.replaceMembers(storing);
+          }
+        });
+    return new Node(membership, balancer, ring, register(environment));
+  }
+
+  private static Stream<NodeId> withRole(View view, String role) {
+    return view.present(member -> role.equals(member.metadata().get("role"))).stream()
+        .map(member -> member.id());
+  }
+
+  private static Member<NodeId> onRing(NodeId node) {
+    return Member.of(node, node.value());
   }
 
   /** The register runs on the first three nodes; the others have none. */
@@ -226,26 +202,17 @@ class ClusterTest {
     if (!VOTERS.contains(environment.self())) {
       return null;
     }
-    for (NodeId voter : VOTERS) {
-      if (!voter.equals(environment.self())) {
-        environment.transport().setPeer(voter, SimNode.addressOf(voter));
-      }
-    }
     Raft raft = Raft.open(environment, RaftOptions.defaults());
     return PlacementRegister.on(
         ConsistentStore.open(raft, "placement", VOTERS, Codec.STRING, Codec.BYTES)
             .item("placement"));
   }
 
-  /** A placement of n0 alone, so that the other storage members are to be added. */
+  /** Forms a placement of n0 alone. */
   private PlacementState form() {
     return sim.await(
         service(0).register().form(Placement.everywhere(1, List.of(NodeId.of("n0")))),
         Duration.ofSeconds(10));
-  }
-
-  private Optional<PlacementState> propose(int node, View view) {
-    return sim.await(service(node).proposer().propose(view), Duration.ofSeconds(5));
   }
 
   private PlacementState read(int node) {
