@@ -1,6 +1,5 @@
 package io.quorate.core.transport;
 
-import io.quorate.core.EventLoop.Timer;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Wakeup;
 import java.net.InetSocketAddress;
@@ -25,15 +24,6 @@ import java.util.function.Predicate;
 final class Link {
   /** Cost of a message besides its payload. */
   private static final int OVERHEAD_BYTES = 32;
-
-  /** A peer that cannot be reached for this long is worth a warning: it is not only starting. */
-  private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(1);
-
-  /** Longest delay between two attempts while there is nothing to send. */
-  private static final long MAX_IDLE_DELAY_NANOS = TimeUnit.MINUTES.toNanos(10);
-
-  /** A peer that cannot be reached for this long is dialled only if there is something to send. */
-  private static final long GONE_NANOS = TimeUnit.HOURS.toNanos(3);
 
   /** After a peer has left, its link is kept for this long in case that there is more to send. */
   private static final long FORGET_NANOS = TimeUnit.MINUTES.toNanos(1);
@@ -64,7 +54,7 @@ final class Link {
   /** Where the peer is being dialled; null if nowhere. */
   private volatile Address dialled;
 
-  private final Backoff backoff;
+  private final Redial redial;
   private final PendingRequests pending;
   private final Queue<Outbound> waiting = new ArrayDeque<>();
   private final PeerAddresses addresses;
@@ -78,18 +68,8 @@ final class Link {
   /** Why the peer cannot be reached; written on the loop. */
   private volatile String lastFailure = "";
 
-
-  /** Since when the peer cannot be reached, if {@link #unreachable}. */
-  private long unreachableSinceNanos;
-
   /** True if the peer has said goodbye: then it is dialled only if there is something to send. */
   private boolean departed;
-
-  /** True if the present back-off is long, since there is nothing to send. */
-  private boolean patient;
-
-  /** Ends the latest back-off; null before the first. */
-  private Timer retry;
 
   private enum State {
     IDLE,
@@ -132,7 +112,7 @@ final class Link {
     this.loop = loop;
     this.inboxFilled = new Wakeup(loop, this::drain);
     this.budget = new WriteBudget(shared.limits());
-    this.backoff = new Backoff(shared.timeouts(), shared.random());
+    this.redial = new Redial(shared, loop, this::dialAgain);
     this.pending = new PendingRequests(loop, shared.clock(), this::timedOut);
   }
 
@@ -285,7 +265,7 @@ final class Link {
     departed = false;
     unreachable = false;
     attempts = 0;
-    backoff.reset();
+    redial.reset();
     if (former != null) {
       former.close(CloseReason.CLOSED_HERE, reason);
     }
@@ -364,7 +344,7 @@ final class Link {
 
   private void write(Outbound outbound) {
     if (outbound.level > connection.level()) {
-      drop(outbound, peer + " has gone back to protocol version " + connection.level());
+      drop(outbound, peer + " was downgraded to protocol version " + connection.level());
     } else if (outbound.request == null) {
       writeMessage(outbound.from, outbound.message, outbound.cost());
     } else {
@@ -470,7 +450,7 @@ final class Link {
     dialled = null;
     unreachable = false;
     attempts = 0;
-    backoff.reset();
+    redial.reset();
     shared.services().connected(peer);
     Outbound next;
     while ((next = waiting.poll()) != null) {
@@ -501,30 +481,20 @@ final class Link {
     dropWaiting("cannot reach " + peer + ": " + why);
     failPending(request -> true, reason);
     drain();
-    long delayNanos = backoff.nextNanos();
-    long idleDelayNanos = Math.min(MAX_IDLE_DELAY_NANOS, unreachableNanos() / 8);
-    patient = !wanted && idleDelayNanos > delayNanos;
-    retry = loop.schedule(patient ? idleDelayNanos : delayNanos, this::dialAgain);
-  }
-
-  private long unreachableNanos() {
-    return shared.clock().monotonicNanos() - unreachableSinceNanos;
+    redial.schedule(wanted);
   }
 
   private void hurry() {
-    if (state == State.BACKING_OFF && patient) {
-      patient = false;
-      retry.cancel();
-      retry = loop.schedule(backoff.nextNanos(), this::dialAgain);
+    if (state == State.BACKING_OFF) {
+      redial.hurry();
     }
   }
 
   private void noteUnreachable(String why) {
-    long now = shared.clock().monotonicNanos();
     if (!unreachable) {
       unreachable = true;
-      unreachableSinceNanos = now;
-    } else if (now - unreachableSinceNanos >= PATIENCE_NANOS) {
+      redial.beginOutage();
+    } else if (redial.isWorthAWarning()) {
       shared.warnings().unreachable(peer, addresses.address(), why);
     }
   }
@@ -533,7 +503,7 @@ final class Link {
     if (state != State.BACKING_OFF) {
       return;
     }
-    if (!wanted && (departed || unreachableNanos() > GONE_NANOS)) {
+    if (!wanted && (departed || redial.isPeerGone())) {
       state = State.IDLE;
       unreachable = false;
     } else {
@@ -552,8 +522,7 @@ final class Link {
             connection.close(CloseReason.REPLACED, peer + " has restarted");
           }
           if (state == State.BACKING_OFF) {
-            retry.cancel();
-            backoff.reset();
+            redial.reset();
             dial();
           }
         });
