@@ -25,16 +25,15 @@ import org.slf4j.LoggerFactory;
 /**
  * Anti-entropy: compares this replica with its peers, one after the other, for ever.
  *
- * <p>Two more things follow from it. A replica whose disk is new, or to which keys move, compares
- * itself quickly with enough peers before others may rely on it: see {@link CatchUp}. And a
- * tombstone is <em>forgotten</em> once this replica has compared itself with every other member
- * since it was written: by what all hold, never by age alone.
+ * <p>A replica whose disk is new, or to which keys move, must sync with enough peers before others
+ * may rely on it: see {@link CatchUp}. Completed comparisons also let {@link TombstonePurge} drop
+ * tombstones.
  *
  * <p>Runs on the table's event loop.
  */
 public final class Repair implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Repair.class);
-  private static final int DEAD_PER_ROUND = 10_000;
+
   /** Between two steps of catching up, at most. */
   private static final long CATCH_UP_NANOS = 100_000_000;
 
@@ -48,10 +47,7 @@ public final class Repair implements AutoCloseable {
   private final Endpoint endpoint;
   private final Optional<Roots> roots;
   private final DiskRecord disk;
-
-  /** The sequence through which each peer holds everything that it shares with this replica. */
-  private final Map<NodeId, Long> syncedThrough = new TreeMap<>();
-
+  private final TombstonePurge purge;
   private final Arrival arrival;
   private final Map<NodeId, Long> comparedAtNanos = new TreeMap<>();
   private final Metrics.Counter exchanges;
@@ -135,6 +131,7 @@ public final class Repair implements AutoCloseable {
     this.options = options;
     this.self = environment.self();
     this.disk = disk;
+    this.purge = new TombstonePurge(table, loop, self, options);
     boolean isOldCopy = disk.diskState() == DiskState.OLD_COPY;
     this.wasCaughtUp = disk.diskState() == DiskState.CAUGHT_UP;
     this.hadData = table.isUsed();
@@ -363,7 +360,7 @@ public final class Repair implements AutoCloseable {
 
   /** The table has gone over to another topology. */
   public void topologyChanged() {
-    syncedThrough.clear();
+    purge.topologyChanged();
     firstContact.retain(sharesAllKeys() ? others() : List.of());
     catchUp.begin(table.topology());
     transfer.begin();
@@ -451,7 +448,7 @@ public final class Repair implements AutoCloseable {
             (result, failure) -> {
               running = false;
               if (failure == null) {
-                forgetDead(DEAD_PER_ROUND);
+                purge.runRound();
               }
             });
   }
@@ -562,7 +559,7 @@ public final class Repair implements AutoCloseable {
                 bytes.add(result.bytes());
                 comparedAtNanos.put(peer, startNanos);
                 if (table.topology().epoch() == epoch) {
-                  syncedThrough.put(peer, through);
+                  purge.synced(peer, through);
                   catchUp.heard(peer, result.peer());
                   consider();
                 }
@@ -593,39 +590,10 @@ public final class Repair implements AutoCloseable {
         : CompletableFuture.completedFuture(none);
   }
 
-  /**
-   * Looks once at each leaf with tombstones or expiring keys, some in each turn, until about {@code
-   * left} keys have been looked at.
-   */
-  private void forgetDead(int left) {
-    if (closed || left <= 0) {
-      return;
-    }
-    table
-        .forgetDead(this::heldByAll, options.minDeadMillis())
-        .whenComplete(
-            (looked, failure) -> {
-              if (failure != null) {
-                log.debug("tombstones not purged yet service={}", options.service(), failure);
-              } else if (looked > 0) {
-                loop.execute(() -> forgetDead(left - looked));
-              }
-            });
-  }
-
-  private long heldByAll(List<NodeId> set) {
-    long through = Long.MAX_VALUE;
-    for (NodeId member : set) {
-      if (!member.equals(self)) {
-        through = Math.min(through, syncedThrough.getOrDefault(member, -1L));
-      }
-    }
-    return through;
-  }
-
   @Override
   public void close() {
     closed = true;
+    purge.close();
     endpoint.close();
     roots.ifPresent(Roots::close);
   }
