@@ -35,24 +35,28 @@ public final class BreakerProgram implements Callable<Integer> {
 
   @Option(
       names = "--rate",
+      paramLabel = "N",
       defaultValue = "40",
       description = "Calls per second, 1 to 100 (default ${DEFAULT-VALUE}).")
   private int rate;
 
   @Option(
       names = "--down-from",
+      paramLabel = "SECONDS",
       defaultValue = "3",
       description = "Start of the outage, in seconds (default ${DEFAULT-VALUE}).")
   private int downFrom;
 
   @Option(
       names = "--down-seconds",
+      paramLabel = "SECONDS",
       defaultValue = "9",
       description = "Duration of the outage, in seconds (default ${DEFAULT-VALUE}).")
   private int downSeconds;
 
   @Option(
       names = "--seed",
+      paramLabel = "N",
       defaultValue = "1",
       description = "Random seed (default ${DEFAULT-VALUE}).")
   private long seed;

@@ -51,11 +51,15 @@ public final class EmbeddingsProgram implements Callable<Integer> {
 
   @Spec private CommandSpec spec;
 
-  @Option(names = "--data", description = "A CSV file of visits: user,item; may be gzipped.")
+  @Option(
+      names = "--data",
+      paramLabel = "FILE",
+      description = "A CSV file of visits: user,item; may be gzipped.")
   private Path data;
 
   @Option(
       names = "--nodes",
+      paramLabel = "N",
       defaultValue = "4",
       description = "Number of processes, 3 to 16 (default ${DEFAULT-VALUE}).")
   private int nodes;
@@ -69,12 +73,14 @@ public final class EmbeddingsProgram implements Callable<Integer> {
 
   @Option(
       names = "--epochs",
+      paramLabel = "N",
       defaultValue = "1",
       description = "Number of epochs, 1 to 100 (default ${DEFAULT-VALUE}).")
   private int epochs;
 
   @Option(
       names = "--seed",
+      paramLabel = "N",
       defaultValue = "1",
       description = "Random seed; the same seed gives the same model (default ${DEFAULT-VALUE}).")
   private long seed;

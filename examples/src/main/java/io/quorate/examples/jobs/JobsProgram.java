@@ -52,18 +52,21 @@ public final class JobsProgram implements Callable<Integer> {
 
   @Option(
       names = "--jobs",
+      paramLabel = "N",
       defaultValue = "300",
       description = "Number of jobs, 1 to 10000 (default ${DEFAULT-VALUE}).")
   private int jobs;
 
   @Option(
       names = "--crashes",
+      paramLabel = "N",
       defaultValue = "20",
       description = "Number of node crashes, 0 to 1000 (default ${DEFAULT-VALUE}).")
   private int crashes;
 
   @Option(
       names = "--seed",
+      paramLabel = "N",
       defaultValue = "1",
       description = "Random seed (default ${DEFAULT-VALUE}).")
   private long seed;

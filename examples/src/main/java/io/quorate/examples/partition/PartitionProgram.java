@@ -39,6 +39,7 @@ public final class PartitionProgram implements Callable<Integer> {
 
   @Option(
       names = "--seed",
+      paramLabel = "N",
       defaultValue = "1",
       description = "Random seed of the simulation (default ${DEFAULT-VALUE}).")
   private long seed;

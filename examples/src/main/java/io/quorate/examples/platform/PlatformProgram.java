@@ -31,21 +31,27 @@ public final class PlatformProgram implements Callable<Integer> {
 
   @Option(
       names = "--seconds",
+      paramLabel = "SECONDS",
       description = "Approximate duration of the faults (default " + DEFAULT_SECONDS + ").")
   private Integer seconds;
 
   @Option(
       names = "--rate",
+      paramLabel = "N",
       defaultValue = "500",
       description =
           "Requests per second, or max to search for the highest rate (default ${DEFAULT-VALUE}).")
   private String rate;
 
-  @Option(names = "--epochs", description = "Epochs; chosen by the size of the data by default.")
+  @Option(
+      names = "--epochs",
+      paramLabel = "N",
+      description = "Number of epochs (default: depends on the size of the data).")
   private Integer epochs;
 
   @Option(
       names = "--seed",
+      paramLabel = "N",
       defaultValue = "1",
       description = "Seed that decides order and targets of the faults (default ${DEFAULT-VALUE}).")
   private long seed;
@@ -73,7 +79,7 @@ public final class PlatformProgram implements Callable<Integer> {
   @Option(
       names = "--ui",
       paramLabel = "PORT",
-      description = "Serves a live page; runs until interrupted unless --seconds is given.")
+      description = "Serve a live page; run until interrupted unless --seconds is given.")
   private Integer ui;
 
   private final PrintStream out;

@@ -63,17 +63,22 @@ public final class RecommenderProgram implements Callable<Integer> {
 
   @Spec private CommandSpec spec;
 
-  @Option(names = "--data", description = "A CSV file of visits: user,item; may be gzipped.")
+  @Option(
+      names = "--data",
+      paramLabel = "FILE",
+      description = "A CSV file of visits: user,item; may be gzipped.")
   private Path data;
 
   @Option(
       names = "--visitors",
+      paramLabel = "N",
       defaultValue = "1500",
       description = "Number of visitors, 30 to 100000 (default ${DEFAULT-VALUE}).")
   private int visitors;
 
   @Option(
       names = "--seed",
+      paramLabel = "N",
       defaultValue = "1",
       description = "Random seed (default ${DEFAULT-VALUE}).")
   private long seed;

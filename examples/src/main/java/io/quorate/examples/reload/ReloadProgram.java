@@ -49,12 +49,14 @@ public final class ReloadProgram implements Callable<Integer> {
 
   @Option(
       names = "--models",
+      paramLabel = "N",
       defaultValue = "50",
       description = "Number of models, 1 to 1000 (default ${DEFAULT-VALUE}).")
   private int models;
 
   @Option(
       names = "--trouble",
+      paramLabel = "PERCENT",
       defaultValue = "10",
       description =
           "Percentage of messages lost, and of messages duplicated, 0 to 50 (default"
@@ -63,6 +65,7 @@ public final class ReloadProgram implements Callable<Integer> {
 
   @Option(
       names = "--seed",
+      paramLabel = "N",
       defaultValue = "1",
       description = "Random seed (default ${DEFAULT-VALUE}).")
   private long seed;

@@ -46,24 +46,28 @@ public final class RingProgram implements Callable<Integer> {
 
   @Option(
       names = "--nodes",
+      paramLabel = "N",
       defaultValue = "5",
       description = "Initial number of nodes, 2 to 100 (default ${DEFAULT-VALUE}).")
   private int nodes;
 
   @Option(
       names = "--keys",
+      paramLabel = "N",
       defaultValue = "100000",
       description = "Number of keys (default ${DEFAULT-VALUE}).")
   private int keys;
 
   @Option(
       names = "--virtual-nodes",
+      paramLabel = "N",
       defaultValue = "160",
       description = "Virtual nodes per node (default ${DEFAULT-VALUE}).")
   private int virtualNodes;
 
   @Option(
       names = "--strategy",
+      paramLabel = "STRATEGY",
       defaultValue = "RING",
       description = "One of ${COMPLETION-CANDIDATES} (default ${DEFAULT-VALUE}).")
   private Strategy strategy;

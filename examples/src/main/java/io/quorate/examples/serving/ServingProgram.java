@@ -38,18 +38,21 @@ public final class ServingProgram implements Callable<Integer> {
 
   @Option(
       names = "--seconds",
+      paramLabel = "SECONDS",
       defaultValue = "5",
       description = "Seconds per scenario, 1 to 600 (default ${DEFAULT-VALUE}).")
   private int seconds;
 
   @Option(
       names = "--rate",
+      paramLabel = "N",
       defaultValue = "300",
       description = "Requests per second, 10 to 600 (default ${DEFAULT-VALUE}).")
   private int rate;
 
   @Option(
       names = "--seed",
+      paramLabel = "N",
       defaultValue = "1",
       description = "Random seed (default ${DEFAULT-VALUE}).")
   private long seed;

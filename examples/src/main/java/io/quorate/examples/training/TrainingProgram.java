@@ -41,7 +41,7 @@ public final class TrainingProgram implements Callable<Integer> {
       names = "--data",
       paramLabel = "FILE",
       description =
-          "Train on this table (CSV: a column of labels, the others numbers or texts; may be"
+          "Train on this table (CSV: one column of labels, the others numbers or text; may be"
               + " gzipped)"
               + " instead of the names that come with the JDK.")
   private Path data;
@@ -54,36 +54,42 @@ public final class TrainingProgram implements Callable<Integer> {
 
   @Option(
       names = "--workers",
+      paramLabel = "N",
       defaultValue = "4",
       description = "Number of workers, 1 to 64 (default ${DEFAULT-VALUE}).")
   private int workers;
 
   @Option(
       names = "--epochs",
+      paramLabel = "N",
       defaultValue = "12",
       description = "Number of epochs (default ${DEFAULT-VALUE}).")
   private int epochs;
 
   @Option(
       names = "--shards",
+      paramLabel = "N",
       defaultValue = "8",
       description = "Logical shards; results depend on their number (default ${DEFAULT-VALUE}).")
   private int shards;
 
   @Option(
       names = "--seed",
+      paramLabel = "N",
       defaultValue = "1",
       description = "Random seed; the same seed gives the same model (default ${DEFAULT-VALUE}).")
   private long seed;
 
   @Option(
       names = "--codec",
+      paramLabel = "CODEC",
       defaultValue = "dense",
       description = "Encoding of gradients: " + Settings.CODECS + " (default ${DEFAULT-VALUE}).")
   private String codec;
 
   @Option(
       names = "--sync",
+      paramLabel = "POLICY",
       defaultValue = "full",
       description = "Synchronization of steps: " + Settings.POLICIES + " (default"
           + " ${DEFAULT-VALUE}).")

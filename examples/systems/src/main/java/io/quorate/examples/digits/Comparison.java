@@ -21,10 +21,18 @@ import picocli.CommandLine.Spec;
 final class Comparison implements Callable<Integer> {
   @Spec private CommandSpec spec;
 
-  @Option(names = "--data", defaultValue = "", description = "The file, as for digits.")
+  @Option(
+      names = "--data",
+      paramLabel = "FILE",
+      defaultValue = "",
+      description = "The file, as for digits.")
   private String data;
 
-  @Option(names = "--rounds", defaultValue = "3", description = "Default: ${DEFAULT-VALUE}.")
+  @Option(
+      names = "--rounds",
+      paramLabel = "N",
+      defaultValue = "3",
+      description = "Default: ${DEFAULT-VALUE}.")
   private int rounds;
 
   @Override

@@ -48,6 +48,7 @@ public final class DigitsProgram implements Callable<Integer> {
 
   @Option(
       names = "--data",
+      paramLabel = "FILE",
       defaultValue = "",
       description =
           "A CSV file with a digit and 784 pixels on each line, perhaps gzipped. By default, the"

@@ -28,7 +28,10 @@ public final class SystemsProgram implements Callable<Integer> {
   @Option(names = "--embedded", description = "Without any other system.")
   private boolean embedded;
 
-  @Option(names = "--data", description = "A CSV file of visits, user,item, perhaps gzipped.")
+  @Option(
+      names = "--data",
+      paramLabel = "FILE",
+      description = "A CSV file of visits, user,item, perhaps gzipped.")
   private Path data;
 
   /** Exits with 0 if every request was answered and no acknowledged visit was lost. */
