@@ -10,6 +10,9 @@ import java.util.List;
 
 /** A store with ten mugs, on one node. */
 public abstract class Stock extends Profiles {
+  /** A type of the application, for which a page writes a codec. */
+  public record Price(long cents, String currency) {}
+
   protected final ConsistentStore<String, Long> stock =
       ConsistentStore.open(Raft.open(environment), "stock", List.of(n1), Codec.STRING, Codec.LONG);
 
