@@ -140,7 +140,7 @@ final class PartsByName<P> {
       if (entries.size() >= most && !evictOne()) {
         if (overflows++ == 0) {
           log.warn(
-              "no room for another {}, all are in use: new names share one most={}", kind, most);
+              "no room for another {}, all are in use: new names share one limit={}", kind, most);
         }
         return overflow;
       }

@@ -228,7 +228,7 @@ final class ListDriver {
   /** The next round repeats a step that has failed; {@code failure} is null after a success. */
   private void logRetry(Throwable failure) {
     if (failure != null && !closed) {
-      log.debug("list of nodes not followed, trying again", Failures.cause(failure));
+      log.debug("change of the node list not applied, will retry", Failures.cause(failure));
     }
   }
 
@@ -352,7 +352,7 @@ final class ListDriver {
       if (problem.equals(stored.get(PROBLEM))) {
         return CompletableFuture.failedFuture(cause);
       }
-      log.warn("list of nodes not followed, trying again problem={}", problem.problem());
+      log.warn("change of the node list not applied, will retry problem={}", problem.problem());
       return ifUnchanged(stored)
           .put(PROBLEM, problem)
           .commit()

@@ -382,7 +382,7 @@ public final class NodeList implements AutoCloseable {
                 return CompletableFuture.completedFuture(found.get());
               }
               if (nowNanos() - deadlineNanos > 0) {
-                throw new RefusedException("the leader has not begun the list of nodes in time");
+                throw new RefusedException("the leader did not create the node list in time");
               }
               return store
                   .putIfAbsent(REQUEST, Listing.of(0, List.of()))

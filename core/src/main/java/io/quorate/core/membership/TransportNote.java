@@ -53,7 +53,8 @@ final class TransportNote {
     try {
       transport.suggestPeer(member.id(), Address.parse(address));
     } catch (IllegalArgumentException e) {
-      SwimMembership.log.warn("no address of a transport member={} said={}", member.id(), address);
+      SwimMembership.log.warn(
+          "member sent an invalid transport address member={} address={}", member.id(), address);
     }
   }
 }

@@ -180,7 +180,9 @@ public final class RealEnvironment implements Environment {
     return storage.orElseThrow(
         () ->
             new IllegalStateException(
-                "node " + self() + " has no data directory: EnvironmentOptions.withDataDirectory"));
+                "node "
+                    + self()
+                    + " has no data directory: use EnvironmentOptions.withDataDirectory"));
   }
 
   @Override

@@ -49,8 +49,8 @@ final class SimLoop extends Serial implements EventLoop {
   public void requireInLoop(String what) {
     if (!inLoop() && simulation.isInTask()) {
       throw new IllegalStateException(
-          what + " belongs to an event loop and was used by another task: call it in a task that"
-              + " EventLoop.execute is given");
+          what + " belongs to an event loop and was used by another task: call it from a task"
+              + " passed to EventLoop.execute");
     }
   }
 

@@ -42,7 +42,7 @@ final class FrameDecoder {
     this.maxPayloadBytes = maxPayloadBytes;
   }
 
-  /** From the next frame on, payloads may have this length. */
+  /** From the next frame on, the largest payload is this length. */
   void maxPayloadBytes(int maxPayloadBytes) {
     this.maxPayloadBytes = maxPayloadBytes;
   }
@@ -184,7 +184,7 @@ final class FrameDecoder {
         CloseReason.FRAME_TOO_LONG,
         "frame announces "
             + Integer.toUnsignedString(bodyBytes)
-            + " bytes, payloads may have "
+            + " bytes, the largest payload is "
             + maxPayloadBytes);
   }
 

@@ -143,8 +143,8 @@ final class NettyLoop implements EventLoop {
   public void requireInLoop(String what) {
     if (!inLoop()) {
       throw new IllegalStateException(
-          what + " belongs to an event loop and was used by another thread: call it in a task that"
-              + " EventLoop.execute is given");
+          what + " belongs to an event loop and was used by another thread: call it from a task"
+              + " passed to EventLoop.execute");
     }
   }
 

@@ -49,7 +49,7 @@ final class TransportMetrics {
     metrics.describe(
         "transport_frames_received_total", "Frames received with a valid checksum.");
     metrics.describe(
-        "transport_stray_answers_total", "Answers to requests that had ended or were never made.");
+        "transport_stray_answers_total", "Answers that arrived too late or matched no request.");
     metrics.describe(
         "transport_duplicate_requests_total", "Duplicate requests on a connection.");
     metrics.describe("transport_unknown_frames_total", "Frames of an unknown kind.");

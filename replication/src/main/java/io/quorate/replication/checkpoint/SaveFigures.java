@@ -16,7 +16,7 @@ final class SaveFigures implements AutoCloseable {
     this.metrics = metrics;
     this.labels = new String[] {"directory", directory};
     metrics.describe("checkpoint_saves_total", "Checkpoints that were saved here.");
-    metrics.describe("checkpoint_save_failures_total", "Saves that have failed.");
+    metrics.describe("checkpoint_save_failures_total", "Checkpoints that could not be saved.");
     metrics.describe(NEWEST, "Step of the last checkpoint that was saved here since the start.");
     this.saved = metrics.counter("checkpoint_saves_total", labels);
     this.failed = metrics.counter("checkpoint_save_failures_total", labels);

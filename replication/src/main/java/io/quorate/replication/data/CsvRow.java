@@ -55,7 +55,9 @@ public final class CsvRow {
         .orElseThrow(
             () ->
                 new IllegalArgumentException(
-                    "column " + column + " is empty: read it with optionalNumber if it may be"));
+                    "column "
+                        + column
+                        + " is empty: read it with optionalNumber if that is allowed"));
   }
 
   /**

@@ -272,7 +272,7 @@ final class AgreedMembers implements Handler, AutoCloseable {
       return goOver.apply(next.members);
     }
     log.warn(
-        "this node was removed from the members and is on its own self={} members={}",
+        "this node was removed from the members and no longer syncs self={} members={}",
         self,
         next.members);
     return leave.get();

@@ -35,7 +35,7 @@ public record EventualOptions(
     }
     if (maxDrift.isNegative() || repairInterval.isNegative() || repairInterval.isZero()) {
       throw new IllegalArgumentException(
-          "maxDrift must be at least 0 and repairInterval more, were "
+          "maxDrift must be at least 0 and repairInterval above 0, were "
               + maxDrift + " and " + repairInterval);
     }
     if (maxValueBytes < 1) {

@@ -74,7 +74,7 @@ public record QuorumOptions(
     }
     if (maxDrift.isNegative() || repairInterval.isNegative() || repairInterval.isZero()) {
       throw new IllegalArgumentException(
-          "maxDrift must be at least 0 and repairInterval more, were "
+          "maxDrift must be at least 0 and repairInterval above 0, were "
               + maxDrift + " and " + repairInterval);
     }
   }

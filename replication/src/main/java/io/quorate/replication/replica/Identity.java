@@ -202,7 +202,7 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
   private void keepCeiling(StorageException problem) {
     if (!isCeilingKept) {
       isCeilingKept = true;
-      log.warn("cannot raise the ceiling of the clock, tries again every second", problem);
+      log.warn("cannot raise the ceiling of the clock, retrying every second", problem);
     }
   }
 

@@ -150,7 +150,7 @@ public final class Sessions<R> {
     try {
       return bytes.length == 0 ? FORGOTTEN : codec.decode(bytes);
     } catch (RuntimeException e) {
-      log.warn("result in a snapshot not taken, its codec cannot read it", e);
+      log.warn("result in a snapshot skipped, its codec cannot read it", e);
       return FORGOTTEN;
     }
   }

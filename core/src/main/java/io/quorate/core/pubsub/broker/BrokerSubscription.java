@@ -129,7 +129,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
               + cursor.partition
               + " of "
               + cursor.topic.name
-              + " has gone on to another delivery, in generation "
+              + " was delivered again, in generation "
               + cursor.generation);
     }
     switch (settlement.verdict()) {

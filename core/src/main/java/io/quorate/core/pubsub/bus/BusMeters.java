@@ -41,7 +41,7 @@ final class BusMeters implements Registration {
     this.buses = environment.shared(Buses.class, Buses::new);
     this.name = name;
     this.pending = pending;
-    metrics.describe(PENDING, "Messages that wait for the broker's receipt.");
+    metrics.describe(PENDING, "Published messages that the broker has not acknowledged yet.");
     metrics.describe(LOST, "Sessions that a bus has lost at its broker.");
     metrics.describe(FAILURES, "Exceptions thrown by subscribers.");
     metrics.describe(GIVEN_UP, "Messages dropped after their last attempt.");

@@ -48,7 +48,7 @@ public final class Job {
       throw new IllegalArgumentException(
           "with "
               + sync
-              + " the rows that slow work began with are gone: tables need"
+              + " a copy of slow work cannot read the same rows: tables need"
               + " Speculation.none(), was "
               + options.speculation());
     }

@@ -51,7 +51,7 @@ final class ContainedRegister implements PlacementRegister {
             () ->
                 result.completeExceptionally(
                     new IndeterminateException(
-                        "the placement's register has not answered " + what + " in 10 s")));
+                        "the placement register has not answered " + what + " in 10 s")));
     new Disk(loop)
         .call(environment.callbackExecutor(), code)
         .thenCompose(its -> its)

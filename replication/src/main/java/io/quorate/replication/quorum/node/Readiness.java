@@ -72,7 +72,7 @@ final class Readiness {
       ready.completeExceptionally(
           new RefusedException(
               "too many disks are new for this node to know what was acknowledged: put their data"
-                  + " back, or call acceptLoss on the nodes with new disks, also if these nodes"
+                  + " back, or call acceptLoss on the nodes with new disks, even if these nodes"
                   + " were added to the list of a fixed placement"));
       return;
     }
