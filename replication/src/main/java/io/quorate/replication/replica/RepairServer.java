@@ -88,7 +88,7 @@ final class RepairServer implements Handler {
                 } else if (ask instanceof RepairMessage.Root || mayGive.test(request.from())) {
                   serve(request, ask);
                 } else {
-                  request.refuse("the disk is an old copy, and must sync with other replicas first");
+                  request.refuse("the disk is an old copy that has not synced yet");
                 }
               });
     }
