@@ -32,6 +32,9 @@ final class Archiver {
   private static final int MAX_DOUBLINGS = 4;
   private static final long PATIENCE_NANOS = 5_000_000_000L;
 
+  /** The time in hundredths of a second has the 12 digits of an id until the year 2286. */
+  private static final long MILLIS_PER_SEQUENCE = 10;
+
   private final CheckpointArchive archive;
   private final ArchivedCheckpoints archived;
   private final CheckpointFiles files;
@@ -53,6 +56,9 @@ final class Archiver {
 
   /** Uploads that have failed since the last successful one. */
   private int failures;
+
+  /** True once the archive has answered with its ids. */
+  private boolean isListed;
 
   private boolean isDeletionFailing;
   private boolean closed;
@@ -95,6 +101,7 @@ final class Archiver {
         .whenComplete(
             (ids, failure) -> {
               if (failure == null) {
+                isListed = true;
                 ids.stream().findFirst().ifPresent(heardOf);
                 catchUp(ids);
               } else {
@@ -153,6 +160,14 @@ final class Archiver {
   /** Completes once the archive was listed, or has failed to answer. */
   CompletableFuture<Void> known() {
     return known;
+  }
+
+  /**
+   * Returns a sequence that the next save must exceed. While the ids in the archive are unknown,
+   * this is the time: a counted id might be taken there, or be deleted as an old one.
+   */
+  long sequenceFloor(long wallMillis) {
+    return isListed ? 0 : wallMillis / MILLIS_PER_SEQUENCE;
   }
 
   /** Uploads a checkpoint that is complete on this node. */
@@ -264,6 +279,7 @@ final class Archiver {
 
   private Optional<CheckpointInfo> fetchNewer(Optional<CheckpointInfo> local) throws IOException {
     Set<CheckpointId> tried = new TreeSet<>();
+    Set<CheckpointId> suspected = new TreeSet<>();
     SortedMap<CheckpointId, String> damaged = new TreeMap<>();
     while (true) {
       // Listed before each attempt: a trainer may have replaced the checkpoint that was being read.
@@ -286,6 +302,12 @@ final class Archiver {
         }
         if (!ArchivedCheckpoints.isDamage(e)) {
           throw e;
+        }
+        if (suspected.add(id)) {
+          // The damage may have happened in transit.
+          log.warn("checkpoint download damaged, will retry id={} reason={}", id, e.getMessage());
+          tried.remove(id);
+          continue;
         }
         log.error("archived checkpoint unusable id={}", id, e);
         damaged.put(id, String.valueOf(e.getMessage()));

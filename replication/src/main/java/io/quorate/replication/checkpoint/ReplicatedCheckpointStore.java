@@ -162,10 +162,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
           archiver
               .map(Archiver::known)
               .orElse(CompletableFuture.completedFuture(null))
-              .thenCompose(
-                  known ->
-                      disk.call(
-                          directory, () -> files.prepareNext(highestSequence, environment.self())))
+              .thenCompose(known -> prepareNext())
               .whenComplete(
                   (id, failure) -> {
                     if (failure != null) {
@@ -175,6 +172,13 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
                     }
                   });
         });
+  }
+
+  private CompletableFuture<CheckpointId> prepareNext() {
+    long wallMillis = environment.clock().wallMillis();
+    long highest =
+        Math.max(highestSequence, archiver.map(its -> its.sequenceFloor(wallMillis)).orElse(0L));
+    return disk.call(directory, () -> files.prepareNext(highest, environment.self()));
   }
 
   private void write(

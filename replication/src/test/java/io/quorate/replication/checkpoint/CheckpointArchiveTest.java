@@ -342,15 +342,42 @@ class CheckpointArchiveTest {
       archive.isDown = true;
       SimNode<CheckpointStore> node = node(simulation, "trainer");
       Map<String, ShardSource> shards = Map.of("w", ShardSource.of(new byte[1]));
+      List<CheckpointInfo> saved = new ArrayList<>();
       for (String job : List.of("first", "second")) {
-        simulation.await(
-            node.service().save(1, Map.of("job", job), shards, SaveProgress.NONE), PATIENCE);
+        saved.add(
+            simulation.await(
+                node.service().save(1, Map.of("job", job), shards, SaveProgress.NONE), PATIENCE));
       }
-      archive.refusedId = "000000000001";
+      archive.refusedId = saved.get(0).id().toString();
       archive.isDown = false;
       simulation.run(Duration.ofMinutes(2));
 
       assertThat(manifests()).isEqualTo(1);
+    }
+  }
+
+  @Test
+  void a_save_on_an_empty_disk_during_an_outage_becomes_the_newest_in_the_archive() {
+    try (Simulation simulation = Simulation.seeded(14)) {
+      archiveSteps(simulation, 5);
+      archive.isDown = true;
+      CheckpointInfo during = save(simulation, node(simulation, "replacement"), 50);
+      archive.isDown = false;
+      simulation.run(Duration.ofMinutes(1));
+
+      assertThat(simulation.await(node(simulation, "evaluator").service().latest(), PATIENCE))
+          .contains(during);
+    }
+  }
+
+  @Test
+  void a_download_that_is_damaged_in_transit_is_repeated() {
+    try (Simulation simulation = Simulation.seeded(15)) {
+      List<CheckpointInfo> saved = archiveSteps(simulation, 2);
+      archive.damagedDownloads = 1;
+
+      assertThat(simulation.await(node(simulation, "evaluator").service().latest(), PATIENCE))
+          .contains(saved.get(1));
     }
   }
 }

@@ -21,6 +21,9 @@ final class MemoryArchive implements CheckpointArchive {
   /** Calls of {@link #writeShard}. */
   int attempts;
 
+  /** The number of next shard downloads that arrive damaged. */
+  int damagedDownloads;
+
   /** Runs before the next shard is read. */
   Runnable beforeRead = () -> {};
 
@@ -83,7 +86,12 @@ final class MemoryArchive implements CheckpointArchive {
     Runnable first = beforeRead;
     beforeRead = () -> {};
     first.run();
-    out.write(object(name(id, shard)));
+    byte[] bytes = object(name(id, shard)).clone();
+    if (damagedDownloads > 0) {
+      damagedDownloads--;
+      bytes[0]++;
+    }
+    out.write(bytes);
   }
 
   @Override
