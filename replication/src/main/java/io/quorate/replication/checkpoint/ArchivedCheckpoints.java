@@ -10,6 +10,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 
 /** The checkpoints in an archive, by job. All methods block and belong to one thread at a time. */
 final class ArchivedCheckpoints {
@@ -95,14 +96,15 @@ final class ArchivedCheckpoints {
    * Deletes all but the newest {@code keepLast} checkpoints of {@code job}, and continues deletions
    * that have failed before. A checkpoint that cannot be deleted does not keep others.
    *
+   * @param isPinned selects older checkpoints that stay
    * @throws IOException the first failure
    */
-  void deleteOld(String job) throws IOException {
+  void deleteOld(String job, Predicate<CheckpointId> isPinned) throws IOException {
     List<CheckpointId> ids = newestFirst();
     jobs.keySet().retainAll(ids);
     int kept = 0;
     for (CheckpointId id : ids) {
-      if (jobOf(id).equals(job) && ++kept > keepLast) {
+      if (jobOf(id).equals(job) && ++kept > keepLast && !isPinned.test(id)) {
         deletions.putIfAbsent(id, 0);
       }
     }

@@ -240,7 +240,7 @@ final class Archiver {
             executor,
             () -> {
               try {
-                archived.deleteOld(job);
+                archived.deleteOld(job, files::pinned);
               } finally {
                 archive.deleteUnfinished();
               }
@@ -260,10 +260,18 @@ final class Archiver {
   /** Downloads the newest checkpoint of the archive if it is newer than {@code local}. */
   CompletableFuture<Optional<CheckpointInfo>> newerThan(Optional<CheckpointInfo> local) {
     CompletableFuture<Optional<CheckpointInfo>> result = new CompletableFuture<>();
+    download(local, result);
+    return result;
+  }
+
+  private void download(
+      Optional<CheckpointInfo> local, CompletableFuture<Optional<CheckpointInfo>> result) {
     disk.call(executor, () -> fetchNewer(local))
         .whenComplete(
             (found, failure) -> {
-              if (failure != null) {
+              if (failure != null && isLocked(Failures.cause(failure)) && !closed) {
+                loop.schedule(RETRY_NANOS, () -> download(local, result));
+              } else if (failure != null) {
                 result.completeExceptionally(
                     new RefusedException(
                         "cannot get the newest checkpoint from the archive: "
@@ -274,7 +282,12 @@ final class Archiver {
                 result.complete(found);
               }
             });
-    return result;
+  }
+
+  /** Returns whether another store in this directory is downloading the same checkpoint. */
+  private static boolean isLocked(Throwable failure) {
+    return failure instanceof StorageException storage
+        && storage.problem() == StorageException.Problem.LOCKED;
   }
 
   private Optional<CheckpointInfo> fetchNewer(Optional<CheckpointInfo> local) throws IOException {
@@ -296,7 +309,6 @@ final class Archiver {
       try {
         return Optional.of(fetch(id));
       } catch (IOException | StorageException e) {
-        files.delete(id);
         if (!archive.list().contains(id)) {
           continue;
         }
@@ -323,22 +335,35 @@ final class Archiver {
 
   private CheckpointInfo fetch(CheckpointId id) throws IOException {
     CheckpointInfo info = archived.info(id);
-    files.delete(id);
-    files.prepare(id);
-    for (ShardInfo shard : info.shards()) {
-      ShardInfo written =
-          files.writeShard(id, shard.name(), out -> archive.readShard(id, shard, out));
-      if (!written.equals(shard)) {
-        throw ArchivedCheckpoints.damaged(
-            "shard " + shard.name() + " of archived checkpoint " + id + " is damaged");
-      }
+    if (!files.prepareDownload(info)) {
+      return info;
     }
-    files.commit(info);
+    try {
+      for (ShardInfo shard : info.shards()) {
+        ShardInfo written =
+            files.writeShard(id, shard.name(), out -> archive.readShard(id, shard, out));
+        if (!written.equals(shard)) {
+          throw ArchivedCheckpoints.damaged(
+              "shard " + shard.name() + " of archived checkpoint " + id + " is damaged");
+        }
+      }
+      files.commit(info);
+    } catch (IOException | RuntimeException | Error e) {
+      // Releases the lock, for which other stores may wait.
+      files.delete(id);
+      throw e;
+    }
     return info;
   }
 
   /** Checkpoints that are not archived yet follow after the next start. */
   void close() {
     closed = true;
+    for (Upload upload : waiting.values()) {
+      log.warn(
+          "store closed before checkpoint was archived; wait for SaveProgress.archived if this"
+              + " disk is temporary id={}",
+          upload.info.id());
+    }
   }
 }

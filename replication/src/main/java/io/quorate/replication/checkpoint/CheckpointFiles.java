@@ -92,6 +92,31 @@ final class CheckpointFiles {
         });
   }
 
+  /**
+   * Prepares the download of a checkpoint, and deletes the remains of earlier attempts.
+   *
+   * @return false if the checkpoint is here and intact, so that no download is needed
+   * @throws StorageException with the problem {@code LOCKED} if another store is writing it
+   */
+  boolean prepareDownload(CheckpointInfo info) {
+    CheckpointId id = info.id();
+    prepare(id);
+    if (isCommitted(id) && judge(id).isGood() && info(id).equals(info)) {
+      locks.release(path(id));
+      return false;
+    }
+    // The lock file is always there.
+    if (storage.list(path(id)).size() > 1) {
+      boolean wasPinned = pinned(id);
+      delete(id);
+      prepare(id);
+      if (wasPinned) {
+        pin(id);
+      }
+    }
+    return true;
+  }
+
   /** Writes and forces one shard. */
   ShardInfo writeShard(CheckpointId id, String name, ShardSource source) throws IOException {
     try (StorageFile file = space.call(() -> storage.create(shardPath(id, name)))) {

@@ -380,4 +380,49 @@ class CheckpointArchiveTest {
           .contains(saved.get(1));
     }
   }
+
+  @Test
+  void a_pinned_checkpoint_stays_in_the_archive_until_it_is_unpinned() {
+    try (Simulation simulation = Simulation.seeded(16)) {
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      CheckpointId best = save(simulation, trainer, 1).id();
+      simulation.await(trainer.service().pin(best), PATIENCE);
+      simulation.run(Duration.ofSeconds(1));
+      // The pin also survives a repair from the archive.
+      new CheckpointFiles(trainer.environment().storage(), "checkpoints")
+          .writeChunk(best, "w", 0, new byte[] {99});
+      assertThat(simulation.await(trainer.service().latest(), PATIENCE)).isPresent();
+      for (int step = 2; step <= 6; step++) {
+        simulation.run(Duration.ofSeconds(1));
+        save(simulation, trainer, step);
+      }
+      simulation.run(Duration.ofSeconds(1));
+      assertThat(archive.objects).containsKey(best + "/manifest");
+      assertThat(manifests()).isEqualTo(4);
+
+      simulation.await(trainer.service().unpin(best), PATIENCE);
+      save(simulation, trainer, 7);
+      simulation.run(Duration.ofSeconds(1));
+      assertThat(manifests()).isEqualTo(3);
+    }
+  }
+
+  @Test
+  void latest_waits_for_another_store_that_downloads_into_the_same_directory() {
+    try (Simulation simulation = Simulation.seeded(18)) {
+      CheckpointInfo saved = archiveSteps(simulation, 1).get(0);
+      SimNode<CheckpointStore> evaluator = node(simulation, "evaluator");
+      CheckpointFiles other = new CheckpointFiles(evaluator.environment().storage(), "checkpoints");
+      other.prepare(saved.id());
+
+      var found = evaluator.service().latest();
+      simulation.run(Duration.ofSeconds(5));
+      assertThat(found).isNotDone();
+      other.writeChunk(saved.id(), "w", 0, new byte[] {1});
+      other.commit(saved);
+
+      assertThat(simulation.await(found, PATIENCE)).contains(saved);
+      assertThat(archive.downloads).isZero();
+    }
+  }
 }

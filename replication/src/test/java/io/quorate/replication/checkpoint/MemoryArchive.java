@@ -21,6 +21,9 @@ final class MemoryArchive implements CheckpointArchive {
   /** Calls of {@link #writeShard}. */
   int attempts;
 
+  /** Calls of {@link #readShard}. */
+  int downloads;
+
   /** The number of next shard downloads that arrive damaged. */
   int damagedDownloads;
 
@@ -83,6 +86,7 @@ final class MemoryArchive implements CheckpointArchive {
 
   @Override
   public void readShard(CheckpointId id, ShardInfo shard, OutputStream out) throws IOException {
+    downloads++;
     Runnable first = beforeRead;
     beforeRead = () -> {};
     first.run();
