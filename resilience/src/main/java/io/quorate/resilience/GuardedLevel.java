@@ -43,8 +43,8 @@ final class GuardedLevel<K, V> {
    *
    * @param longestWait limit for one answer
    * @param life how long the level keeps values
-   * @param maxChanges limit for changes under way or failed; beyond it, the level is not used for
-   *     one {@code life}
+   * @param maxChanges limit for changes under way or failed, beyond which a failing level is sent
+   *     no values. After 100,000 more, the level is not used for one {@code life}
    */
   GuardedLevel(
       SecondLevel<K, V> level,
@@ -110,6 +110,11 @@ final class GuardedLevel<K, V> {
     } else if (changesFail) {
       changesFail = false;
     }
+  }
+
+  /** Returns false while the level fails and many changes wait for it. */
+  boolean acceptsValues() {
+    return changes.acceptsValues();
   }
 
   /** Ignores all entries written before now. */

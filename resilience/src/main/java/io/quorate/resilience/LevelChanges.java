@@ -11,6 +11,8 @@ import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Sends changes to a {@link SecondLevel}: one at a time for each key, and only the latest of the
@@ -19,9 +21,18 @@ import java.util.function.LongSupplier;
  * succeeds, or until all values of that time have expired.
  */
 final class LevelChanges<K, V> {
+  private static final Logger log = LoggerFactory.getLogger(StaleCache.class);
+
   private static final long FIRST_PAUSE_NANOS = 1_000_000_000L;
   private static final long LONGEST_PAUSE_NANOS = 30_000_000_000L;
-  private static final int MOST_AT_ONCE = 100;
+
+  /** Removals that are retried at once: few while the level fails, more once it works. */
+  private static final int RETRIES_WHILE_FAILING = 100;
+
+  private static final int RETRIES = 2_000;
+
+  /** Room for bursts beyond {@link #mostValues}; a key in doubt takes little memory. */
+  private static final int MORE_KEYS = 100_000;
 
   /** A change of one key. */
   final class Change {
@@ -59,6 +70,7 @@ final class LevelChanges<K, V> {
   private final SecondLevel<K, V> level;
   private final Guard guard;
   private final Duration life;
+  private final int mostValues;
   private final int most;
 
   /** Receives the failure of each change, or an empty value after a success. */
@@ -70,6 +82,9 @@ final class LevelChanges<K, V> {
   private final AtomicBoolean waiting = new AtomicBoolean();
   private volatile long pauseNanos = FIRST_PAUSE_NANOS;
 
+  /** True if the last change that ended has failed. */
+  private volatile boolean isFailing;
+
   /** The time since which all keys are in doubt, when there are too many to track; else null. */
   private volatile Long allSinceNanos;
 
@@ -77,7 +92,7 @@ final class LevelChanges<K, V> {
       SecondLevel<K, V> level,
       Duration longestWait,
       Duration life,
-      int most,
+      int mostValues,
       LongSupplier clock,
       Timer timer,
       Consumer<Optional<Throwable>> results) {
@@ -85,13 +100,19 @@ final class LevelChanges<K, V> {
     this.results = results;
     this.guard = Guard.named("second level").time(clock, timer).timeout(longestWait).build();
     this.life = life;
-    this.most = most;
+    this.mostValues = mostValues;
+    this.most = mostValues + MORE_KEYS;
     this.clock = clock;
     this.timer = timer;
   }
 
   int size() {
     return doubts.size();
+  }
+
+  /** Returns false during an outage with many changes: the level's client may keep each value. */
+  boolean acceptsValues() {
+    return !isFailing || doubts.size() < mostValues;
   }
 
   /** Returns whether the level may hold an outdated value for {@code key}. */
@@ -112,10 +133,13 @@ final class LevelChanges<K, V> {
 
   /** Makes a change in memory, and enqueues it behind earlier changes of this key. */
   Change add(K key, V value, Runnable inMemory) {
-    Change change = new Change(key, value, new CompletableFuture<>());
+    Change change = new Change(key, acceptsValues() ? value : null, new CompletableFuture<>());
     boolean isFull = doubts.size() >= most && !doubts.containsKey(key);
     if (isFull) {
       inMemory.run();
+      if (allSinceNanos == null) {
+        log.warn("second-level cache missed more than {} changes, ignoring it for {}", most, life);
+      }
       allSinceNanos = clock.getAsLong();
       change.done.completeExceptionally(
           new IllegalStateException("more than " + most + " changes waiting for the second level"));
@@ -154,6 +178,7 @@ final class LevelChanges<K, V> {
   }
 
   private Void ended(Change change, Throwable thrown) {
+    isFailing = thrown != null;
     results.accept(Optional.ofNullable(thrown));
     Doubt<Change> now =
         doubts.computeIfPresent(
@@ -200,7 +225,7 @@ final class LevelChanges<K, V> {
   private void tryAgain() {
     waiting.set(false);
     pauseNanos = Math.min(LONGEST_PAUSE_NANOS, pauseNanos * 2);
-    int tried = 0;
+    int left = isFailing ? RETRIES_WHILE_FAILING : RETRIES;
     for (Map.Entry<K, Doubt<Change>> each : doubts.entrySet()) {
       Doubt<Change> doubt = each.getValue();
       if (doubt.running != null) {
@@ -208,7 +233,7 @@ final class LevelChanges<K, V> {
       }
       if (isOver(doubt.sinceNanos)) {
         doubts.remove(each.getKey(), doubt);
-      } else if (tried++ == MOST_AT_ONCE) {
+      } else if (left-- == 0) {
         tryAgainLater();
         return;
       } else {

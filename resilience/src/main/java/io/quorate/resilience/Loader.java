@@ -290,7 +290,8 @@ final class Loader<K, V> {
 
   private LevelChanges<K, V>.Change keep(K key, Entry<V> loaded, boolean isNew) {
     try {
-      if (isNew) {
+      // A loaded value need not be shared: the level's older value has a known age.
+      if (isNew && (second == null || second.acceptsValues())) {
         return change(key, loaded);
       }
       store.put(key, loaded);

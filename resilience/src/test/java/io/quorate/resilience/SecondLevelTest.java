@@ -226,7 +226,7 @@ class SecondLevelTest {
     StaleCache<String, String> small = cache(10);
     cache.put("k", "old");
     level.mode = Mode.FAILS;
-    for (int i = 0; i < 2000; i++) {
+    for (int i = 0; i < 102_000; i++) {
       small.invalidate("x" + i);
     }
     small.invalidate("k");
@@ -237,7 +237,7 @@ class SecondLevelTest {
     assertThat(small.measuredAs("c").figures())
         .filteredOn(figure -> figure.name().endsWith("doubtful"))
         .singleElement()
-        .satisfies(figure -> assertThat(figure.read()).isLessThanOrEqualTo(1000));
+        .satisfies(figure -> assertThat(figure.read()).isLessThanOrEqualTo(101_000));
   }
 
   @Test
@@ -253,5 +253,37 @@ class SecondLevelTest {
 
     assertThat(cache.value("k")).isCompletedWithValue("new");
     assertThat(cache(10).value("k")).as("another process").isCompletedWithValue("new");
+  }
+
+  @Test
+  void loads_during_an_outage_do_not_disable_the_level_afterwards() {
+    level.mode = Mode.FAILS;
+    for (int i = 0; i < 3000; i++) {
+      cache.value("x" + i);
+      loads.get(i).complete("v");
+    }
+    assertThat(level.asked.stream().filter(call -> call.startsWith("put"))).hasSize(1000);
+    level.mode = Mode.WELL;
+    cache(1000).put("k", "shared");
+    time.advance(40 * SECOND);
+
+    assertThat(cache.value("k")).isCompletedWithValue("shared");
+  }
+
+  @Test
+  void a_burst_of_invalidations_reaches_a_level_that_is_slow() {
+    for (int i = 0; i < 5000; i++) {
+      cache.put("x" + i, "old");
+    }
+    cache(1000).put("k", "shared");
+    level.mode = Mode.HANGS;
+    for (int i = 0; i < 5000; i++) {
+      cache.invalidate("x" + i);
+    }
+    level.mode = Mode.WELL;
+    level.hanging.forEach(Runnable::run);
+
+    assertThat(level.shared).containsOnlyKeys("k");
+    assertThat(cache.value("k")).isCompletedWithValue("shared");
   }
 }
