@@ -181,7 +181,7 @@ public final class ClientService {
       RaftDriver<?, ?> driver = raft == null ? null : raft.driver(group);
       if (driver != null
           && version == VERSION_WITH_DIGEST
-          && in.int32() != Roster.digestOf(roster(driver))) {
+          && in.int32() != driver.board().rosterDigest()) {
         announce(request.from(), group);
       }
       if (driver == null) {

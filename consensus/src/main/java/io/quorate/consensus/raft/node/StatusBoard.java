@@ -11,6 +11,7 @@ import io.quorate.core.callback.Listeners;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.function.Consumer;
 
 /**
@@ -30,6 +31,9 @@ public final class StatusBoard<C, R> {
   /** Null while this node has none. */
   private volatile Lease lease;
 
+  /** The digest of the {@link Roster} of {@link #status}; empty until it is needed. */
+  private OptionalInt rosterDigest = OptionalInt.empty();
+
   StatusBoard(Environment environment, String group, Applier<C, R> applier, RaftStatus first) {
     this.meters = new RaftMeters(environment.metrics(), group);
     this.applier = applier;
@@ -47,6 +51,14 @@ public final class StatusBoard<C, R> {
     return new RaftStatus(
         last.role(), last.term(), last.leader(), meters.commitIndex(), applier.appliedIndex(),
         meters.lastIndex(), last.configurationIndex(), last.configuration());
+  }
+
+  /** The digest that each request of an outside client is compared with. On the loop. */
+  int rosterDigest() {
+    if (rosterDigest.isEmpty()) {
+      rosterDigest = OptionalInt.of(Roster.digestOf(Roster.encode(status)));
+    }
+    return rosterDigest.getAsInt();
   }
 
   /** On the loop: {@code listener} hears the present state first. */
@@ -118,6 +130,7 @@ public final class StatusBoard<C, R> {
 
   private void show(RaftStatus next) {
     status = next;
+    rosterDigest = OptionalInt.empty();
     meters.status(next);
     followers.forEach(follower -> follower.accept(next));
     listeners.tell(next);
