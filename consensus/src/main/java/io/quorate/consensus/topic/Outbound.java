@@ -7,7 +7,7 @@ import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Aside;
 import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Wakeup;
+import io.quorate.core.callback.InFlight;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.Outcome;
@@ -22,13 +22,9 @@ import java.util.Deque;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
-import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 
 /**
@@ -65,23 +61,32 @@ final class Outbound {
   private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /** A command that waits. */
-  private static final class Pending {
+  private final class Pending extends InFlight.Operation {
     final byte[] command;
-    final long givenNanos;
-
-    /** The end of the time to send the command for the first time. */
-    final long deadlineNanos;
+    final long givenNanos = clock.monotonicNanos();
 
     /** The end of the time to send the command again after a refusal. */
     final long lastNanos;
 
     final CompletableFuture<List<Outcome>> future = new CompletableFuture<>();
+    boolean sent;
 
-    Pending(byte[] command, long givenNanos, long queueNanos, long patienceNanos) {
+    Pending(byte[] command, long patienceNanos) {
+      long queueNanos = options.queueTimeout().toNanos();
       this.command = command;
-      this.givenNanos = givenNanos;
-      this.deadlineNanos = givenNanos + Math.min(queueNanos, patienceNanos);
       this.lastNanos = givenNanos + Math.min(queueNanos + PATIENCE_NANOS, patienceNanos);
+      // The deadline applies until the command is sent for the first time.
+      expireAt(givenNanos + Math.min(queueNanos, patienceNanos));
+    }
+
+    @Override
+    protected boolean mayHaveTakenEffect() {
+      return sent;
+    }
+
+    @Override
+    protected void fail(OperationException failure) {
+      release(this).completeExceptionally(failure);
     }
 
     long size() {
@@ -118,9 +123,7 @@ final class Outbound {
   private final Clock clock;
   private final TopicsOptions options;
   private final Log log;
-  private final Queue<Pending> arriving = new ConcurrentLinkedQueue<>();
-  private final Wakeup arrived;
-  private final AtomicLong queuedBytes = new AtomicLong();
+  private final InFlight<Pending> commands;
   private volatile boolean closing;
 
   /** The rest belongs to the loop. */
@@ -130,7 +133,6 @@ final class Outbound {
   private final Deque<Batch> underWay = new ArrayDeque<>();
 
   private long nextNumber = 1;
-  private boolean timing;
   private Runnable whenEmpty;
 
   /**
@@ -144,7 +146,9 @@ final class Outbound {
       Log log) {
     this.stream = stream;
     this.loop = loop;
-    this.arrived = new Wakeup(loop, this::drain);
+    this.commands =
+        new InFlight<>(loop, this::begin, this::abandon)
+            .expiring(clock::monotonicNanos, this::expire);
     this.clock = clock;
     this.options = options;
     this.log = log;
@@ -173,12 +177,6 @@ final class Outbound {
   }
 
   CompletableFuture<List<Outcome>> submit(byte[] command, long patienceNanos) {
-    Pending pending =
-        new Pending(
-            command,
-            clock.monotonicNanos(),
-            options.queueTimeout().toNanos(),
-            patienceNanos - Math.min(MARGIN_NANOS, patienceNanos / 2));
     if (closing) {
       return refused("the topics are closed");
     }
@@ -186,15 +184,12 @@ final class Outbound {
       return refused(
           "a command of " + command.length + " bytes, at most " + options.maxCommandBytes());
     }
-    if (queuedBytes.addAndGet(pending.size()) > options.maxQueuedBytes()) {
-      queuedBytes.addAndGet(-pending.size());
+    Pending pending =
+        new Pending(command, patienceNanos - Math.min(MARGIN_NANOS, patienceNanos / 2));
+    if (!commands.admit(pending, pending.size(), options.maxQueuedBytes())) {
       return refused("more than " + options.maxQueuedBytes() + " bytes wait for the leader");
     }
-    arriving.add(pending);
-    if (!arrived.wake()) {
-      // The environment is closed, and the loop with it: nobody else touches this any more.
-      drain();
-    }
+    commands.submit(pending);
     return pending.future;
   }
 
@@ -230,7 +225,7 @@ final class Outbound {
 
   /** The bytes of commands that have no answer yet. */
   long queuedBytes() {
-    return queuedBytes.get();
+    return commands.size();
   }
 
   private static CompletableFuture<List<Outcome>> refused(String why) {
@@ -248,6 +243,7 @@ final class Outbound {
         () -> {
           this.whenEmpty = whenEmpty;
           Aside.after(loop, GRACE_NANOS, this::endNow);
+          commands.drain();
           drain();
         });
   }
@@ -255,16 +251,26 @@ final class Outbound {
   private void endNow() {
     Runnable end = whenEmpty;
     whenEmpty = null;
-    refuseIf(pending -> true, "the topics are closed");
+    while (!queue.isEmpty()) {
+      queue.pollFirst().abort("the topics are closed", null);
+    }
     if (end != null) {
       end.run();
     }
   }
 
+  /** Fails all commands, since the loop has ended. */
+  private void abandon() {
+    queue.clear();
+    commands.close("the environment is closed", null);
+  }
+
+  private void begin(List<Pending> arrived) {
+    queue.addAll(arrived);
+    drain();
+  }
+
   private void drain() {
-    for (Pending next = arriving.poll(); next != null; next = arriving.poll()) {
-      queue.addLast(next);
-    }
     Batch first = underWay.peekFirst();
     if (first != null && first.waiting) {
       first.waiting = false;
@@ -279,7 +285,6 @@ final class Outbound {
     if (underWay.isEmpty() && whenEmpty != null) {
       endNow();
     }
-    watchQueue();
   }
 
   private List<Pending> take() {
@@ -290,13 +295,16 @@ final class Outbound {
       if (bytes > options.batchBytes() && !content.isEmpty()) {
         break;
       }
-      content.add(queue.pollFirst());
+      Pending next = queue.pollFirst();
+      next.expireNever();
+      next.sent = true;
+      content.add(next);
     }
     return content;
   }
 
   private void send(Batch batch, long after) {
-    List<byte[]> commands = batch.content.stream().map(pending -> pending.command).toList();
+    List<byte[]> content = batch.content.stream().map(pending -> pending.command).toList();
     long now = clock.monotonicNanos();
     long leftNanos =
         batch.content.stream().mapToLong(pending -> pending.lastNanos - now).min().orElseThrow();
@@ -304,7 +312,7 @@ final class Outbound {
     try {
       sent =
           log.submit(
-              new TopicCommand(stream, batch.number, after, commands),
+              new TopicCommand(stream, batch.number, after, content),
               Math.max(ATTEMPT_NANOS, leftNanos));
     } catch (IllegalArgumentException e) {
       sent = CompletableFuture.failedFuture(new RefusedException(e.getMessage(), e));
@@ -332,7 +340,7 @@ final class Outbound {
       sendWaiting();
     } else {
       OperationException failure = failure(result, error);
-      batch.content.forEach(pending -> release(pending).completeExceptionally(failure));
+      batch.content.forEach(pending -> pending.fail(failure));
       if (failure instanceof RefusedException refused) {
         // Another attempt would end long after the callers' time.
         underWay.removeIf(later -> later.waiting && refuseLate(later, refused));
@@ -429,7 +437,7 @@ final class Outbound {
     List<Pending> late =
         batch.content.stream().filter(pending -> pending.lastNanos - now <= 0).toList();
     batch.content.removeAll(late);
-    late.forEach(pending -> release(pending).completeExceptionally(refused));
+    late.forEach(pending -> pending.fail(refused));
     return batch.content.isEmpty();
   }
 
@@ -441,41 +449,12 @@ final class Outbound {
   }
 
   private CompletableFuture<List<Outcome>> release(Pending pending) {
-    queuedBytes.addAndGet(-pending.size());
+    commands.remove(pending);
     return pending.future;
   }
 
-  private interface Condition {
-    boolean holds(Pending pending);
-  }
-
-  private void refuseIf(Condition condition, String why) {
-    List<Pending> refused = queue.stream().filter(condition::holds).toList();
-    queue.removeIf(condition::holds);
-    refused.forEach(
-        pending -> release(pending).completeExceptionally(new RefusedException(why)));
-  }
-
-  /** Sees to it that nothing waits for longer than it may. */
-  private void watchQueue() {
-    if (!queue.isEmpty() && !timing) {
-      long now = clock.monotonicNanos();
-      long left = queue.stream().mapToLong(each -> each.deadlineNanos - now).min().orElseThrow();
-      try {
-        loop.schedule(Math.max(0, left), this::expire);
-        timing = true;
-      } catch (RejectedExecutionException e) {
-        refuseIf(pending -> true, "the environment is closed");
-      }
-    }
-  }
-
-  private void expire() {
-    timing = false;
-    long now = clock.monotonicNanos();
-    refuseIf(
-        pending -> pending.deadlineNanos - now <= 0,
-        "no room in the log within " + options.queueTimeout());
-    watchQueue();
+  private void expire(Pending late) {
+    queue.remove(late);
+    late.abort("no room in the log within " + options.queueTimeout(), null);
   }
 }

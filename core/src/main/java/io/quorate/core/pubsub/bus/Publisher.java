@@ -4,8 +4,8 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.InFlight;
 import io.quorate.core.callback.Reply;
-import io.quorate.core.callback.Wakeup;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BusOptions;
 import io.quorate.core.pubsub.Message;
@@ -24,10 +24,8 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * The messages that a bus publishes: one lane for each topic, with one batch at the broker at a
@@ -38,8 +36,36 @@ final class Publisher {
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
   private static final int MAX_KINDS = 10_000;
 
-  private record Waiting(
-      String topic, Message message, Reply<Receipt> future, long deadlineNanos) {}
+  /** A message without a receipt. */
+  private final class Waiting extends InFlight.Operation {
+    final String topic;
+    final Message message;
+    final Reply<Receipt> future = bus.newReply();
+    boolean sent;
+
+    Waiting(String topic, Message message) {
+      this.topic = topic;
+      this.message = message;
+    }
+
+    @Override
+    protected boolean mayHaveTakenEffect() {
+      return sent;
+    }
+
+    @Override
+    protected void fail(OperationException failure) {
+      settle(null, failure);
+    }
+
+    void settle(Receipt receipt, OperationException failure) {
+      if (messages.remove(this)) {
+        pending.decrementAndGet();
+        memory.release(Admission.bytesOf(message));
+        future.settle(receipt, failure);
+      }
+    }
+  }
 
   /** Waiting and in-flight messages of one topic. */
   private static final class Lane {
@@ -62,10 +88,8 @@ final class Publisher {
   private final EventLoop loop;
   private final BusOptions options;
   private final String producer;
-  private final ConcurrentLinkedQueue<Waiting> inbox = new ConcurrentLinkedQueue<>();
-  private final Wakeup inboxFilled;
+  private final InFlight<Waiting> messages;
   private final AtomicInteger pending = new AtomicInteger();
-  private final AtomicLong pendingBytes = new AtomicLong();
   private final Admission memory;
 
   /** Owned by the loop, as all below. */
@@ -81,7 +105,6 @@ final class Publisher {
   private boolean takesLater;
 
   private long nextSequence;
-  private EventLoop.Timer timer;
 
   Publisher(BrokerBus bus, EventLoop loop, BusOptions options, String producer, Admission memory) {
     this.bus = bus;
@@ -89,7 +112,8 @@ final class Publisher {
     this.options = options;
     this.producer = producer;
     this.memory = memory;
-    this.inboxFilled = new Wakeup(loop, this::drain);
+    this.messages =
+        new InFlight<>(loop, this::begin, this::close).expiring(bus::nowNanos, this::expire);
   }
 
   /** Messages that have no receipt yet. */
@@ -99,61 +123,55 @@ final class Publisher {
 
   /** Any thread. */
   CompletableFuture<Receipt> publish(String topic, Message message) {
-    Reply<Receipt> future = bus.newReply();
-    int size = message.sizeBytes();
+    Waiting waiting = new Waiting(topic, message);
     int count = pending.incrementAndGet();
-    long bytes = pendingBytes.addAndGet(size);
-    if (count > options.maxPending() || bytes > options.maxPendingBytes()) {
-      pending.decrementAndGet();
-      pendingBytes.addAndGet(-size);
-      future.settle(
-          null,
-          new RefusedException(
-              "publish queue is full: "
-                  + count
-                  + " messages of "
-                  + bytes
-                  + " bytes wait, at most "
-                  + options.maxPending()
-                  + " of "
-                  + options.maxPendingBytes()
-                  + " may: see BusOptions.withPending"));
-      return future;
-    }
     long memoryBytes = Admission.bytesOf(message);
+    if (count > options.maxPending()
+        || !messages.admit(waiting, message.sizeBytes(), options.maxPendingBytes())) {
+      return refuse(
+          waiting,
+          "publish queue is full: "
+              + count
+              + " messages of "
+              + (messages.size() + message.sizeBytes())
+              + " bytes wait, at most "
+              + options.maxPending()
+              + " of "
+              + options.maxPendingBytes()
+              + " may: see BusOptions.withPending");
+    }
     if (!message.payload().hasRemaining()) {
       // A tombstone frees memory.
       memory.add(memoryBytes);
     } else if (!memory.take(memoryBytes)) {
-      pending.decrementAndGet();
-      pendingBytes.addAndGet(-size);
-      future.settle(null, new RefusedException(memory.shortage()));
-      return future;
+      return refuse(waiting, memory.shortage());
     }
-    long deadlineNanos = bus.nowNanos() + options.timeout().toNanos();
-    inbox.add(new Waiting(topic, message, future, deadlineNanos));
-    if (!inboxFilled.wake()) {
-      // The environment is closed, and the loop with it: nobody else touches this any more.
-      close();
-    }
-    return future;
+    waiting.expireAt(bus.nowNanos() + options.timeout().toNanos());
+    messages.submit(waiting);
+    return waiting.future;
   }
 
-  private void drain() {
+  private CompletableFuture<Receipt> refuse(Waiting waiting, String reason) {
+    waiting.end();
+    pending.decrementAndGet();
+    waiting.future.settle(null, new RefusedException(reason));
+    return waiting.future;
+  }
+
+  private void begin(List<Waiting> arrived) {
+    if (bus.isClosed()) {
+      close();
+      return;
+    }
     List<Lane> touched = new ArrayList<>();
-    for (Waiting next = inbox.poll(); next != null; next = inbox.poll()) {
-      Lane lane = lanes.computeIfAbsent(next.topic(), Lane::new);
+    for (Waiting next : arrived) {
+      Lane lane = lanes.computeIfAbsent(next.topic, Lane::new);
       lane.queue.add(next);
       if (lane.queue.size() == 1) {
         touched.add(lane);
       }
     }
-    if (bus.isClosed()) {
-      close();
-      return;
-    }
     touched.forEach(this::flush);
-    scheduleExpiry();
   }
 
   private void flush(Lane lane) {
@@ -166,15 +184,20 @@ final class Publisher {
     }
     List<Waiting> batch = new ArrayList<>();
     long bytes = 0;
-    boolean later = lane.queue.peek().message().deliverAt().isPresent();
+    boolean later = lane.queue.peek().message.deliverAt().isPresent();
     while (!lane.queue.isEmpty()
         && batch.size() < options.maxBatch()
-        && (takesLater || lane.queue.peek().message().deliverAt().isPresent() == later)) {
-      bytes += lane.queue.peek().message().sizeBytes();
+        && (takesLater || lane.queue.peek().message.deliverAt().isPresent() == later)) {
+      bytes += lane.queue.peek().message.sizeBytes();
       if (!batch.isEmpty() && bytes > options.maxBatchBytes()) {
         break;
       }
       batch.add(lane.queue.poll());
+    }
+    for (Waiting each : batch) {
+      // The broker ends the batch by the deadline of its first message.
+      each.expireNever();
+      each.sent = true;
     }
     lane.inFlight = batch;
     lane.sentNanos = bus.nowNanos();
@@ -182,12 +205,12 @@ final class Publisher {
     ProducerSequence stamp = new ProducerSequence(producer, nextSequence);
     nextSequence += batch.size();
     learnKind(lane.topic);
-    List<Message> messages = batch.stream().map(Waiting::message).toList();
+    List<Message> content = batch.stream().map(each -> each.message).toList();
     send(
         lane,
-        messages.stream().anyMatch(message -> message.deliverAt().isPresent())
-            ? new BrokerCommand.Schedule(lane.topic, Optional.of(stamp), messages)
-            : new BrokerCommand.Publish(lane.topic, Optional.of(stamp), messages));
+        content.stream().anyMatch(message -> message.deliverAt().isPresent())
+            ? new BrokerCommand.Schedule(lane.topic, Optional.of(stamp), content)
+            : new BrokerCommand.Publish(lane.topic, Optional.of(stamp), content));
   }
 
   private void learnKind(String topic) {
@@ -239,7 +262,7 @@ final class Publisher {
                     lane.uncertain && !problem.mayHaveTakenEffect()
                         ? new IndeterminateException("an earlier attempt was not answered", problem)
                         : problem;
-                lane.inFlight.forEach(each -> fail(each, told));
+                lane.inFlight.forEach(each -> each.fail(told));
                 refuseLate(lane, problem);
               }
               lane.inFlight = List.of();
@@ -255,10 +278,7 @@ final class Publisher {
     long now = bus.nowNanos();
     long attemptNanos = now - lane.sentNanos;
     while (!lane.queue.isEmpty() && lane.queue.peek().deadlineNanos() - now - attemptNanos < 0) {
-      fail(
-          lane.queue.poll(),
-          new RefusedException(
-              "not published to " + lane.topic + " in time: " + problem.getMessage(), problem));
+      lane.queue.poll().abort(late(lane, problem.getMessage()), problem);
     }
   }
 
@@ -273,74 +293,35 @@ final class Publisher {
       Waiting each = lane.inFlight.get(i);
       Outcome outcome = outcomes.get(i);
       if (outcome instanceof Outcome.Stored stored) {
-        takesLater |= each.message().deliverAt().isPresent();
-        release(each);
-        each.future().settle(stored.receipt(), null);
+        takesLater |= each.message.deliverAt().isPresent();
+        each.settle(stored.receipt(), null);
       } else if (outcome instanceof Outcome.Refused refused) {
         if (refused.refusal().code() == Refusal.Code.NO_TOPIC) {
           // If it is created anew it may be of another kind.
           forget(lane.topic);
         }
-        fail(each, refused.refusal().toException());
+        each.fail(refused.refusal().toException());
       } else {
         throw new AssertionError("unhandled outcome " + outcome);
       }
     }
   }
 
-  private void fail(Waiting each, OperationException cause) {
-    release(each);
-    each.future().settle(null, cause);
+  /** Refuses a message that has waited too long without being sent. */
+  private void expire(Waiting late) {
+    Lane lane = lanes.get(late.topic);
+    lane.queue.remove(late);
+    late.abort(late(lane, "the broker is slow"), null);
   }
 
-  private void release(Waiting each) {
-    pending.decrementAndGet();
-    pendingBytes.addAndGet(-each.message().sizeBytes());
-    memory.release(Admission.bytesOf(each.message()));
-  }
-
-  private void scheduleExpiry() {
-    if (timer != null) {
-      return;
-    }
-    long now = bus.nowNanos();
-    lanes.values().stream()
-        .filter(lane -> !lane.queue.isEmpty())
-        .mapToLong(lane -> lane.queue.peek().deadlineNanos() - now)
-        .min()
-        .ifPresent(leftNanos -> timer = loop.schedule(Math.max(1, leftNanos), this::expire));
-  }
-
-  /** Refuses what has waited too long without being sent. */
-  private void expire() {
-    timer = null;
-    long now = bus.nowNanos();
-    for (Lane lane : lanes.values()) {
-      while (!lane.queue.isEmpty() && lane.queue.peek().deadlineNanos() - now <= 0) {
-        fail(
-            lane.queue.poll(),
-            new RefusedException(
-                "not published to " + lane.topic + " in time: the broker is slow"));
-      }
-    }
-    scheduleExpiry();
+  private static String late(Lane lane, String reason) {
+    return "not published to " + lane.topic + " in time: " + reason;
   }
 
   /** On the loop, or when there is none any more: fails what waits. */
   void close() {
-    if (timer != null) {
-      timer.cancel();
-    }
-    for (Lane lane : lanes.values()) {
-      lane.inFlight.forEach(
-          each -> fail(each, new IndeterminateException("bus was closed before the answer")));
-      lane.inFlight = List.of();
-      lane.queue.forEach(each -> fail(each, new RefusedException("bus is closed")));
-      lane.queue.clear();
-    }
+    lanes.values().forEach(lane -> lane.inFlight = List.of());
     lanes.clear();
-    for (Waiting next = inbox.poll(); next != null; next = inbox.poll()) {
-      fail(next, new RefusedException("bus is closed"));
-    }
+    messages.close("bus is closed", null);
   }
 }

@@ -4,9 +4,12 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
+import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.Aside;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.InFlight;
 import io.quorate.core.callback.Wakeup;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.pubsub.Broker;
@@ -17,16 +20,15 @@ import io.quorate.core.pubsub.TopicStatus;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
 import java.util.Locale;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 
@@ -43,20 +45,16 @@ import java.util.random.RandomGenerator;
 public final class RemoteBroker implements Broker {
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-  /** The longest time between two checks of deadlines, which may come before the time-out. */
-  private static final long CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-
   private static final int MAX_WAITING = 65_536;
 
   /** A host that takes longer to answer loses its place, if there are others. */
   private static final Duration PATIENCE = Duration.ofMillis(800);
 
   /** A command on its way. */
-  private static final class Pending {
+  private final class Pending extends InFlight.Operation {
     final BrokerCommand command;
     final CompletableFuture<List<Outcome>> future = new CompletableFuture<>();
     final Duration within;
-    final long deadlineNanos;
     byte[] bytes;
     long number;
     boolean maybeTaken;
@@ -64,10 +62,21 @@ public final class RemoteBroker implements Broker {
     /** True if a request for it waits for an answer. */
     boolean asked;
 
-    Pending(BrokerCommand command, Duration within, long nowNanos) {
+    Pending(BrokerCommand command, Duration within) {
       this.command = command;
       this.within = within;
-      this.deadlineNanos = nowNanos + within.toNanos();
+      expireAt(nowNanos() + within.toNanos());
+    }
+
+    @Override
+    protected boolean mayHaveTakenEffect() {
+      return maybeTaken || asked;
+    }
+
+    @Override
+    protected void fail(OperationException failure) {
+      finish(this);
+      future.completeExceptionally(failure);
     }
   }
 
@@ -78,11 +87,13 @@ public final class RemoteBroker implements Broker {
   private final String client;
   private final Endpoint endpoint;
   private final Registration registration;
-  private final ConcurrentLinkedQueue<Pending> inbox = new ConcurrentLinkedQueue<>();
-  private final Wakeup inboxFilled;
-  private final AtomicInteger waiting = new AtomicInteger();
+  private final InFlight<Pending> commands;
+  private final Wakeup roomFreed;
 
-  /** By number; owned by the loop, as all below. */
+  /** The commands that have no number yet; owned by the loop, as all below. */
+  private final Deque<Pending> queue = new ArrayDeque<>();
+
+  /** By number. */
   private final SortedMap<Long, Pending> pending = new TreeMap<>();
 
   private final SortedMap<String, RemoteSession> sessions = new TreeMap<>();
@@ -100,8 +111,6 @@ public final class RemoteBroker implements Broker {
   private boolean restarting;
 
   private EventLoop.Timer retry;
-  private EventLoop.Timer expiry;
-  private volatile boolean closed;
 
   public RemoteBroker(Environment environment, NodeId host, String name, Duration timeout) {
     this(environment, () -> List.of(host), name, timeout);
@@ -125,12 +134,14 @@ public final class RemoteBroker implements Broker {
     this.client = String.format(Locale.ROOT, "client-%016x", random.nextLong());
     List<NodeId> first = hosts.get();
     this.host = first.size() == 1 ? first.get(0) : first.get(random.nextInt(first.size()));
-    this.inboxFilled = new Wakeup(loop, this::drain);
+    this.commands =
+        new InFlight<>(loop, this::begin, this::end).expiring(this::nowNanos, this::expire);
+    this.roomFreed = new Wakeup(loop, this::drain);
     this.endpoint = environment.transport().open(BrokerService.serviceOf(name), loop, Handler.NONE);
     this.registration =
         environment.onClose(
             () -> {
-              onLoop(this::end);
+              Aside.on(loop, this::end);
               return null;
             });
   }
@@ -148,7 +159,7 @@ public final class RemoteBroker implements Broker {
   }
 
   boolean isClosed() {
-    return closed;
+    return commands.isClosed();
   }
 
   /** Asks the host, or the next one from now on if it does not answer. */
@@ -177,16 +188,12 @@ public final class RemoteBroker implements Broker {
 
   @Override
   public CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration patience) {
-    Pending made =
-        new Pending(command, patience.compareTo(timeout) < 0 ? patience : timeout, nowNanos());
-    if (waiting.incrementAndGet() > MAX_WAITING) {
-      waiting.decrementAndGet();
-      made.future.completeExceptionally(
-          new RefusedException("more than " + MAX_WAITING + " commands wait for the broker"));
-      return made.future;
+    Pending made = new Pending(command, patience.compareTo(timeout) < 0 ? patience : timeout);
+    if (commands.admit(made, 1, MAX_WAITING)) {
+      commands.submit(made);
+    } else {
+      made.abort("more than " + MAX_WAITING + " commands wait for the broker", null);
     }
-    inbox.add(made);
-    wake();
     return made.future;
   }
 
@@ -235,44 +242,23 @@ public final class RemoteBroker implements Broker {
         "broker on " + host + " did not list its topics: " + failure.getMessage(), failure);
   }
 
-  private void wake() {
-    if (!inboxFilled.wake()) {
-      // The environment is closed, and the loop with it.
-      closed = true;
-      drain();
-    }
-  }
-
-  private void onLoop(Runnable task) {
-    try {
-      loop.execute(task);
-    } catch (RejectedExecutionException e) {
-      // The environment is closed, and the loop with it: nobody else touches this any more.
-      closed = true;
-      task.run();
-    }
+  private void begin(List<Pending> arrived) {
+    queue.addAll(arrived);
+    drain();
   }
 
   private void drain() {
-    if (closed) {
-      failAll();
-      return;
-    }
-    while (!restarting && pending.size() < BrokerService.WINDOW / 2) {
-      Pending next = inbox.poll();
-      if (next == null) {
-        break;
-      }
+    while (!restarting && !queue.isEmpty() && pending.size() < BrokerService.WINDOW / 2) {
+      Pending next = queue.poll();
       next.number = nextNumber++;
       next.bytes = BrokerCommand.CODEC.encode(next.command);
       pending.put(next.number, next);
       send(next);
     }
-    scheduleExpiry();
   }
 
   private void send(Pending each) {
-    long leftNanos = each.deadlineNanos - nowNanos();
+    long leftNanos = each.deadlineNanos() - nowNanos();
     if (leftNanos <= 0) {
       // The expiry is about to find it.
       return;
@@ -284,8 +270,7 @@ public final class RemoteBroker implements Broker {
     try {
       answer = request(bytes, Duration.ofNanos(leftNanos));
     } catch (IllegalArgumentException e) {
-      finish(each);
-      each.future.completeExceptionally(
+      each.fail(
           new RefusedException(
               "command of " + bytes.length + " bytes is too large for the transport", e));
       return;
@@ -314,9 +299,7 @@ public final class RemoteBroker implements Broker {
     try {
       answer = BrokerFrames.answer(payload);
     } catch (MalformedException e) {
-      finish(each);
-      each.future.completeExceptionally(new IndeterminateException(
-          "broker's answer is not readable", e));
+      each.fail(new IndeterminateException("broker's answer is not readable", e));
       return;
     }
     if (answer.status() == BrokerFrames.Status.RESTARTED) {
@@ -332,30 +315,19 @@ public final class RemoteBroker implements Broker {
         each.future.complete(answer.outcomes());
       }
       case OUT_OF_ORDER -> scheduleRetry();
-      case REFUSED -> {
-        finish(each);
-        each.future.completeExceptionally(
-            each.maybeTaken
-                ? new IndeterminateException(answer.text())
-                : new RefusedException(answer.text()));
-      }
-      case FAILED -> {
-        finish(each);
-        each.future.completeExceptionally(new IndeterminateException(answer.text()));
-      }
-      default -> {
-        finish(each);
-        each.future.completeExceptionally(
-            new IndeterminateException("broker no longer knows the command: " + answer.status()));
-      }
+      case REFUSED -> each.abort(answer.text(), null);
+      case FAILED -> each.fail(new IndeterminateException(answer.text()));
+      default ->
+          each.fail(
+              new IndeterminateException("broker no longer knows the command: " + answer.status()));
     }
   }
 
   private void finish(Pending each) {
-    pending.remove(each.number);
-    waiting.decrementAndGet();
-    if (!inbox.isEmpty()) {
-      wake();
+    commands.remove(each);
+    // A command without a number may be refused on any thread.
+    if (each.number != 0 && pending.remove(each.number) != null && !queue.isEmpty()) {
+      roomFreed.wake();
     }
   }
 
@@ -380,9 +352,7 @@ public final class RemoteBroker implements Broker {
     pending.clear();
     for (Pending each : all) {
       if (each.maybeTaken) {
-        waiting.decrementAndGet();
-        each.future.completeExceptionally(
-            new IndeterminateException("broker restarted before the answer"));
+        each.abort("broker restarted before the answer", null);
       } else {
         each.number = nextNumber++;
         pending.put(each.number, each);
@@ -409,56 +379,36 @@ public final class RemoteBroker implements Broker {
   }
 
   private void scheduleRetry() {
-    if (retry == null && !closed) {
+    if (retry == null && !isClosed()) {
       retry = loop.schedule(RETRY_NANOS, this::retry);
     }
   }
 
   private void retry() {
     retry = null;
-    if (!closed && !restarting) {
+    if (!isClosed() && !restarting) {
       List.copyOf(pending.values()).stream().filter(each -> !each.asked).forEach(this::send);
     }
   }
 
-  private void scheduleExpiry() {
-    if (expiry == null && (!pending.isEmpty() || !inbox.isEmpty())) {
-      expiry = loop.schedule(Math.min(CHECK_NANOS, timeout.toNanos() / 8), this::expire);
-    }
-  }
-
-  /** Gives up what has had its time. */
-  private void expire() {
-    expiry = null;
-    long now = nowNanos();
-    for (Pending each : List.copyOf(pending.values())) {
-      if (each.deadlineNanos - now <= 0) {
-        boolean maybe = each.maybeTaken || each.asked;
-        finish(each);
-        String text = "broker on " + host + " did not answer within " + each.within + problem;
-        each.future.completeExceptionally(
-            maybe ? new IndeterminateException(text) : new RefusedException(text));
-      }
-    }
-    while (!inbox.isEmpty() && inbox.peek().deadlineNanos - now <= 0) {
-      waiting.decrementAndGet();
-      Pending late = inbox.poll();
-      late.future.completeExceptionally(
-          new RefusedException(
-              "not sent to the broker on " + host + " within " + late.within + problem));
-    }
+  private void expire(Pending late) {
+    String what =
+        late.number == 0 && queue.remove(late)
+            ? "not sent to the broker on " + host
+            : "broker on " + host + " did not answer";
+    late.abort(what + " within " + late.within + problem, null);
     goOnIfAnswered();
-    scheduleExpiry();
   }
 
   @Override
   public void listen(String session, Listener listener) {
-    onLoop(() -> sessions.put(session, new RemoteSession(this, session, listener)));
+    Aside.on(loop, () -> sessions.put(session, new RemoteSession(this, session, listener)));
   }
 
   @Override
   public void forget(String session) {
-    onLoop(
+    Aside.on(
+        loop,
         () -> {
           RemoteSession known = sessions.remove(session);
           if (known != null) {
@@ -467,38 +417,18 @@ public final class RemoteBroker implements Broker {
         });
   }
 
-  private void failAll() {
-    for (Pending each : List.copyOf(pending.values())) {
-      waiting.decrementAndGet();
-      each.future.completeExceptionally(new IndeterminateException(
-          "broker was closed before the answer"));
-    }
-    pending.clear();
-    for (Pending next = inbox.poll(); next != null; next = inbox.poll()) {
-      waiting.decrementAndGet();
-      next.future.completeExceptionally(new RefusedException("broker is closed"));
-    }
-  }
-
   @Override
   public void close() {
     registration.close();
-    onLoop(this::end);
+    Aside.on(loop, this::end);
   }
 
   private void end() {
-    if (closed && sessions.isEmpty()) {
-      failAll();
-      return;
-    }
-    closed = true;
     if (retry != null) {
       retry.cancel();
     }
-    if (expiry != null) {
-      expiry.cancel();
-    }
-    failAll();
+    queue.clear();
+    commands.close("broker is closed", null);
     List<RemoteSession> all = List.copyOf(sessions.values());
     sessions.clear();
     all.forEach(session -> session.lost("broker is closed"));
