@@ -57,6 +57,11 @@ public final class InFlight<O extends InFlight.Operation> {
     /** Gives {@code failure} to the caller, unless the operation has ended. */
     protected abstract void fail(OperationException failure);
 
+    /** Called at the deadline: returns how much longer the operation keeps its place, or 0. */
+    protected long extensionNanos() {
+      return 0;
+    }
+
     /** Fails as refused or as indeterminate; {@code cause} may be null. */
     public final void abort(String reason, Throwable cause) {
       fail(
@@ -98,6 +103,10 @@ public final class InFlight<O extends InFlight.Operation> {
     /** Any thread: returns whether the operation has ended. */
     public final boolean isDone() {
       return done == 1;
+    }
+
+    private boolean isDue(long nowNanos) {
+      return timed && nowNanos - deadlineNanos >= 0;
     }
   }
 
@@ -292,7 +301,10 @@ public final class InFlight<O extends InFlight.Operation> {
     List<O> found = new ArrayList<>();
     for (O operation : all()) {
       Operation entry = operation;
-      if (entry.timed && nowNanos - entry.deadlineNanos >= 0) {
+      if (entry.isDue(nowNanos)) {
+        entry.deadlineNanos = nowNanos + entry.extensionNanos();
+      }
+      if (entry.isDue(nowNanos)) {
         unlink(entry);
         found.add(operation);
       } else {

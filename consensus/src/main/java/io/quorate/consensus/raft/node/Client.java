@@ -10,18 +10,14 @@ import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.InFlight;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.atomic.AtomicReference;
 
 /**
  * Takes commands from the application, brings them to whoever leads, and tries again until they are
@@ -59,13 +55,11 @@ public final class Client<C, R> {
   private final RaftOptions options;
   private final long timeoutNanos;
 
-  /** The operation that came last; the others hang behind it. Whoever finds none wakes the loop. */
-  private final AtomicReference<Operation<R>> arrived = new AtomicReference<>();
+  /** In the order of their sequence numbers. */
+  private final InFlight<Operation<R>> operations;
 
-  private final AtomicLong queuedBytes = new AtomicLong();
   private final MemoryBudget budget;
   private final MemoryBudget.Account memory;
-  private volatile OperationException closed;
 
   /**
    * Bytes of the command before, a guess for the next: if it is right nothing is copied. Written by
@@ -73,11 +67,8 @@ public final class Client<C, R> {
    */
   private int usualBytes = 64;
 
-  /** True once a command had less time than usual, so that a later one may expire before others. */
+  /** True once a command had less time than usual. */
   private volatile boolean shortened;
-
-  /** In the order of their sequence numbers, from the lowest that has no answer. */
-  private final Deque<Operation<R>> window = new ArrayDeque<>();
 
   private List<Operation<R>> ready = new ArrayList<>();
   private long session;
@@ -136,6 +127,11 @@ public final class Client<C, R> {
       Routes<R> routes, EventLoop loop, Codec<C> codec, boolean own, RaftOptions options) {
     this.routes = routes;
     this.loop = loop;
+    this.operations =
+        new InFlight<>(
+            loop,
+            this::begin,
+            () -> close(new RaftStoppedException("the environment is closed", null)));
     this.codec = codec;
     this.own = own;
     this.options = options;
@@ -164,16 +160,6 @@ public final class Client<C, R> {
       throw new IllegalArgumentException(
           "command of " + bytes.length + " bytes, at most " + options.maxCommandBytes());
     }
-    OperationException end = closed;
-    if (end != null) {
-      answer.settle(null, new RefusedException(end.getMessage(), end));
-      return;
-    }
-    String refusal = takeRoom(bytes.length, frees);
-    if (!refusal.isEmpty()) {
-      answer.settle(null, new RefusedException(refusal));
-      return;
-    }
     if (withinNanos < timeoutNanos) {
       shortened = true;
     }
@@ -182,22 +168,22 @@ public final class Client<C, R> {
     if (command instanceof Awaited awaited) {
       operation.extraNanos = awaited.extraNanos();
     }
-    Operation<R> before;
-    do {
-      before = arrived.get();
-      operation.previous = before;
-    } while (!arrived.compareAndSet(before, operation));
-    if (before == null) {
-      onLoop(this::drain);
+    String refusal = takeRoom(operation, frees || operations.isClosed());
+    if (refusal.isEmpty()) {
+      operations.submit(operation);
+    } else {
+      operation.end();
+      answer.settle(null, new RefusedException(refusal));
     }
   }
 
-  /** Counts a command of {@code length} bytes, or says why it cannot wait here. */
-  private String takeRoom(int length, boolean frees) {
-    long queued = queuedBytes.addAndGet(length + OVERHEAD_BYTES);
+  /** Counts the bytes of {@code operation}, or returns the reason why it cannot wait here. */
+  private String takeRoom(Operation<R> operation, boolean frees) {
+    int length = operation.command.length;
+    long maxBytes = options.maxQueuedBytes();
     String refusal = "";
-    if (queued > options.maxQueuedBytes() + OVERHEAD_BYTES) {
-      refusal = "more than " + options.maxQueuedBytes() + " bytes are waiting";
+    if (!operations.admit(operation, length + OVERHEAD_BYTES, maxBytes + OVERHEAD_BYTES)) {
+      refusal = "more than " + maxBytes + " bytes are waiting";
     } else if (frees) {
       memory.add(length + MEMORY_BYTES);
     } else if (memory.useBytes() > budget.limitBytes() / PART_OF_BUDGET) {
@@ -208,9 +194,6 @@ public final class Client<C, R> {
     } else if (!memory.take(length + MEMORY_BYTES)) {
       refusal = routes.freesMemory() ? tooMany() : memory.shortage();
     }
-    if (!refusal.isEmpty()) {
-      queuedBytes.addAndGet(-length - OVERHEAD_BYTES);
-    }
     return refusal;
   }
 
@@ -220,19 +203,6 @@ public final class Client<C, R> {
         + " MiB of "
         + (budget.limitBytes() >> 20)
         + " MiB for data: wait for some of them before you submit more";
-  }
-
-  /**
-   * After the loop has ended with its environment, whoever comes finds that out and ends it all.
-   */
-  private void onLoop(Runnable task) {
-    try {
-      loop.execute(task);
-    } catch (RejectedExecutionException e) {
-      synchronized (this) {
-        close(closed != null ? closed : new RaftStoppedException("the environment is closed", e));
-      }
-    }
   }
 
   private byte[] encode(C command) {
@@ -253,8 +223,7 @@ public final class Client<C, R> {
 
   /** Returns whether no command waits for anything. On the loop. */
   public boolean isIdle() {
-    trim();
-    return window.isEmpty() && arrived.get() == null && !opening;
+    return operations.isEmpty() && !opening;
   }
 
   /** Tries again what was refused. */
@@ -270,8 +239,8 @@ public final class Client<C, R> {
   void leaderChanged() {
     opening = false;
     pauseNanos = 0;
-    for (Operation<R> operation : window) {
-      if (operation.underWay && !operation.isDone()) {
+    for (Operation<R> operation : operations.all()) {
+      if (operation.underWay) {
         operation.underWay = false;
         operation.uncertain = true;
         ready.add(operation);
@@ -282,18 +251,16 @@ public final class Client<C, R> {
 
   /** Fails what has waited too long. */
   public void expire() {
-    long nowNanos = routes.nowNanos();
-    trim();
     String limit = shortened ? " in time" : " within " + options.operationTimeout();
     // Many fail at a time, and an exception takes more memory than a command: they share it.
     OperationException shared = null;
     Operation<R> before = null;
-    for (Operation<R> late : takeLate(nowNanos)) {
+    for (Operation<R> late : operations.takeLate(routes.nowNanos())) {
       if (before == null
-          || before.mayHaveBegun() != late.mayHaveBegun()
+          || before.mayHaveTakenEffect() != late.mayHaveTakenEffect()
           || before.refusal != late.refusal) {
         shared =
-            late.mayHaveBegun()
+            late.mayHaveTakenEffect()
                 ? new IndeterminateException("no answer" + limit + routes.trouble())
                 : new RefusedException("not accepted" + limit + ": " + whyNot(late));
       }
@@ -302,32 +269,9 @@ public final class Client<C, R> {
     }
   }
 
-  /** Removes the operations whose time is up from the window. */
-  private List<Operation<R>> takeLate(long nowNanos) {
-    List<Operation<R>> late = new ArrayList<>();
-    while (!window.isEmpty() && isLate(window.peekFirst(), nowNanos)) {
-      late.add(window.pollFirst());
-    }
-    if (shortened || !window.isEmpty() && window.peekFirst().extended) {
-      window.removeIf(each -> isLate(each, nowNanos) && late.add(each));
-    }
-    return late;
-  }
-
-  /** Returns whether the time of {@code operation} is up; extends it first if that is allowed. */
-  private boolean isLate(Operation<R> operation, long nowNanos) {
-    boolean due = nowNanos - operation.deadlineNanos > 0;
-    if (due && operation.extraNanos > 0) {
-      operation.deadlineNanos = nowNanos + operation.extraNanos;
-      operation.extraNanos = 0;
-      operation.extended = true;
-      due = false;
-    }
-    return due
-        || operation.extended
-            && (operation.isDone()
-                || !operation.mayHaveBegun()
-                || nextSequence - operation.sequence > MAX_AFTER_EXTENDED);
+  /** Returns whether replicas can afford to keep the results from {@code unanswered} on. */
+  boolean canAwait(Operation<R> unanswered) {
+    return nextSequence - unanswered.sequence <= MAX_AFTER_EXTENDED;
   }
 
   /** The reason why {@code late} has not been accepted until now. */
@@ -337,15 +281,7 @@ public final class Client<C, R> {
 
   /** Fails everything, now and from now on. */
   public void close(OperationException cause) {
-    closed = cause;
-    drain();
-  }
-
-  private void failAll(OperationException cause) {
-    IndeterminateException unknown = new IndeterminateException(cause.getMessage(), cause);
-    RefusedException refused = new RefusedException(cause.getMessage(), cause);
-    window.forEach(operation -> operation.fail(operation.mayHaveBegun() ? unknown : refused));
-    window.clear();
+    operations.close(cause.getMessage(), cause);
     ready.clear();
   }
 
@@ -353,14 +289,13 @@ public final class Client<C, R> {
     if (successful && !applied) {
       applied = true;
     }
-    queuedBytes.addAndGet(-operation.command.length - OVERHEAD_BYTES);
     memory.release(operation.command.length + MEMORY_BYTES);
   }
 
   /** An attempt did not succeed: it is made again, unless that could apply the command twice. */
   void attemptFailed(Operation<R> operation, OperationException cause) {
     if (!loop.inLoop()) {
-      onLoop(() -> attemptFailed(operation, cause));
+      operations.execute(() -> attemptFailed(operation, cause));
       return;
     }
     if (operation.isDone() || !operation.underWay) {
@@ -380,8 +315,8 @@ public final class Client<C, R> {
       if (operation.session == session) {
         session = 0;
       }
-      window.remove(operation);
-      place(operation);
+      operation.sequence = nextSequence++;
+      operations.add(operation);
     }
     ready.add(operation);
   }
@@ -400,37 +335,22 @@ public final class Client<C, R> {
     return pauseNanos > 0 && nowNanos - resumeNanos < 0;
   }
 
-  private void place(Operation<R> operation) {
-    operation.sequence = nextSequence++;
-    window.addLast(operation);
+  private void begin(List<Operation<R>> arrived) {
+    arrived.forEach(operation -> operation.sequence = nextSequence++);
+    ready.addAll(arrived);
+    proceed();
   }
 
   private void drain() {
-    Operation<R> last = arrived.getAndSet(null);
-    Operation<R> first = null;
-    while (last != null) {
-      Operation<R> previous = last.previous;
-      last.previous = first;
-      first = last;
-      last = previous;
-    }
-    // Turned round, each now leads to the one that came after it.
-    while (first != null) {
-      Operation<R> after = first.previous;
-      first.previous = null;
-      place(first);
-      ready.add(first);
-      first = after;
-    }
-    if (closed != null) {
-      // Also what was submitted just before and arrives just after the end.
-      failAll(closed);
-      return;
-    }
+    operations.drain();
+    proceed();
+  }
+
+  private void proceed() {
     if (!ready.isEmpty() && !isPaused(routes.nowNanos())) {
       routes.leader().ifPresent(this::sendReady);
     }
-    if (!window.isEmpty()) {
+    if (operations.oldest() != null) {
       routes.awake();
     }
   }
@@ -440,21 +360,21 @@ public final class Client<C, R> {
       openSession(leader);
       return;
     }
-    trim();
     List<Operation<R>> sending = ready;
     ready = new ArrayList<>();
-    long lowest = window.isEmpty() ? 0 : window.peekFirst().sequence;
+    Operation<R> oldest = operations.oldest();
+    long lowest = oldest == null ? 0 : oldest.sequence;
     List<Proposal> batch = new ArrayList<>(sending.size());
-    List<Operation<R>> operations = new ArrayList<>(sending.size());
+    List<Operation<R>> sent = new ArrayList<>(sending.size());
     int bytes = 0;
     for (Operation<R> operation : sending) {
       if (operation.isDone()) {
         continue;
       }
       if (bytes > 0 && bytes + operation.command.length > MAX_BATCH_BYTES) {
-        routes.send(leader, batch, operations);
+        routes.send(leader, batch, sent);
         batch = new ArrayList<>();
-        operations = new ArrayList<>();
+        sent = new ArrayList<>();
         bytes = 0;
       }
       bytes += operation.command.length + OVERHEAD_BYTES;
@@ -466,10 +386,10 @@ public final class Client<C, R> {
               operation.sequence,
               Math.min(lowest, operation.sequence),
               operation.command));
-      operations.add(operation);
+      sent.add(operation);
     }
     if (!batch.isEmpty()) {
-      routes.send(leader, batch, operations);
+      routes.send(leader, batch, sent);
     }
   }
 
@@ -482,12 +402,12 @@ public final class Client<C, R> {
         new Completion<>() {
           @Override
           public void applied(long index, R result) {
-            onLoop(() -> opened(index));
+            operations.execute(() -> opened(index));
           }
 
           @Override
           public void failed(OperationException cause) {
-            onLoop(() -> opening = false);
+            operations.execute(() -> opening = false);
           }
         };
     routes.send(leader, List.of(Proposal.openSession()), List.of(opened));
@@ -499,11 +419,5 @@ public final class Client<C, R> {
       session = id;
     }
     drain();
-  }
-
-  private void trim() {
-    while (!window.isEmpty() && window.peekFirst().isDone()) {
-      window.pollFirst();
-    }
   }
 }

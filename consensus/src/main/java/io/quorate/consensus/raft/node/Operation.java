@@ -3,33 +3,22 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.replica.Awaited;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
-import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
+import io.quorate.core.callback.InFlight;
 
 /**
  * A command in progress, until its caller has an answer. Written by the group's loop, except that
  * the outcome may arrive on any thread.
  */
-public final class Operation<R> implements Completion<R> {
-  @SuppressWarnings("rawtypes")
-  private static final AtomicIntegerFieldUpdater<Operation> DONE =
-      AtomicIntegerFieldUpdater.newUpdater(Operation.class, "done");
+public final class Operation<R> extends InFlight.Operation implements Completion<R> {
+  /** The interval at which an extended deadline is reconsidered. */
+  private static final long STEP_NANOS = 100_000_000;
 
   final byte[] command;
-  long deadlineNanos;
   private final Client<?, R> client;
   private final Answer<? super R> answer;
 
-  /** 1 once the caller has been answered, whatever the state of its future. */
-  private volatile int done;
-
-  /** The previous operation, while both wait in the queue. */
-  Operation<R> previous;
-
-  /** The time by which the deadline may be extended, see {@link Awaited}; 0 once it has been. */
+  /** The time by which the deadline may still be extended, see {@link Awaited}. */
   long extraNanos;
-
-  /** True if the deadline has been extended. */
-  boolean extended;
 
   long session;
   long sequence;
@@ -52,17 +41,24 @@ public final class Operation<R> implements Completion<R> {
   Operation(Client<?, R> client, byte[] command, long deadlineNanos, Answer<? super R> answer) {
     this.client = client;
     this.command = command;
-    this.deadlineNanos = deadlineNanos;
     this.answer = answer;
+    expireAt(deadlineNanos);
   }
 
   /** Returns whether the command may be in the log. */
-  boolean mayHaveBegun() {
+  @Override
+  protected boolean mayHaveTakenEffect() {
     return underWay || uncertain;
   }
 
-  boolean isDone() {
-    return done == 1;
+  @Override
+  protected long extensionNanos() {
+    if (extraNanos == 0 || !mayHaveTakenEffect() || !client.canAwait(this)) {
+      return 0;
+    }
+    long step = Math.min(STEP_NANOS, extraNanos);
+    extraNanos -= step;
+    return step;
   }
 
   @Override
@@ -80,13 +76,13 @@ public final class Operation<R> implements Completion<R> {
     end(null, cause);
   }
 
-  /** Ends the operation with a failure. */
-  void fail(OperationException cause) {
+  @Override
+  protected void fail(OperationException cause) {
     end(null, cause);
   }
 
   private void end(R result, OperationException failure) {
-    if (DONE.compareAndSet(this, 0, 1)) {
+    if (end()) {
       client.ended(this, failure == null);
       try {
         answer.settle(result, failure);

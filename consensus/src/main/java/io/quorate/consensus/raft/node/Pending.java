@@ -3,14 +3,12 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
-import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
-import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Aside;
+import io.quorate.core.callback.InFlight;
 import io.quorate.core.callback.Reply;
 import java.time.Duration;
-import java.util.LinkedHashSet;
-import java.util.List;
-import java.util.Set;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
@@ -22,15 +20,44 @@ import java.util.function.Consumer;
 public final class Pending {
   private final Environment environment;
   private final EventLoop loop;
+  private final InFlight<Call> calls;
 
-  /** The futures in the order of their creation; guarded by itself. */
-  private final Set<Reply<?>> all = new LinkedHashSet<>();
+  private static final class Call extends InFlight.Operation {
+    /** Null after the end, so that the table keeps no result alive. */
+    volatile Reply<?> reply;
 
-  private volatile OperationException closed;
+    String late;
+    boolean begun;
+
+    Call(Reply<?> reply) {
+      this.reply = reply;
+      reply.whenComplete(
+          (value, error) -> {
+            end();
+            this.reply = null;
+          });
+    }
+
+    @Override
+    protected boolean mayHaveTakenEffect() {
+      return begun;
+    }
+
+    @Override
+    protected void fail(OperationException failure) {
+      Reply<?> open = reply;
+      if (open != null) {
+        open.settle(null, failure);
+      }
+    }
+  }
 
   public Pending(Environment environment, EventLoop loop) {
     this.environment = environment;
     this.loop = loop;
+    this.calls =
+        new InFlight<Call>(loop)
+            .expiring(environment.clock()::monotonicNanos, call -> call.abort(call.late, null));
   }
 
   /**
@@ -39,69 +66,42 @@ public final class Pending {
    * @param what the name of the operation for time-outs: {@code "the change of members"}
    */
   public <T> CompletableFuture<T> begin(String what, Duration timeout, Consumer<Reply<T>> begin) {
-    Reply<T> reply = open();
-    onLoop(
-        reply,
-        () -> {
-          EventLoop.Timer timer =
-              loop.schedule(
-                  timeout.toNanos(),
-                  () ->
-                      reply.settle(
-                          null,
-                          new IndeterminateException(what + " not completed within " + timeout)));
-          reply.whenComplete((value, error) -> timer.cancel());
-          begin.accept(reply);
-        });
+    Reply<T> reply = new Reply<>(environment);
+    Call call = new Call(reply);
+    call.late = what + " not completed within " + timeout;
+    onLoop(call, Optional.of(timeout), () -> begin.accept(reply));
     return reply;
   }
 
   /** As {@link #begin}, without a time-out. */
   public <T> CompletableFuture<T> begin(Consumer<Reply<T>> begin) {
-    Reply<T> reply = open();
-    onLoop(reply, () -> begin.accept(reply));
+    Reply<T> reply = new Reply<>(environment);
+    onLoop(new Call(reply), Optional.empty(), () -> begin.accept(reply));
     return reply;
   }
 
   /** Fails all pending and later operations. */
   public void close(OperationException why) {
-    closed = why;
-    List<Reply<?>> left;
-    synchronized (all) {
-      left = List.copyOf(all);
-    }
-    left.forEach(reply -> end(reply, why));
-  }
-
-  private <T> Reply<T> open() {
-    Reply<T> reply = new Reply<>(environment);
-    synchronized (all) {
-      all.add(reply);
-    }
-    reply.whenComplete((value, error) -> forget(reply));
-    return reply;
-  }
-
-  private void forget(Reply<?> reply) {
-    synchronized (all) {
-      all.remove(reply);
+    if (loop.inLoop()) {
+      calls.close(why.getMessage(), why);
+    } else {
+      Aside.on(loop, () -> calls.close(why.getMessage(), why));
     }
   }
 
-  private void onLoop(Reply<?> reply, Runnable task) {
-    OperationException why = closed;
-    if (why != null) {
-      reply.settle(null, new RefusedException(why.getMessage(), why));
-      return;
-    }
+  private void onLoop(Call call, Optional<Duration> timeout, Runnable begin) {
     try {
-      loop.execute(task);
+      loop.execute(
+          () -> {
+            long nowNanos = environment.clock().monotonicNanos();
+            timeout.ifPresent(span -> call.expireAt(nowNanos + span.toNanos()));
+            call.begun = calls.add(call);
+            if (call.begun) {
+              begin.run();
+            }
+          });
     } catch (RejectedExecutionException e) {
-      reply.settle(null, new RaftStoppedException("the environment is closed", e));
+      call.fail(new RaftStoppedException("the environment is closed", e));
     }
-  }
-
-  private static void end(Reply<?> reply, OperationException why) {
-    reply.settle(null, new IndeterminateException(why.getMessage(), why));
   }
 }

@@ -216,7 +216,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   public void read(Reader<?, ?> reader) {
     OperationException why = failure();
     if (why != null) {
-      reader.fail(why.getMessage(), why);
+      reader.abort(why.getMessage(), why);
     } else if (!(mayServeHere(reader) && applier.tryServe(reader))) {
       reads.add(reader);
     }

@@ -2,19 +2,20 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.Read;
-import io.quorate.core.RefusedException;
+import io.quorate.core.OperationException;
+import io.quorate.core.callback.InFlight;
 import io.quorate.core.callback.Reply;
 import java.util.function.Function;
 
 /** A read in progress: the query, and the caller that waits for it. */
-public final class Reader<M, T> implements Applier.Query {
+public final class Reader<M, T> extends InFlight.Operation implements Applier.Query {
   final Reply<T> reply;
   final Read mode;
   private final M machine;
   private final Function<? super M, ? extends T> query;
 
-  /** The previous reader, while both wait in the queue. */
-  Reader<?, ?> previous;
+  /** The reason why the reader still waits, for the error message. Written by the group's loop. */
+  String delay = "not confirmed";
 
   public Reader(Reply<T> reply, M machine, Function<? super M, ? extends T> query, Read mode) {
     this.reply = reply;
@@ -33,6 +34,7 @@ public final class Reader<M, T> implements Applier.Query {
     if (!reply.isDone()) {
       evaluate().run();
     }
+    end();
   }
 
   /** Evaluates the query while the state does not change; run the result to answer. */
@@ -49,10 +51,17 @@ public final class Reader<M, T> implements Applier.Query {
 
   @Override
   public void refuse(RaftStoppedException why) {
-    fail(why.getMessage(), why);
+    abort(why.getMessage(), why);
   }
 
-  void fail(String why, Throwable cause) {
-    reply.settle(null, new RefusedException(why, cause));
+  @Override
+  protected boolean mayHaveTakenEffect() {
+    return false;
+  }
+
+  @Override
+  protected void fail(OperationException failure) {
+    end();
+    reply.settle(null, failure);
   }
 }
