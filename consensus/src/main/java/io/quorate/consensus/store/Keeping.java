@@ -33,6 +33,7 @@ final class Keeping implements Kept, Releasable {
   /** Faster answers never count as late: another attempt would hardly be faster. */
   private static final long LATE_NANOS = 1_000_000_000;
 
+  private static final long RELEASE_RETRY_NANOS = 250_000_000;
   private static final int SPARE_PART = 10;
   private static final int RENEWALS_PER_TTL = 3;
   private static final int ATTEMPTS_PER_TTL = 20;
@@ -419,7 +420,7 @@ final class Keeping implements Kept, Releasable {
     return true;
   }
 
-  /** Deletes the values; repeats this while the store has no leader, until they expire. */
+  /** Deletes the values; repeats this during an outage, in which they do not expire either. */
   private void release() {
     pending++;
     submitIfUnchanged(deletions()).whenComplete((result, error) -> onLoop(() -> deleted(error)));
@@ -427,8 +428,8 @@ final class Keeping implements Kept, Releasable {
 
   private void deleted(Throwable error) {
     pending--;
-    if (error != null && !Ends.isFinal(error) && nowNanos() - keptUntilNanos < 0) {
-      later(ttlNanos / ATTEMPTS_PER_TTL, this::release);
+    if (error != null && !Ends.isFinal(error)) {
+      later(RELEASE_RETRY_NANOS, this::release);
     } else {
       settleReleased();
     }

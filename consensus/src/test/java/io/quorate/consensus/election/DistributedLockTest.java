@@ -270,6 +270,18 @@ class DistributedLockTest {
         .isPresent();
   }
 
+  @Test
+  void a_lock_that_was_lost_in_an_outage_is_free_right_after_it() {
+    DistributedLock.Held held = take(0, Duration.ofMinutes(1));
+    IDS.forEach(simulation.network()::isolate);
+    simulation.run(Duration.ofSeconds(70));
+    assertThat(held.isHeld()).isFalse();
+
+    simulation.network().heal();
+
+    assertThat(simulation.await(lock(1, LIMIT).acquire(Duration.ofSeconds(20)), LIMIT)).isPresent();
+  }
+
   private int leader() {
     simulation.await(nodes.get(0).service().ready(), LIMIT);
     simulation.run(Duration.ofSeconds(1));
