@@ -29,7 +29,8 @@ public sealed interface Read {
 
   /**
    * Reads what this node has applied, if it has heard from a leader within {@code bound}; otherwise
-   * the read is refused.
+   * the read is refused. A node that is catching up first applies the entries that the leader had
+   * committed by then.
    */
   static Read stale(Duration bound) {
     return new Stale(bound);

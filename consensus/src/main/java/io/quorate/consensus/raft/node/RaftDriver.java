@@ -74,6 +74,10 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   private final TimeEntries timeEntries = new TimeEntries();
   private RaftCore core;
   private long lastHeardNanos;
+
+  /** The commit index of the leader at {@link #lastHeardNanos}. */
+  private long heardCommitIndex;
+
   private Optional<NodeId> lastLeader = Optional.empty();
   private boolean stopped;
   private final BooleanSupplier tick = this::tick;
@@ -329,6 +333,11 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   }
 
   @Override
+  public long heardIndex() {
+    return leads() ? core.commitIndex() : heardCommitIndex;
+  }
+
+  @Override
   public boolean heardWithin(Duration bound) {
     if (core == null || core.leader().isEmpty()) {
       return false;
@@ -356,8 +365,9 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
       limitMemory();
     }
     step(new Input.Receive(new Member(from, birth), message, nowNanos()));
-    if (message instanceof Message.Append && from.equals(core.leader().orElse(null))) {
+    if (message instanceof Message.Append append && from.equals(core.leader().orElse(null))) {
       lastHeardNanos = nowNanos();
+      heardCommitIndex = append.commitIndex();
     } else if (message instanceof Message.AppendReply && core.mayRest()) {
       restAtOnce();
     }

@@ -48,6 +48,9 @@ public final class ReadQueue {
     /** Returns whether a leader was heard, or this node led, within {@code bound}. */
     boolean heardWithin(Duration bound);
 
+    /** The latest commit index of the leader that is known here. */
+    long heardIndex();
+
     void serve(long index, Applier.Query readers);
   }
 
@@ -148,7 +151,8 @@ public final class ReadQueue {
       reader.abort("no leader heard within " + stale.bound(), null);
       return;
     }
-    long index = reader.mode instanceof Read.AtLeast atLeast ? atLeast.index() : 0;
+    // A node that is catching up hears the leader too, while its state is older than the bound.
+    long index = reader.mode instanceof Read.AtLeast atLeast ? atLeast.index() : asker.heardIndex();
     reader.delay = "index " + index + " not applied here";
     asker.serve(index, reader);
   }
