@@ -65,7 +65,11 @@ final class Relay<C, R> {
     in.expectEnd();
     for (Proposal proposal : batch) {
       if (proposal.payload().length > options.maxCommandBytes()) {
-        request.refuse("command of " + proposal.payload().length + " bytes");
+        request.refuse(
+            "command of "
+                + proposal.payload().length
+                + " bytes, but the leader's maxCommandBytes is "
+                + options.maxCommandBytes());
         return;
       }
     }
