@@ -16,7 +16,8 @@ import java.util.Objects;
  * @param maxCommandBytes the largest command
  * @param maxQueuedBytes commands given to this node and not yet answered; more are refused
  * @param snapshotLogBytes how much log may gather before a snapshot replaces it
- * @param sessionTimeout log time after which a node that has sent nothing is forgotten
+ * @param sessionTimeout log time after which a node that has sent nothing is forgotten; all
+ *     members use the value of the leader that has opened the latest session
  * @param repair what becomes of a log or snapshot that is damaged: false has the node refuse to
  *     start, true has the damaged files set aside, never deleted, and the node fetch everything
  *     from the others; it has no vote until it has caught up. To find damage before its log is

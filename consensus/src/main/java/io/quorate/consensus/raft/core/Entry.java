@@ -34,7 +34,10 @@ public final class Entry {
   /** The voters and learners from this entry on. */
   static final int CONFIGURATION = 2;
 
-  /** Opens the session whose id is this entry's index. */
+  /**
+   * Opens the session whose id is this entry's index. The payload is the time-out of all sessions
+   * in milliseconds, a varint; earlier releases leave it empty and ignore it.
+   */
   public static final int SESSION = 3;
 
   private static final int MIN_BYTES = 4;

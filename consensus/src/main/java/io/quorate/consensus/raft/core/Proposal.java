@@ -1,5 +1,7 @@
 package io.quorate.consensus.raft.core;
 
+import io.quorate.core.codec.ByteWriter;
+
 /**
  * A proposed entry of the log.
  *
@@ -33,6 +35,11 @@ public record Proposal(int kind, long session, long sequence, long lowestPending
 
   public static Proposal openSession() {
     return new Proposal(Entry.SESSION, 0, 0, 0, EMPTY);
+  }
+
+  /** As above, with the time-out that all replicas apply from this entry on. */
+  public static Proposal openSession(long timeoutMillis) {
+    return new Proposal(Entry.SESSION, 0, 0, 0, new ByteWriter().varint(timeoutMillis).toByteArray());
   }
 
   static Proposal configuration(Electorate configuration) {

@@ -94,6 +94,10 @@ public final class Commands<C, R> {
     }
     if (entry.kind == Entry.SESSION) {
       sessions.open(index, timeMillis);
+      ByteReader timeout = entry.payloadReader();
+      if (timeout.remaining() > 0) {
+        sessions.agreeOn(timeout.varint());
+      }
     }
     if (waiting != null) {
       waiting.applied(index, null);

@@ -18,12 +18,18 @@ final class Proposals<C, R> {
   private final RaftDriver<C, R> driver;
   private final JournalKeeper journal;
   private final Admission<C, R> admission;
+  private final long sessionTimeoutMillis;
   private final Awaiting<R> awaiting = new Awaiting<>();
 
   /** The callers of the batch that the core is deciding on; null outside such a step. */
   private List<? extends Completion<R>> proposing;
 
-  Proposals(RaftDriver<C, R> driver, JournalKeeper journal, Admission<C, R> admission) {
+  Proposals(
+      RaftDriver<C, R> driver,
+      JournalKeeper journal,
+      Admission<C, R> admission,
+      long sessionTimeoutMillis) {
+    this.sessionTimeoutMillis = sessionTimeoutMillis;
     this.driver = driver;
     this.journal = journal;
     this.admission = admission;
@@ -76,24 +82,32 @@ final class Proposals<C, R> {
     driver.step(new Input.Propose(forThisLog(batch), driver.nowNanos()));
   }
 
-  /** Replaces the commands that were meant for another log. */
+  /** Adds the time-out to new sessions, and replaces commands that were meant for another log. */
   private List<Proposal> forThisLog(List<Proposal> batch) {
-    if (!(driver.machine() instanceof OwnMachine<C, R> machine)) {
-      return batch;
-    }
     long logId = driver.logId();
     List<Proposal> checked = batch;
     for (int i = 0; i < batch.size(); i++) {
-      Proposal each = batch.get(i);
-      byte[] payload =
-          each.kind() == Entry.COMMAND ? machine.forLog(each.payload(), logId) : each.payload();
-      if (payload != each.payload()) {
+      Proposal each = forLog(batch.get(i), logId);
+      if (each != batch.get(i)) {
         checked = checked == batch ? new ArrayList<>(batch) : checked;
-        checked.set(
-            i, Proposal.command(each.session(), each.sequence(), each.lowestPending(), payload));
+        checked.set(i, each);
       }
     }
     return checked;
+  }
+
+  private Proposal forLog(Proposal proposal, long logId) {
+    if (proposal.kind() == Entry.SESSION) {
+      return Proposal.openSession(sessionTimeoutMillis);
+    }
+    if (proposal.kind() != Entry.COMMAND || !(driver.machine() instanceof OwnMachine<C, R> own)) {
+      return proposal;
+    }
+    byte[] payload = own.forLog(proposal.payload(), logId);
+    return payload == proposal.payload()
+        ? proposal
+        : Proposal.command(
+            proposal.session(), proposal.sequence(), proposal.lowestPending(), payload);
   }
 
   /** The core has appended the proposed batch. */

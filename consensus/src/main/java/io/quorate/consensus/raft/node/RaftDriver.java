@@ -121,7 +121,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
             journal,
             host.memory(),
             () -> fullDisks.shortage(core.log().configuration()));
-    this.proposals = new Proposals<>(this, journal, admission);
+    this.proposals = new Proposals<>(this, journal, admission, options.sessionTimeout().toMillis());
     this.eligibility = new Eligibility(this, journal, options);
     Electorate first = SnapshotMark.initial(group.members()).configuration();
     this.board =

@@ -50,18 +50,32 @@ public final class Sessions<R> {
    * or its result could not be written.
    */
   private static final Failure FORGOTTEN =
-      new Failure(
-          new IndeterminateException("applied before, but its result has expired"));
+      new Failure(new IndeterminateException("applied before, but its result has expired"));
 
-  private final long timeoutMillis;
+  /** The id of the row in a snapshot that holds the time-out. No session has this id. */
+  private static final long TIMEOUT_ROW = 0;
+
+  /** Applies until the log names a time-out, which logs of earlier releases do not. */
+  private final long ownTimeoutMillis;
+
+  /** The time-out in the log, so that all replicas expire the same sessions; 0 if there is none. */
+  private long agreedTimeoutMillis;
+
   /** In the order of their latest use. */
   private final LinkedHashMap<Long, Session> sessions = new LinkedHashMap<>(16, LOAD, true);
+
   /** The one used last, which need not be looked up again; 0 and null if there is none. */
   private long latestId;
+
   private Session latest;
 
   Sessions(long timeoutMillis) {
-    this.timeoutMillis = timeoutMillis;
+    this.ownTimeoutMillis = timeoutMillis;
+  }
+
+  /** Sets the time-out of all sessions to the one that a leader has written into the log. */
+  void agreeOn(long timeoutMillis) {
+    agreedTimeoutMillis = timeoutMillis;
   }
 
   int size() {
@@ -113,6 +127,7 @@ public final class Sessions<R> {
 
   /** Forgets sessions that have not been used for the time-out. */
   void expire(long timeMillis) {
+    long timeoutMillis = agreedTimeoutMillis > 0 ? agreedTimeoutMillis : ownTimeoutMillis;
     Iterator<Session> oldest = sessions.values().iterator();
     while (oldest.hasNext() && timeMillis - oldest.next().lastMillis > timeoutMillis) {
       oldest.remove();
@@ -122,7 +137,13 @@ public final class Sessions<R> {
 
   /** The table, least recently used sessions first: their order is part of the state. */
   void write(ByteWriter out, Codec<R> codec) {
-    out.varint(sessions.size());
+    if (agreedTimeoutMillis > 0) {
+      // Earlier releases read this row as their oldest session, which no command uses.
+      out.varint(sessions.size() + 1);
+      out.varint(TIMEOUT_ROW).varint(0).varint(agreedTimeoutMillis).varint(0);
+    } else {
+      out.varint(sessions.size());
+    }
     for (Map.Entry<Long, Session> entry : sessions.entrySet()) {
       Session session = entry.getValue();
       out.varint(entry.getKey()).varint(session.lastMillis).varint(session.lowestPending);
@@ -169,6 +190,8 @@ public final class Sessions<R> {
         session.answers.add(in.varint(), outcome(codec, in.block()));
       }
     }
+    Session row = sessions.remove(TIMEOUT_ROW);
+    agreedTimeoutMillis = row == null ? 0 : row.lowestPending;
   }
 
   /** Looks a session up, which makes it the one used last. */

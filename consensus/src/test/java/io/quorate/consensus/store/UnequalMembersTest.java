@@ -1,0 +1,91 @@
+package io.quorate.consensus.store;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.raft.Read;
+import io.quorate.core.NodeId;
+import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.Simulation;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A follower that has other options than the leader, or an older state. */
+class UnequalMembersTest {
+  private static final List<NodeId> IDS = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
+  private static final Duration LIMIT = Duration.ofSeconds(30);
+
+  private final Simulation simulation = Simulation.seeded(8);
+  private RaftOptions options = RaftOptions.defaults();
+  private final ConsistentStore<String, String> leader;
+  private final SimNode<ConsistentStore<String, String>> follower;
+
+  UnequalMembersTest() {
+    List<SimNode<ConsistentStore<String, String>>> nodes = IDS.stream().map(this::start).toList();
+    await(nodes.get(0).service().ready());
+    int index = IDS.indexOf(nodes.get(0).service().node().status().leader().orElseThrow());
+    leader = nodes.get(index).service();
+    follower = nodes.get((index + 1) % 3);
+    await(leader.put("k", "old"));
+    simulation.run(Duration.ofSeconds(1));
+  }
+
+  @AfterEach
+  void close() {
+    simulation.close();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void a_shorter_session_timeout_does_not_make_a_replica_skip_commands(boolean fromSnapshot) {
+    if (fromSnapshot) {
+      await(follower.service().node().snapshot());
+    }
+    options = options.withSessionTimeout(Duration.ofSeconds(10));
+    follower.stop();
+    follower.restart();
+    simulation.run(LIMIT);
+
+    await(leader.put("k", "new"));
+
+    assertThat(await(follower.service().get("k")).map(Versioned::value)).contains("new");
+  }
+
+  @Test
+  void a_stale_read_on_a_member_that_is_catching_up_is_not_older_than_its_bound() {
+    await(follower.service().node().snapshot());
+    follower.stop();
+    for (int i = 0; i < 10; i++) {
+      await(leader.put("large", "x".repeat(900_000)));
+    }
+    await(leader.put("k", "new"));
+    simulation.run(LIMIT);
+    follower.restart();
+
+    simulation.runUntil(() -> follower.service().node().status().leader().isPresent(), LIMIT);
+
+    assertThat(
+            await(follower.service().get("k", Read.stale(Duration.ofSeconds(1))))
+                .map(Versioned::value))
+        .contains("new");
+  }
+
+  private SimNode<ConsistentStore<String, String>> start(NodeId id) {
+    return simulation.node(
+        id,
+        environment ->
+            ConsistentStore.open(
+                Raft.open(environment, options), "kv", IDS, Codec.STRING, Codec.STRING));
+  }
+
+  private <T> T await(CompletableFuture<T> future) {
+    return simulation.await(future, LIMIT);
+  }
+}
