@@ -2,16 +2,12 @@ package io.quorate.replication.calls;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
-import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.InFlight;
 import io.quorate.core.callback.Reply;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
-import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.BiConsumer;
@@ -26,8 +22,6 @@ public final class Calls {
   /** For operations whose duration depends on the amount of data. */
   public static final Duration NO_LIMIT = Duration.ofDays(36_500);
 
-  private static final long CHECK_NANOS = 50_000_000;
-
   /** Time for running operations after the store closes; the environment waits for two seconds. */
   private static final long DRAIN_NANOS = 1_000_000_000;
 
@@ -35,27 +29,33 @@ public final class Calls {
   private final EventLoop loop;
   private final String store;
   private final Admission admission;
-  private final Map<CompletableFuture<?>, Pending> pending = new LinkedHashMap<>();
+  private final InFlight<Pending> pending;
   private final CompletableFuture<Void> drained = new CompletableFuture<>();
   private Supplier<String> whyLate = () -> "";
-  private boolean checking;
   private boolean closed;
 
-  /** An operation with its deadline, and whether it may have taken effect. */
-  private static final class Pending {
-    final long deadlineNanos;
-    final String late;
+  /** The result of an operation, which knows whether the operation may have taken effect. */
+  private static final class Result<T> extends CompletableFuture<T> {
     boolean tookEffect;
+  }
 
-    Pending(long deadlineNanos, String late) {
-      this.deadlineNanos = deadlineNanos;
+  private static final class Pending extends InFlight.Operation {
+    final Result<?> result;
+    final String late;
+
+    Pending(Result<?> result, String late) {
+      this.result = result;
       this.late = late;
     }
 
-    OperationException failure(String reason, Throwable cause) {
-      return tookEffect
-          ? new IndeterminateException(reason, cause)
-          : new RefusedException(reason, cause);
+    @Override
+    protected boolean mayHaveTakenEffect() {
+      return result.tookEffect;
+    }
+
+    @Override
+    protected void fail(OperationException failure) {
+      result.completeExceptionally(failure);
     }
   }
 
@@ -76,6 +76,11 @@ public final class Calls {
     this.loop = loop;
     this.store = store;
     this.admission = new Admission(environment, most);
+    this.pending =
+        new InFlight<Pending>(loop)
+            .expiring(
+                environment.clock()::monotonicNanos,
+                its -> its.abort(its.late + whyLate.get(), null));
   }
 
   /**
@@ -92,7 +97,7 @@ public final class Calls {
     if (!admission.enter(timeoutNanos, bytes)) {
       return CompletableFuture.failedFuture(new RefusedException(admission.refusal()));
     }
-    CompletableFuture<T> result = new CompletableFuture<>();
+    Result<T> result = new Result<>();
     CompletableFuture<T> reply = Reply.of(environment, result);
     try {
       result.whenComplete((value, failure) -> admission.leave(failure == null, bytes));
@@ -114,7 +119,7 @@ public final class Calls {
     return span.compareTo(most) > 0 ? most.toMillis() : span.toMillis();
   }
 
-  private <T> void run(long timeoutNanos, Work<T> work, CompletableFuture<T> result) {
+  private <T> void run(long timeoutNanos, Work<T> work, Result<T> result) {
     if (closed) {
       result.completeExceptionally(new RefusedException(store + " is closed"));
       return;
@@ -128,15 +133,15 @@ public final class Calls {
     }
   }
 
-  private void track(CompletableFuture<?> result, long timeoutNanos, String late) {
-    long nowNanos = environment.clock().monotonicNanos();
-    pending.put(result, new Pending(nowNanos + timeoutNanos, late));
-    result.whenComplete((value, failure) -> forget(result));
-    check();
+  private void track(Result<?> result, long timeoutNanos, String late) {
+    Pending its = new Pending(result, late);
+    its.expireAt(environment.clock().monotonicNanos() + timeoutNanos);
+    pending.add(its);
+    result.whenComplete((value, failure) -> forget(its));
   }
 
-  private void forget(CompletableFuture<?> result) {
-    pending.remove(result);
+  private void forget(Pending its) {
+    pending.remove(its);
     if (closed && pending.isEmpty()) {
       drained.complete(null);
     }
@@ -144,8 +149,7 @@ public final class Calls {
 
   /** Marks an operation that may have taken effect even if it fails later. */
   public void takesEffect(CompletableFuture<?> result) {
-    Pending its = pending.get(result);
-    if (its != null) {
+    if (result instanceof Result<?> its) {
       its.tookEffect = true;
     }
   }
@@ -157,39 +161,10 @@ public final class Calls {
    * @param what the name of the code in messages: {@code "the codec of values"}
    */
   public <T> CompletableFuture<T> aside(Duration timeout, String what, Disk.Work<T> code) {
-    CompletableFuture<T> result = new CompletableFuture<>();
+    Result<T> result = new Result<>();
     track(result, nanosOf(timeout), what + " has not returned in time");
     pipe(new Disk(loop).call(environment.callbackExecutor(), code), result);
     return result;
-  }
-
-  /** Ends late operations, and schedules the next check while operations are pending. */
-  private void check() {
-    if (!checking && !pending.isEmpty()) {
-      checking = true;
-      loop.schedule(
-          CHECK_NANOS,
-          () -> {
-            checking = false;
-            long nowNanos = environment.clock().monotonicNanos();
-            List<CompletableFuture<?>> late = new ArrayList<>();
-            pending.forEach(
-                (result, its) -> {
-                  if (nowNanos - its.deadlineNanos >= 0) {
-                    late.add(result);
-                  }
-                });
-            late.forEach(this::giveUp);
-            check();
-          });
-    }
-  }
-
-  private void giveUp(CompletableFuture<?> result) {
-    Pending its = pending.get(result);
-    if (its != null) {
-      result.completeExceptionally(its.failure(its.late + whyLate.get(), null));
-    }
   }
 
   /** Sets the explanation for the failures of late operations; an empty text if there is none. */
@@ -199,12 +174,7 @@ public final class Calls {
 
   /** Fails all pending operations; later ones are not affected. */
   public void failAll(String reason, Throwable cause) {
-    for (CompletableFuture<?> result : List.copyOf(pending.keySet())) {
-      Pending its = pending.get(result);
-      if (its != null) {
-        result.completeExceptionally(its.failure(reason, cause));
-      }
-    }
+    pending.failAll(reason, cause);
   }
 
   public boolean isClosed() {
