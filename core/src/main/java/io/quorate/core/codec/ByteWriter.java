@@ -68,6 +68,11 @@ public final class ByteWriter {
     return array;
   }
 
+  /** Makes room for {@code count} more bytes in one step, to avoid repeated copies. */
+  public void ensureRoom(int count) {
+    room(count);
+  }
+
   public ByteWriter int8(int value) {
     room(1);
     array[size++] = (byte) value;

@@ -73,9 +73,10 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
 
   @Override
   public byte[] encode(BrokerCommand command) {
-    ByteWriter out = new ByteWriter(room(command));
+    // A single payload comes last, so the writer grows to the exact size and needs no final copy.
+    ByteWriter out = new ByteWriter(command.messages().size() == 1 ? SMALL_BYTES : room(command));
     write(out, command);
-    return out.toByteArray();
+    return out.finish();
   }
 
   /** About as much as {@code command} needs, so that a large one is not copied as it grows. */

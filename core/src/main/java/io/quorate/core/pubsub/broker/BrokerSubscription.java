@@ -6,10 +6,8 @@ import io.quorate.core.pubsub.Refusal;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.TopicKind;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -29,7 +27,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
   final SortedSet<String> topics = new TreeSet<>();
 
   /** Deliveries by tag, in the order of tags. */
-  final Map<Long, Outstanding> outstanding = new LinkedHashMap<>();
+  final AscendingMap<Outstanding> outstanding = new AscendingMap<>();
 
   /** Cursors that could hand out something; not empty only if there are no credits. */
   final Set<Cursor> starving = new LinkedHashSet<>();
@@ -86,7 +84,7 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
     } else if (note instanceof Note.Renews renewal) {
       renews = renewal.enabled();
     } else if (note instanceof Note.Begins begins) {
-      if (outstanding.containsKey(begins.tag())) {
+      if (outstanding.get(begins.tag()) != null) {
         begun.add(begins.tag());
       }
     } else {
@@ -148,13 +146,14 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
   void forget(Topic topic) {
     topics.remove(topic.name);
     starving.removeIf(cursor -> cursor.topic == topic);
-    for (Long tag : List.copyOf(outstanding.keySet())) {
-      if (outstanding.get(tag).cursor().topic == topic) {
-        outstanding.remove(tag);
-        begun.remove(tag);
-        giveCredit();
-      }
-    }
+    outstanding.forEach(
+        (tag, delivery) -> {
+          if (delivery.cursor().topic == topic) {
+            outstanding.remove(tag);
+            begun.remove(tag);
+            giveCredit();
+          }
+        });
   }
 
   private void giveCredit() {
@@ -173,13 +172,13 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
 
   /** Hands out again what counts, and takes back the credits of what does not. */
   void resume() {
-    for (var each : new TreeMap<>(outstanding).entrySet()) {
-      Outstanding delivery = each.getValue();
-      if (!delivery.cursor().repeat(this, delivery.sequence(), each.getKey())) {
-        outstanding.remove(each.getKey());
-        giveCredit();
-      }
-    }
+    outstanding.forEach(
+        (tag, delivery) -> {
+          if (!delivery.cursor().repeat(this, delivery.sequence(), tag)) {
+            outstanding.remove(tag);
+            giveCredit();
+          }
+        });
   }
 
   /** It has let a delivery time out. */

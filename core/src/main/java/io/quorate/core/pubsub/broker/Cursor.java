@@ -7,9 +7,7 @@ import io.quorate.core.pubsub.GroupStatus;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.TopicKind;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -88,7 +86,7 @@ final class Cursor extends Timed {
   long lostTo;
 
   /** By sequence, ascending: each is added as {@link #next} passes it. */
-  final Map<Long, Unsettled> unsettled = new LinkedHashMap<>();
+  final AscendingMap<Unsettled> unsettled = new AscendingMap<>();
 
   /** Passed by {@link #next} and held back, and never handed out yet. */
   private final TreeSet<Long> passedOver = new TreeSet<>();
@@ -124,7 +122,7 @@ final class Cursor extends Timed {
 
   /** Everything below it is settled. */
   long floor() {
-    return unsettled.isEmpty() ? next : unsettled.keySet().iterator().next();
+    return unsettled.isEmpty() ? next : unsettled.firstKey();
   }
 
   private boolean settledWhenHandedOut() {
@@ -132,7 +130,7 @@ final class Cursor extends Timed {
   }
 
   GroupStatus.Position status() {
-    long open = unsettled.keySet().stream().filter(log::has).count();
+    long open = unsettled.values().stream().filter(message -> log.has(message.sequence)).count();
     long inHand =
         unsettled.values().stream().filter(message -> message.state == State.IN_FLIGHT).count();
     return new GroupStatus.Position(floor(), open + log.countFrom(next), (int) inHand);
@@ -215,7 +213,7 @@ final class Cursor extends Timed {
     owner.outstanding.put(tag, new BrokerSubscription.Outstanding(this, entry.sequence()));
     int failures = 0;
     if (!settledWhenHandedOut()) {
-      Long sequence = entry.sequence();
+      long sequence = entry.sequence();
       Unsettled handed = unsettled.get(sequence);
       if (handed == null) {
         handed = new Unsettled(sequence, entry.key(), State.IN_FLIGHT);
