@@ -59,7 +59,7 @@ final class RecentChanges {
   }
 
   void add(Happening change) {
-    List<Watcher> woken = List.of();
+    List<Watcher> woken;
     synchronized (this) {
       long position = ring.end();
       ring.add(change);
@@ -68,9 +68,10 @@ final class RecentChanges {
         completeFrom = ring.index(ring.first()) + 1;
         ring.removeFirst();
       }
-      if (!all.isEmpty()) {
-        woken = wake(change, position);
+      if (all.isEmpty()) {
+        return;
       }
+      woken = wake(change, position);
     }
     woken.forEach(watcher -> watcher.waking.run());
   }

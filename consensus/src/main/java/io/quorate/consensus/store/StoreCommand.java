@@ -96,8 +96,13 @@ record StoreCommand(
     if (evenIfFull) {
       return true;
     }
-    return otherwise.stream().allMatch(change -> change.value() == null)
-        && changes.stream().allMatch(change -> change.value() == null || renews(change));
+    // No streams: this runs for every command.
+    for (Change change : changes) {
+      if (change.value() != null && !renews(change)) {
+        return false;
+      }
+    }
+    return otherwise.stream().allMatch(change -> change.value() == null);
   }
 
   /**

@@ -31,6 +31,11 @@ record TopicCommand(String stream, long number, long after, List<byte[]> command
         public void write(ByteWriter out, TopicCommand batch) {
           out.int8(VERSION).text(batch.stream).varint(batch.number).varint(batch.after);
           out.varint(batch.commands.size());
+          int bytes = 0;
+          for (byte[] command : batch.commands) {
+            bytes += ByteWriter.varintBytes(command.length) + command.length;
+          }
+          out.ensureRoom(bytes);
           batch.commands.forEach(out::block);
         }
 

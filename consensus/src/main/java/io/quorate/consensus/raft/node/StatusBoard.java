@@ -49,8 +49,14 @@ public final class StatusBoard<C, R> {
   public RaftStatus status() {
     RaftStatus last = status;
     return new RaftStatus(
-        last.role(), last.term(), last.leader(), meters.commitIndex(), applier.appliedIndex(),
-        meters.lastIndex(), last.configurationIndex(), last.configuration());
+        last.role(),
+        last.term(),
+        last.leader(),
+        meters.commitIndex(),
+        applier.appliedIndex(),
+        meters.lastIndex(),
+        last.configurationIndex(),
+        last.configuration());
   }
 
   /** The digest that each request of an outside client is compared with. On the loop. */
@@ -108,8 +114,14 @@ public final class StatusBoard<C, R> {
     }
     show(
         new RaftStatus(
-            core.role(), core.term(), core.leader(), core.commitIndex(), applier.appliedIndex(),
-            log.lastIndex(), log.configurationIndex(), log.configuration().configuration()));
+            core.role(),
+            core.term(),
+            core.leader(),
+            core.commitIndex(),
+            applier.appliedIndex(),
+            log.lastIndex(),
+            log.configurationIndex(),
+            log.configuration().configuration()));
   }
 
   /** This node takes part no more. */
@@ -118,8 +130,13 @@ public final class StatusBoard<C, R> {
     RaftStatus last = status;
     show(
         new RaftStatus(
-            Role.FOLLOWER, last.term(), Optional.empty(), last.commitIndex(),
-            applier.appliedIndex(), last.lastIndex(), last.configurationIndex(),
+            Role.FOLLOWER,
+            last.term(),
+            Optional.empty(),
+            last.commitIndex(),
+            applier.appliedIndex(),
+            last.lastIndex(),
+            last.configurationIndex(),
             last.configuration()));
   }
 
