@@ -16,8 +16,8 @@ import java.util.Optional;
 
 /**
  * Compares stores and topics with their best peers and with the latest release, in one run: {@code
- * SpeedTable DIRECTORY SECONDS ROUNDS SUBJECT...}. Each product has its own process. In each round
- * the products take turns; the others are closed meanwhile. Every figure is the median of the
+ * SpeedTable DIRECTORY SECONDS ROUNDS [SUBJECT...]}. Each product has its own process. In each
+ * round the products take turns; the others are closed meanwhile. Every figure is the median of the
  * rounds. The system property {@code released} names the folder with the jars of the release.
  */
 public final class SpeedTable {
@@ -40,8 +40,13 @@ public final class SpeedTable {
   public static void main(String[] arguments) throws Exception {
     Path directory = Files.createDirectories(Path.of(arguments[0]));
     int rounds = Integer.parseInt(arguments[2]);
-    for (String name : List.of(arguments).subList(3, arguments.length)) {
-      SpeedTable table = new SpeedTable(Subject.valueOf(name.toUpperCase(Locale.ROOT)));
+    List<Subject> named =
+        Arrays.stream(arguments)
+            .skip(3)
+            .map(name -> Subject.valueOf(name.toUpperCase(Locale.ROOT)))
+            .toList();
+    for (Subject subject : named.isEmpty() ? List.of(Subject.values()) : named) {
+      SpeedTable table = new SpeedTable(subject);
       table.measure(directory, arguments[1], rounds);
       table.print(rounds);
     }
