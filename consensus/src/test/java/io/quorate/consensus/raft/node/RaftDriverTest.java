@@ -6,6 +6,7 @@ import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.raft.Frozen;
 import io.quorate.consensus.raft.StateMachine;
 import io.quorate.consensus.raft.core.Electorate;
+import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
@@ -15,7 +16,6 @@ import io.quorate.core.sim.Simulation;
 import java.io.InputStream;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -74,7 +74,7 @@ class RaftDriverTest {
           .loop()
           .execute(
               () ->
-                  driver.proposals().propose(Collections.singletonList(null), List.of(completion)));
+                  driver.proposals().propose(List.of(Proposal.command(null)), List.of(completion)));
       simulation.runUntil(driver::isStopped, LIMIT);
 
       assertThat(failures).singleElement().isInstanceOf(RefusedException.class);
