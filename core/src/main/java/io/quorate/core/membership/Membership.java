@@ -66,7 +66,7 @@ public interface Membership extends AutoCloseable {
   @Deprecated
   CompletableFuture<Void> stopped();
 
-  /** The current view of this node; costs nothing. */
+  /** The current view of this node, or its last one after it has stopped; costs nothing. */
   View view();
 
   /**

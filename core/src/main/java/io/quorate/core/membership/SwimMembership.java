@@ -248,6 +248,8 @@ final class SwimMembership implements Membership {
       log.info("joined cluster node={} members={}", self(), view.present().size());
       joined.complete(null);
     } else if (effect instanceof SwimCore.Departed) {
+      // The last view shows that this node is no longer present.
+      view = new View(view.version() + 1, TransportNote.without(core.members()));
       stop(null);
     } else if (effect instanceof SwimCore.NameTaken taken) {
       stop(

@@ -165,6 +165,7 @@ class MembershipSimulationTest {
             Kind.JOINED + " n3",
             Kind.UPDATED + " n2",
             Kind.LEFT + " n2");
+    assertThat(nodes.get(2).service().view().present()).hasSize(3);
   }
 
   @Test
