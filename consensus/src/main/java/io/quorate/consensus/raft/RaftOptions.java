@@ -5,7 +5,8 @@ import java.time.Duration;
 import java.util.Objects;
 
 /**
- * Settings of all groups of one node. The election time-out must be the same on all nodes.
+ * Settings of all groups of one node. The election time-out must be the same on all nodes: while
+ * it differs, as in a rolling change, {@link Read#LEASE} may return stale values.
  *
  * @param durable whether log and votes are on disk before they count; without it a group forgets
  *     everything when a majority of its nodes has stopped at one time, and a node that restarts
