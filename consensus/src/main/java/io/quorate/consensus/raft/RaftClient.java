@@ -12,6 +12,7 @@ import io.quorate.consensus.raft.node.Roster;
 import io.quorate.consensus.raft.node.SessionNumbers;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
@@ -63,6 +64,9 @@ public final class RaftClient<C, R> implements AutoCloseable {
   /** The interval at which an unused client queries the members, since all may be replaced. */
   private static final long IDLE_LEARN_NANOS = 30_000_000_000L;
 
+  /** The time after a time-out in which late answers are accepted. */
+  private static final long SLOW_NANOS = 60_000_000_000L;
+
   private final Environment environment;
   private final RaftOptions options;
   private final EventLoop loop;
@@ -77,6 +81,9 @@ public final class RaftClient<C, R> implements AutoCloseable {
   private final Registration ending;
   private volatile EventLoop.Timer learning = () -> {};
   private volatile boolean closed;
+
+  /** The end of the time in which late answers are accepted. Owned by the loop. */
+  private long slowUntilNanos;
 
   /**
    * The answer of a member's state machine.
@@ -104,6 +111,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
     this.guest = new Guest(List.copyOf(members));
     this.commands =
         new Client<>(guest, loop, Objects.requireNonNull(commands, "commands"), false, options);
+    this.slowUntilNanos = guest.nowNanos();
     this.questions = new Pending(environment, loop);
     this.following = service.follow(groupId, host -> Aside.on(loop, () -> guest.heard(host)));
     this.ending =
@@ -210,7 +218,11 @@ public final class RaftClient<C, R> implements AutoCloseable {
     }
     NodeId host = guest.choose();
     byte[] payload = guest.header(ClientService.QUESTION, host).bytes(query.body()).toByteArray();
-    request(host, payload, Duration.ofNanos(Math.min(leftNanos, patienceNanos)))
+    attempt(
+            host,
+            payload,
+            Duration.ofNanos(Math.min(leftNanos, patienceNanos)),
+            late -> settle(reply, late))
         .whenComplete(
             (answer, error) -> {
               if (error != null) {
@@ -223,14 +235,55 @@ public final class RaftClient<C, R> implements AutoCloseable {
                 return;
               }
               guest.answered(host, query.mode() instanceof Read.Linearizable);
-              try {
-                reply.settle(Questions.read(answer), null);
-              } catch (RefusedException e) {
-                reply.settle(null, e);
-              } catch (MalformedException e) {
-                reply.settle(null, new RefusedException("answer of a member is not readable", e));
+              settle(reply, answer);
+            });
+  }
+
+  private static void settle(Reply<Answer> reply, byte[] answer) {
+    try {
+      reply.settle(Questions.read(answer), null);
+    } catch (RefusedException e) {
+      reply.settle(null, e);
+    } catch (MalformedException e) {
+      reply.settle(null, new RefusedException("answer of a member is not readable", e));
+    }
+  }
+
+  /**
+   * Sends a request that fails after {@code patience}, so that another member can be tried. All
+   * members may be that slow, so after a recent time-out the request stays open, and an answer that
+   * still arrives goes to {@code late}.
+   */
+  private CompletableFuture<byte[]> attempt(
+      NodeId member, byte[] payload, Duration patience, Consumer<byte[]> late) {
+    if (guest.nowNanos() - slowUntilNanos >= 0) {
+      return request(member, payload, patience);
+    }
+    CompletableFuture<byte[]> inTime = new CompletableFuture<>();
+    EventLoop.Timer timer =
+        loop.schedule(
+            patience.toNanos(),
+            () -> {
+              noteSilence(member);
+              inTime.completeExceptionally(
+                  new IndeterminateException("no answer from " + member + " within " + patience));
+            });
+    request(member, payload, patience.plus(options.operationTimeout()))
+        .whenComplete(
+            (answer, error) -> {
+              timer.cancel();
+              if (error != null) {
+                inTime.completeExceptionally(error);
+              } else if (!inTime.complete(answer)) {
+                late.accept(answer);
               }
             });
+    return inTime;
+  }
+
+  private void noteSilence(NodeId member) {
+    service.noteContact(member, false);
+    slowUntilNanos = guest.nowNanos() + SLOW_NANOS;
   }
 
   private CompletableFuture<byte[]> request(NodeId member, byte[] payload, Duration timeout) {
@@ -240,8 +293,10 @@ public final class RaftClient<C, R> implements AutoCloseable {
         .request(member, payload, timeout)
         .whenComplete(
             (answer, error) -> {
-              if (error == null || guest.nowNanos() - lateNanos > 0) {
-                service.noteContact(member, error == null);
+              if (error == null) {
+                service.noteContact(member, true);
+              } else if (guest.nowNanos() - lateNanos > 0) {
+                noteSilence(member);
               }
             });
   }
@@ -511,7 +566,12 @@ public final class RaftClient<C, R> implements AutoCloseable {
       }
       ByteWriter out = header(ClientService.COMMANDS, host);
       Forwarding.writeBatch(out, batch);
-      request(host, out.toByteArray(), options.electionTimeout().multipliedBy(4))
+      Consumer<byte[]> tell =
+          answer ->
+              environment
+                  .callbackExecutor()
+                  .execute(() -> Forwarding.tell(answer, results, batch, completions));
+      attempt(host, out.toByteArray(), options.electionTimeout().multipliedBy(4), tell)
           .whenComplete(
               (answer, error) -> {
                 if (error != null) {
@@ -520,9 +580,7 @@ public final class RaftClient<C, R> implements AutoCloseable {
                   completions.forEach(completion -> completion.failed(cause));
                 } else {
                   answered(host, true);
-                  environment
-                      .callbackExecutor()
-                      .execute(() -> Forwarding.tell(answer, results, batch, completions));
+                  tell.accept(answer);
                 }
               });
     }
