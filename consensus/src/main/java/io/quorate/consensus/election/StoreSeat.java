@@ -62,6 +62,7 @@ final class StoreSeat implements Seat {
   StoreSeat begin() {
     watch = store.watch(WatchOptions.key(key), this::seen);
     watch.begun().whenComplete((from, error) -> look());
+    watch.failure().whenComplete((reason, error) -> leads(Optional.empty()));
     environmentEnd = store.environment().onClose(this::end);
     campaign();
     return this;

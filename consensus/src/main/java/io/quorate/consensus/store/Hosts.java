@@ -97,7 +97,7 @@ final class Hosts {
             answer.complete(bytes);
             return;
           }
-          if (answer.isCancelled()) {
+          if (answer.isDone()) {
             return;
           }
           leave(host);
@@ -113,9 +113,8 @@ final class Hosts {
         });
     answer.whenComplete(
         (bytes, error) -> {
-          if (answer.isCancelled()) {
-            request.cancel(false);
-          }
+          // Also after close: the member would otherwise keep the caller in its line.
+          request.cancel(false);
           ended(answer);
         });
   }

@@ -10,6 +10,7 @@ import io.quorate.consensus.raft.Role;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.NetworkOptions;
 import io.quorate.core.sim.SimNetwork;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
@@ -717,5 +718,76 @@ class OutsideTest {
       calls.stream().map(call -> await(call).orElseThrow()).toList().forEach(Kept::close);
       simulation.run(Duration.ofSeconds(1));
     }
+  }
+
+  @Test
+  void a_client_works_although_every_answer_takes_longer_than_one_attempt() {
+    startMembers();
+    ConsistentStore<String, String> guest = guest("g").service();
+    await(guest.put("k", "near"));
+    NetworkOptions slow =
+        NetworkOptions.lan().withLatency(Duration.ofMillis(700), Duration.ofMillis(1));
+    for (NodeId member : MEMBERS) {
+      simulation.network().options(id("g"), member, slow);
+      simulation.network().options(member, id("g"), slow);
+    }
+
+    long version = await(guest.put("k", "far"));
+
+    simulation.run(LIMIT);
+    assertThat(await(guest.get("k"))).contains(new Versioned<>("far", version));
+  }
+
+  @Test
+  void the_waiting_callers_of_a_closed_client_leave_the_line() {
+    startMembers();
+    Kept held = await(members.get(0).service().keep("k", "holder", LIMIT));
+    ConsistentStore<String, String> guest = guest("g").service();
+    for (int i = 0; i < 50; i++) {
+      guest.keepIfAbsent("k", "guest", LIMIT, LIMIT);
+    }
+    simulation.run(Duration.ofSeconds(1));
+    CompletableFuture<Optional<Kept>> next =
+        members.get(1).service().keepIfAbsent("k", "next", LIMIT, LIMIT);
+    guest.close();
+    simulation.run(Duration.ofMillis(100));
+
+    held.close();
+
+    assertThat(simulation.await(next, Duration.ofSeconds(1))).isPresent();
+  }
+
+  @Test
+  void an_election_on_a_member_that_has_stopped_names_no_former_leader() {
+    startMembers();
+    LeaderElection first = LeaderElection.open(members.get(0).service(), "e", LIMIT);
+    simulation.runUntil(first::isLeader, LIMIT);
+    LeaderElection second = LeaderElection.open(members.get(1).service(), "e", LIMIT);
+    simulation.runUntil(() -> second.leader().isPresent(), LIMIT);
+
+    members.get(1).disk().failNextSync();
+
+    simulation.runUntil(() -> second.leader().isEmpty(), LIMIT);
+  }
+
+  @Test
+  void a_node_that_is_only_in_its_own_list_of_members_names_the_real_voters() {
+    startMembers();
+    await(members.get(0).service().ready());
+    ConsistentStore<String, String> newcomer =
+        simulation
+            .node(
+                id("d"),
+                environment ->
+                    ConsistentStore.open(
+                        Raft.open(environment),
+                        "kv",
+                        List.of(id("a"), id("d")),
+                        Codec.STRING,
+                        Codec.STRING))
+            .service();
+
+    String reason = await(newcomer.get("k").handle((value, error) -> error.getMessage()));
+    assertThat(reason).contains("according to [a] the voters are [a, b, c]");
   }
 }

@@ -251,7 +251,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     String why =
         removal.isCertain()
             ? removal.reason()
-            : contacts.whyNoLeader(core.log().configuration(), nowNanos()) + removal.lastRefusal();
+            : contacts.whyNoLeader(core.log().configuration(), nowNanos()) + removal.findings();
     if (core.isDoubted()) {
       why +=
           "; the directory of "

@@ -54,9 +54,20 @@ final class Removal {
         + remaining;
   }
 
-  /** The end of a message about a missing leader; empty if no voter has refused a query. */
-  String lastRefusal() {
-    return searching && !refusal.isEmpty() ? "; the last failure was: " + refusal : "";
+  /** The end of a message about a missing leader; empty if the queries have shown no cause. */
+  String findings() {
+    if (!searching) {
+      return "";
+    }
+    if (!witnesses.isEmpty()) {
+      return "; according to "
+          + witnesses
+          + " the voters are "
+          + remaining
+          + ": call addMember there to add "
+          + self();
+    }
+    return refusal.isEmpty() ? "" : "; the last failure was: " + refusal;
   }
 
   private NodeId self() {
@@ -73,6 +84,7 @@ final class Removal {
     long now = driver.nowNanos();
     if (!searching) {
       searching = true;
+      witnesses.clear();
       refusal = "";
       sinceNanos = now;
     } else if (now - sinceNanos >= PERIOD_NANOS && known.members().contains(self())) {
