@@ -20,7 +20,7 @@ import java.util.function.BiPredicate;
  * decision then needs a majority of the voters and a majority of the outgoing voters. Learners are
  * never counted.
  */
-public record Electorate(Configuration configuration) {
+public final class Electorate {
   static final Codec<Electorate> CODEC = new ElectorateCodec();
 
   /** Stands for a directory id: the voter counts with any. */
@@ -32,6 +32,22 @@ public record Electorate(Configuration configuration) {
   /** Stands for a directory id: the voter counts with none. */
   static final long NO_BIRTH = -1;
 
+  private final Configuration configuration;
+
+  /** The voters and the outgoing voters as arrays, since a leader counts them in every step. */
+  private final Seat[] seats;
+
+  private final Seat[] outgoingSeats;
+
+  /** A voter and the directory id with which it counts. */
+  private record Seat(NodeId node, long birth) {}
+
+  public Electorate(Configuration configuration) {
+    this.configuration = configuration;
+    this.seats = seatsOf(configuration.voters(), configuration.births());
+    this.outgoingSeats = seatsOf(configuration.outgoing(), configuration.outgoingBirths());
+  }
+
   private Electorate(
       SortedSet<NodeId> voters,
       SortedSet<NodeId> outgoing,
@@ -39,6 +55,10 @@ public record Electorate(Configuration configuration) {
       SortedMap<NodeId, Long> births,
       SortedMap<NodeId, Long> outgoingBirths) {
     this(new Configuration(voters, outgoing, learners, births, outgoingBirths));
+  }
+
+  private static Seat[] seatsOf(SortedSet<NodeId> nodes, SortedMap<NodeId, Long> births) {
+    return nodes.stream().map(node -> new Seat(node, birth(births, node))).toArray(Seat[]::new);
   }
 
   /** Creates a configuration with voters only. */
@@ -49,6 +69,10 @@ public record Electorate(Configuration configuration) {
   /** Creates a configuration with voters and learners. */
   public static Electorate of(Collection<NodeId> voters, Collection<NodeId> learners) {
     return new Electorate(Configuration.of(voters, learners));
+  }
+
+  public Configuration configuration() {
+    return configuration;
   }
 
   public SortedSet<NodeId> voters() {
@@ -73,12 +97,31 @@ public record Electorate(Configuration configuration) {
 
   /** Returns whether a change is in progress. */
   public boolean isJoint() {
-    return configuration.isJoint();
+    return outgoingSeats.length > 0;
   }
 
   /** Returns whether {@code node} votes, in either half of a joint configuration. */
   public boolean votes(NodeId node) {
-    return configuration.votes(node);
+    return hasSeat(seats, node) || hasSeat(outgoingSeats, node);
+  }
+
+  private static boolean hasSeat(Seat[] seats, NodeId node) {
+    for (Seat seat : seats) {
+      if (seat.node.equals(node)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Returns whether {@code present} gives each voter the directory id with which it counts. */
+  boolean hasBirths(Reached present) {
+    for (Seat seat : seats) {
+      if (present.by(seat.node, seat.birth) != seat.birth) {
+        return false;
+      }
+    }
+    return true;
   }
 
   /**
@@ -195,24 +238,30 @@ public record Electorate(Configuration configuration) {
 
   /** The highest value that a majority (of both halves when joint) has reached. */
   long agreed(Reached value) {
-    long agreed = agreedIn(voters(), births(), value);
-    return outgoing().isEmpty()
-        ? agreed
-        : Math.min(agreed, agreedIn(outgoing(), outgoingBirths(), value));
+    long agreed = agreedIn(seats, value);
+    return isJoint() ? Math.min(agreed, agreedIn(outgoingSeats, value)) : agreed;
   }
 
-  private static long agreedIn(
-      SortedSet<NodeId> nodes, SortedMap<NodeId, Long> births, Reached value) {
-    if (nodes.isEmpty()) {
+  private static long agreedIn(Seat[] seats, Reached value) {
+    if (seats.length == 0) {
       return Long.MIN_VALUE;
     }
-    long[] values = new long[nodes.size()];
-    int i = 0;
-    for (NodeId node : nodes) {
-      values[i++] = value.by(node, birth(births, node));
+    long[] values = new long[seats.length];
+    for (int i = 0; i < values.length; i++) {
+      values[i] = value.by(seats[i].node, seats[i].birth);
     }
     Arrays.sort(values);
     return values[(values.length - 1) / 2];
+  }
+
+  @Override
+  public boolean equals(Object other) {
+    return other instanceof Electorate that && configuration.equals(that.configuration);
+  }
+
+  @Override
+  public int hashCode() {
+    return configuration.hashCode();
   }
 
   @Override
@@ -281,7 +330,8 @@ public record Electorate(Configuration configuration) {
       int count = in.count(2, "nodes");
       SortedSet<NodeId> nodes = new TreeSet<>();
       for (int i = 0; i < count; i++) {
-        nodes.add(NodeId.of(in.text(64, "node id")));
+        // Groups then share the text, and equal ids are recognized without reading it.
+        nodes.add(NodeId.of(in.text(64, "node id").intern()));
       }
       return nodes;
     }

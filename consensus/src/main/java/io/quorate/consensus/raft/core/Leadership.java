@@ -236,6 +236,9 @@ public final class Leadership {
 
   /** Ends a step: answers readers, and begins a round for those who came meanwhile. */
   void flush() {
+    if (readers.isEmpty()) {
+      return;
+    }
     long confirmed = confirmedRound();
     readers.confirmed(confirmed);
     if (termCommitted() && readers.needRound(rounds, confirmed)) {

@@ -40,7 +40,9 @@ public final class LogView {
   private final TreeMap<Long, Electorate> configurations = new TreeMap<>();
 
   /** The last of those, which every step asks for. */
-  private Map.Entry<Long, Electorate> inForce;
+  private Electorate inForce;
+
+  private long inForceIndex;
 
   LogView(SnapshotMark base) {
     reset(base);
@@ -59,7 +61,12 @@ public final class LogView {
     latest.clear();
     configurations.clear();
     configurations.put(base.configurationIndex(), base.configuration());
-    inForce = configurations.lastEntry();
+    enforceLast();
+  }
+
+  private void enforceLast() {
+    inForceIndex = configurations.lastKey();
+    inForce = configurations.get(inForceIndex);
   }
 
   public long baseIndex() {
@@ -120,7 +127,7 @@ public final class LogView {
     bytes += entry.length;
     if (entry.kind == Entry.CONFIGURATION) {
       configurations.put(lastIndex, Electorate.CODEC.decode(entry.payload()));
-      inForce = configurations.lastEntry();
+      enforceLast();
     }
   }
 
@@ -150,7 +157,7 @@ public final class LogView {
       lastIndex--;
     }
     configurations.tailMap(index, true).clear();
-    inForce = configurations.lastEntry();
+    enforceLast();
   }
 
   /** Drops all entries up to {@code index}, which a snapshot covers. */
@@ -298,11 +305,11 @@ public final class LogView {
   }
 
   public Electorate configuration() {
-    return inForce.getValue();
+    return inForce;
   }
 
   public long configurationIndex() {
-    return inForce.getKey();
+    return inForceIndex;
   }
 
   /** The mark of a snapshot of the state after {@code index}. */

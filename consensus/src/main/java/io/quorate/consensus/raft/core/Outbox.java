@@ -42,7 +42,7 @@ public final class Outbox {
   private boolean stateChanged;
   private SnapshotMark reset;
   private long fromIndex;
-  private List<Entry> entries = new ArrayList<>();
+  private List<Entry> entries = List.of();
 
   Outbox(long storedIndex) {
     this.storedIndex = storedIndex;
@@ -135,6 +135,9 @@ public final class Outbox {
 
   /** The effects since the last call: what may leave at once, the persist, what rests on it. */
   List<Effect> drain(NodeState state) {
+    if (before.isEmpty() && after.isEmpty() && !changed()) {
+      return List.of();
+    }
     List<Effect> effects = new ArrayList<>(before.size() + after.size() + 1);
     effects.addAll(before);
     if (changed()) {
@@ -159,7 +162,7 @@ public final class Outbox {
     stateChanged = false;
     reset = null;
     fromIndex = 0;
-    entries = new ArrayList<>();
+    entries = List.of();
     return effects;
   }
 

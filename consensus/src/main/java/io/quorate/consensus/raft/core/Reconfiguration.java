@@ -62,22 +62,29 @@ public final class Reconfiguration {
     Electorate current = state.log.configuration();
     if (current.isJoint()
         || state.log.configurationIndex() > state.commitIndex
-        || !leadership.termCommitted()) {
+        || !leadership.termCommitted()
+        || current.hasBirths(this::admittedBirth)) {
       return;
     }
     SortedMap<NodeId, Long> births = new TreeMap<>(current.births());
     for (NodeId voter : current.voters()) {
-      Progress peer = replication.peer(voter);
-      if (peer != null && peer.birth != 0 && peer.matchIndex >= state.commitIndex) {
-        births.put(voter, peer.birth);
+      long birth = admittedBirth(voter, Electorate.NO_BIRTH);
+      if (birth != Electorate.NO_BIRTH) {
+        births.put(voter, birth);
       }
     }
-    if (current.votes(state.self) && state.out.storedIndex() >= state.commitIndex) {
-      births.put(state.self, state.member.birth());
+    append(current.jointWith(current.withBirths(births)));
+  }
+
+  /** The directory id of {@code voter} if it has all committed entries, else {@code otherwise}. */
+  private long admittedBirth(NodeId voter, long otherwise) {
+    if (voter.equals(state.self)) {
+      return state.out.storedIndex() >= state.commitIndex ? state.member.birth() : otherwise;
     }
-    if (!births.equals(current.births())) {
-      append(current.jointWith(current.withBirths(births)));
-    }
+    Progress peer = replication.peer(voter);
+    return peer != null && peer.birth != 0 && peer.matchIndex >= state.commitIndex
+        ? peer.birth
+        : otherwise;
   }
 
   /**

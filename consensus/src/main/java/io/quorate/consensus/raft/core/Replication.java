@@ -7,9 +7,6 @@ import io.quorate.consensus.raft.core.Message.ChunkReply;
 import io.quorate.core.NodeId;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.SortedMap;
-import java.util.SortedSet;
-import java.util.TreeMap;
 
 /**
  * Brings every peer's log in step with the leader's. Entries are sent ahead of their answers up to
@@ -23,7 +20,8 @@ public final class Replication {
 
   private final NodeState state;
   private final Rounds rounds;
-  private final SortedMap<NodeId, Progress> peers = new TreeMap<>();
+  /** In the order of their ids. A group has few, so a search is faster than a map. */
+  private Progress[] peers = {};
   private SnapshotId latestSnapshot;
   private long configurationIndex = -1;
   /** The message sent last: peers that are in step are sent the same one. */
@@ -38,12 +36,17 @@ public final class Replication {
 
   /** The progress of {@code node}, or null if it is not a peer. */
   Progress peer(NodeId node) {
-    return peers.get(node);
+    for (Progress peer : peers) {
+      if (peer.peer.equals(node)) {
+        return peer;
+      }
+    }
+    return null;
   }
 
   /** The progress of {@code from}, which has sent a message; null if it is not a peer. */
   Progress heard(Member from) {
-    Progress peer = peers.get(from.id());
+    Progress peer = peer(from.id());
     if (peer != null && peer.birth != from.birth()) {
       peer.born(from.birth());
     }
@@ -52,12 +55,12 @@ public final class Replication {
 
   /** As {@link #peer}; null as well if not in {@code birth}, see {@link Electorate.Reached}. */
   Progress counted(NodeId node, long birth) {
-    Progress peer = peers.get(node);
+    Progress peer = peer(node);
     return peer != null && Electorate.counts(birth, peer.birth) ? peer : null;
   }
 
   Iterable<Progress> peers() {
-    return peers.values();
+    return List.of(peers);
   }
 
   /** Up to where {@code node} has the log, durably and in {@code birth}. */
@@ -77,7 +80,7 @@ public final class Replication {
    * @param awakeNanos the time that this leader has waited for signs of life
    */
   boolean mayRest(long round, long awakeNanos) {
-    for (Progress peer : peers.values()) {
+    for (Progress peer : peers) {
       boolean complete =
           peer.mode == Progress.Mode.REPLICATE
               && peer.matchIndex == state.log.lastIndex()
@@ -92,7 +95,7 @@ public final class Replication {
 
   /** Returns whether all peers have the whole log and have answered the latest round. */
   boolean isAnswered() {
-    for (Progress peer : peers.values()) {
+    for (Progress peer : peers) {
       if (peer.matchIndex != state.log.lastIndex() || peer.ackedRound != rounds.current()) {
         return false;
       }
@@ -103,7 +106,7 @@ public final class Replication {
   /** Makes the silent voters absent, and returns the other peers. */
   List<Progress> restingPeers(long awakeNanos) {
     List<Progress> resting = new ArrayList<>();
-    for (Progress peer : peers.values()) {
+    for (Progress peer : peers) {
       peer.absent = isAbsent(peer, awakeNanos);
       if (!peer.absent) {
         resting.add(peer);
@@ -140,7 +143,7 @@ public final class Replication {
   /** Spares what a peer will need once it has the snapshot that it is being sent. */
   long compactible(long index) {
     long spared = index;
-    for (Progress peer : peers.values()) {
+    for (Progress peer : peers) {
       long patience = SPARING_TIMEOUTS * state.options.electionTimeoutNanos();
       if (peer.mode == Progress.Mode.SNAPSHOT && contactAge(peer, state.nowNanos) < patience) {
         spared = Math.min(spared, peer.snapshot.index());
@@ -155,23 +158,22 @@ public final class Replication {
       return;
     }
     configurationIndex = state.log.configurationIndex();
-    SortedSet<NodeId> members = state.log.configuration().members();
-    peers.keySet().retainAll(members);
-    for (NodeId member : members) {
-      if (!member.equals(state.self)) {
-        peers.computeIfAbsent(member, id -> new Progress(id, state.log.lastIndex() + 1));
-      }
-    }
+    peers =
+        state.log.configuration().membersBesides(state.self).stream()
+            .map(id -> peer(id) != null ? peer(id) : new Progress(id, state.log.lastIndex() + 1))
+            .toArray(Progress[]::new);
   }
 
   /** Sends to every peer what it may be sent now. */
   void replicateAll() {
-    peers.values().forEach(this::replicate);
+    for (Progress peer : peers) {
+      replicate(peer);
+    }
   }
 
   /** A sign of life to every peer, which also repairs what was lost on the way. */
   void beat() {
-    for (Progress peer : peers.values()) {
+    for (Progress peer : peers) {
       if (peer.mode == Progress.Mode.SNAPSHOT) {
         sendAppend(peer, 0, List.of());
         repeatChunk(peer);

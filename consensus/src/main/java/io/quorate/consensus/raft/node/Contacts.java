@@ -3,13 +3,12 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.raft.Configuration;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.core.NodeId;
+import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
-import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
@@ -23,11 +22,17 @@ public final class Contacts {
 
   /** The time of a node's last message, and the id of its directory then. */
   private static final class Contact {
+    final NodeId node;
     long nanos;
     long birth;
+
+    Contact(NodeId node) {
+      this.node = node;
+    }
   }
 
-  private final Map<NodeId, Contact> heard = new TreeMap<>();
+  /** A group has few nodes, so a search is faster than a map. */
+  private Contact[] heard = {};
 
   private final Set<NodeId> unreachable = new TreeSet<>();
 
@@ -43,19 +48,34 @@ public final class Contacts {
   }
 
   void heard(NodeId from, long birth, long nowNanos) {
-    Contact contact = heard.computeIfAbsent(from, unknown -> new Contact());
+    Contact contact = find(from);
+    if (contact == null) {
+      contact = new Contact(from);
+      heard = Arrays.copyOf(heard, heard.length + 1);
+      heard[heard.length - 1] = contact;
+    }
     contact.nanos = nowNanos;
     contact.birth = birth;
   }
 
+  /** The last contact with {@code node}, or null. */
+  private Contact find(NodeId node) {
+    for (Contact contact : heard) {
+      if (contact.node.equals(node)) {
+        return contact;
+      }
+    }
+    return null;
+  }
+
   /** Returns whether a message from {@code node} has arrived after {@code nanos}. */
   boolean heardAfter(NodeId node, long nanos) {
-    Contact contact = heard.get(node);
+    Contact contact = find(node);
     return contact != null && contact.nanos - nanos > 0;
   }
 
   private boolean isSilent(NodeId node, long nowNanos) {
-    Contact contact = heard.get(node);
+    Contact contact = find(node);
     return contact == null || nowNanos - contact.nanos > silenceNanos;
   }
 
@@ -63,7 +83,7 @@ public final class Contacts {
   private Optional<List<NodeId>> withoutVote(SortedMap<NodeId, Long> births, int voters) {
     List<NodeId> nodes =
         births.keySet().stream()
-            .filter(node -> heard.containsKey(node) && heard.get(node).birth != births.get(node))
+            .filter(node -> find(node) != null && find(node).birth != births.get(node))
             .toList();
     return nodes.isEmpty() || 2 * nodes.size() < voters ? Optional.empty() : Optional.of(nodes);
   }

@@ -50,8 +50,13 @@ final class GroupMemory {
     private Part() {}
 
     void set(long logBytes, long stateBytes) {
-      log.set(logBytes);
-      state.set(stateBytes);
+      // All threads of the process write the counters of the budget.
+      if (log.bytes() != logBytes) {
+        log.set(logBytes);
+      }
+      if (state.bytes() != stateBytes) {
+        state.set(stateBytes);
+      }
     }
 
     /** The part of {@code bytes} for which there is memory. Thread-safe. */

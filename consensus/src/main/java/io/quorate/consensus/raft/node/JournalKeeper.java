@@ -67,23 +67,28 @@ public final class JournalKeeper {
   }
 
   void append(Effect.Persist persist) {
-    waiting.addLast(persist);
     retry();
+    if (!waiting.isEmpty() || !tryAppend(persist)) {
+      waiting.addLast(persist);
+    }
   }
 
   /** Writes what had to wait for room. */
   void retry() {
-    while (!waiting.isEmpty()) {
-      Effect.Persist next = waiting.peekFirst();
-      try {
-        journal.append(next);
-      } catch (RefusedException e) {
-        // No room now. Nothing is said that rests on it; a leader that waits too long steps down.
-        return;
-      }
+    while (!waiting.isEmpty() && tryAppend(waiting.peekFirst())) {
       waiting.pollFirst();
-      note(next);
     }
+  }
+
+  private boolean tryAppend(Effect.Persist persist) {
+    try {
+      journal.append(persist);
+    } catch (RefusedException e) {
+      // No room now. Messages that depend on it wait; a leader that waits too long steps down.
+      return false;
+    }
+    note(persist);
+    return true;
   }
 
   /** Returns whether only what frees room should be written. */

@@ -82,6 +82,9 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   private boolean stopped;
   private final BooleanSupplier tick = this::tick;
 
+  /** True while the {@link Ticker} calls this group. */
+  private boolean ticking;
+
   /** Until then, a group without callers needs no tick. */
   private long calmUntilNanos;
 
@@ -358,7 +361,8 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     }
     Message message = MessageCodec.INSTANCE.read(in);
     in.expectEnd();
-    contacts.heard(from, birth, nowNanos());
+    long nowNanos = nowNanos();
+    contacts.heard(from, birth, nowNanos);
     checkEligibility();
     if (message instanceof Message.Rest) {
       // A resting group has no ticks, so a snapshot that is due must be taken now.
@@ -366,7 +370,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     }
     step(new Input.Receive(new Member(from, birth), message, nowNanos()));
     if (message instanceof Message.Append append && from.equals(core.leader().orElse(null))) {
-      lastHeardNanos = nowNanos();
+      lastHeardNanos = nowNanos;
       heardCommitIndex = append.commitIndex();
     } else if (message instanceof Message.AppendReply && core.mayRest()) {
       restAtOnce();
@@ -529,7 +533,8 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
 
   @Override
   public void awake() {
-    if (!stopped) {
+    if (!stopped && !ticking) {
+      ticking = true;
       host.ticker().add(tick);
     }
   }
@@ -555,6 +560,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   boolean tick() {
     boolean idle = client.isIdle() && reads.isIdle();
     if (stopped || idle && (core == null || core.resting())) {
+      ticking = false;
       return false;
     }
     if (!idle || nowNanos() - calmUntilNanos >= 0) {
@@ -581,7 +587,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     if (core.role() == Role.LEADER) {
       if (nextEntryMillis() <= core.logTimeMillis()) {
         step(new Input.Propose(List.of(Proposal.noop()), nowNanos()));
-      } else if (hasNoWork()) {
+      } else if (core.mayRest() && hasNoWork()) {
         step(new Input.Rest(host.pulse().life(), nowNanos()));
       }
     }
@@ -645,7 +651,8 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   }
 
   private void noteRest() {
-    if (rest.follow(core, nextEntryMillis())) {
+    if (rest.hasChanged(core)) {
+      rest.follow(core, nextEntryMillis());
       countMemory();
       if (!core.resting()) {
         awake();

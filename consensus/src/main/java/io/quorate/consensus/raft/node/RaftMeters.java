@@ -89,9 +89,16 @@ public final class RaftMeters {
   }
 
   void indexes(long commit, long applied, long last) {
-    commitIndex = commit;
-    appliedIndex = applied;
-    lastIndex = last;
+    // Most steps change one index at most, and a volatile write costs much more than a read.
+    if (commitIndex != commit) {
+      commitIndex = commit;
+    }
+    if (appliedIndex != applied) {
+      appliedIndex = applied;
+    }
+    if (lastIndex != last) {
+      lastIndex = last;
+    }
   }
 
   long commitIndex() {

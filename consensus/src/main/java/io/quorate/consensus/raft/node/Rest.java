@@ -27,15 +27,17 @@ final class Rest {
     this.host = host;
   }
 
+  /** Returns whether {@code core} has begun or ended a rest since the last {@link #follow}. */
+  boolean hasChanged(RaftCore core) {
+    return core.resting() != resting;
+  }
+
   /**
-   * Follows {@code core}, and returns whether its rest has begun or ended.
+   * Begins or ends the rest, as {@code core} has done.
    *
    * @param nextDeadlineMillis the log time at which the leader has to append an entry
    */
-  boolean follow(RaftCore core, long nextDeadlineMillis) {
-    if (core.resting() == resting) {
-      return false;
-    }
+  void follow(RaftCore core, long nextDeadlineMillis) {
     resting = core.resting();
     close();
     if (resting && core.role() == Role.LEADER) {
@@ -43,7 +45,6 @@ final class Rest {
     } else if (resting) {
       host.pulse().rests(driver, List.of(core.leader().orElseThrow()), core.leaderLife());
     }
-    return true;
   }
 
   private void lead(RaftCore core, long nextDeadlineMillis) {

@@ -93,10 +93,11 @@ public final class StatusBoard<C, R> {
   /** To be called before anybody is told what the last step decided. */
   void lease(Lease next) {
     Lease last = lease;
-    if (next == null
-        || last == null
-        || next.untilNanos() != last.untilNanos()
-        || next.index() != last.index()) {
+    boolean changed =
+        next == null || last == null
+            ? next != last
+            : next.untilNanos() != last.untilNanos() || next.index() != last.index();
+    if (changed) {
       lease = next;
     }
   }

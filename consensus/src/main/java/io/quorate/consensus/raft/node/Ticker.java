@@ -1,9 +1,8 @@
 package io.quorate.consensus.raft.node;
 
 import io.quorate.core.EventLoop;
-import java.util.LinkedHashSet;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
@@ -19,7 +18,7 @@ final class Ticker {
   private final EventLoop loop;
   private final LongSupplier clock;
   private final long intervalNanos;
-  private final Set<BooleanSupplier> groups = new LinkedHashSet<>();
+  private List<BooleanSupplier> groups = new ArrayList<>();
   private boolean running;
 
   Ticker(EventLoop loop, LongSupplier clock, long intervalNanos) {
@@ -32,10 +31,14 @@ final class Ticker {
     return intervalNanos;
   }
 
-  /** Calls {@code group} now and at each interval, until a call returns false. */
+  /**
+   * Calls {@code group} now and at each interval, until a call returns false. The group must not be
+   * added again before that.
+   */
   void add(BooleanSupplier group) {
-    if (groups.add(group)) {
+    try {
       call(group);
+    } finally {
       if (!running && !groups.isEmpty()) {
         running = true;
         loop.schedule(intervalNanos, this::callAll);
@@ -46,7 +49,9 @@ final class Ticker {
   private void callAll() {
     long begunNanos = clock.getAsLong();
     RuntimeException failure = null;
-    for (BooleanSupplier group : List.copyOf(groups)) {
+    List<BooleanSupplier> due = groups;
+    groups = new ArrayList<>(due.size());
+    for (BooleanSupplier group : due) {
       try {
         call(group);
       } catch (RuntimeException e) {
@@ -63,9 +68,15 @@ final class Ticker {
     }
   }
 
+  /** Calls {@code group}, and keeps it for the next round unless it returns false. */
   private void call(BooleanSupplier group) {
-    if (!group.getAsBoolean()) {
-      groups.remove(group);
+    boolean again = true;
+    try {
+      again = group.getAsBoolean();
+    } finally {
+      if (again) {
+        groups.add(group);
+      }
     }
   }
 }
