@@ -331,15 +331,15 @@ final class ShardHost {
     }
   }
 
-  /** A shard accepts no writes during a transfer, so one to a dead node must not be tried. */
+  /** A shard accepts no writes during a transfer, so one that would fail must not be tried. */
   private void transfer(int shard, Replica replica, NodeId successor) {
     begin(
         replica,
         members
-            .followsSelf(shard, successor)
+            .canSucceed(shard, successor)
             .thenCompose(
-                follows ->
-                    follows
+                able ->
+                    able
                         ? replica.store.node().transferTo(successor)
                         : CompletableFuture.completedFuture(null)));
   }

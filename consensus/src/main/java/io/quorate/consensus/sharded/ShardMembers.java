@@ -92,9 +92,10 @@ final class ShardMembers {
         .exceptionally(withoutShard -> null);
   }
 
-  /** Returns whether {@code node} answers, and knows this node as the leader of {@code shard}. */
-  CompletableFuture<Boolean> followsSelf(int shard, NodeId node) {
-    return roster(shard, node)
+  /** Returns whether {@code node} follows this node in {@code shard}, and could lead instead. */
+  CompletableFuture<Boolean> canSucceed(int shard, NodeId node) {
+    return request(node, ClientService.header(ClientService.SUCCESSOR, idOf(shard)).toByteArray())
+        .thenApply(Roster::read)
         .thenApply(roster -> roster.leader().equals(Optional.of(environment.self())))
         .exceptionally(unreachable -> false);
   }

@@ -357,6 +357,26 @@ class ShardHostTest {
   }
 
   @Test
+  void a_node_with_a_full_disk_is_offered_no_shards_to_lead_until_it_has_room() {
+    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(1))) {
+      three.nodes.get(2).stop();
+      three.nodes.get(2).disk().freeBytes(0);
+      three.simulation.run(Duration.ofSeconds(5));
+      three.nodes.get(2).restart();
+      three.simulation.run(Duration.ofSeconds(5));
+
+      for (int i = 0; i < 700; i++) {
+        three.simulation.await(three.store(0).put("k" + i, 1L), Duration.ofMillis(200));
+        three.simulation.run(Duration.ofMillis(50));
+      }
+      three.nodes.get(2).disk().restoreCapacity();
+      three.simulation.run(Duration.ofSeconds(15));
+
+      assertThat(three.ledShards(2)).isPositive();
+    }
+  }
+
+  @Test
   void a_client_waits_for_a_silent_node_once_and_not_for_each_of_its_shards() {
     try (ShardCluster four = new ShardCluster(2, 4).form(4, ShardOptions.forNodes(4))) {
       ShardedStore<String, Long> client = four.client("client").service();

@@ -27,12 +27,12 @@ import java.util.function.Consumer;
  * bytes  field
  * 1      version, 1 or 2
  * 1      kind of request: 1 commands, 2 a question, 3 members, 4 nodes to ask, 5 a part of a file,
- *        6 a full disk
+ *        6 a full disk, 7 as 4, but refused by a member that cannot lead
  * 8      id of the group
  * 4      only in version 2: the digest of the client's {@link Roster}
  * rest   1: as in {@link Forwarding}; 2: see {@link Questions}; 3: see {@link MemberRequest};
  *        4: nothing, answered with a {@link Roster}; 5: see {@link PartCopies};
- *        6: nothing, see {@link FullDisks}
+ *        6: nothing, see {@link FullDisks}; 7: as 4
  * </pre>
  *
  * <p>An answer has the same kind as its request. Released nodes have no such service.
@@ -48,6 +48,7 @@ public final class ClientService {
   public static final int HOSTS = 4;
   static final int FILE = 5;
   static final int FULL = 6;
+  public static final int SUCCESSOR = 7;
   private static final int VERSION = 1;
   private static final int VERSION_WITH_DIGEST = 2;
   private static final long SILENT_NANOS = 30_000_000_000L;
@@ -195,6 +196,8 @@ public final class ClientService {
       } else if (kind == HOSTS) {
         driver.askedForMembers(request.from());
         request.respond(roster(driver));
+      } else if (kind == SUCCESSOR) {
+        driver.whyNotLead().ifPresentOrElse(request::refuse, () -> request.respond(roster(driver)));
       } else if (kind == FILE) {
         driver.snapshots().sendPart(request, in);
       } else if (kind == FULL) {

@@ -610,6 +610,16 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     }
   }
 
+  /** The reason why this node would decline the leadership now, if it would. */
+  Optional<String> whyNotLead() {
+    if (!isRunning()) {
+      return Optional.of("the group is not running");
+    }
+    // A resting group has not noticed any change.
+    eligibility.check(core.commitIndex());
+    return Optional.of(eligibility.obstacle()).filter(obstacle -> !obstacle.isEmpty());
+  }
+
   private void checkEligibility() {
     eligibility.check(core.commitIndex());
     if (journal.isFull() && core.role() != Role.LEADER) {
