@@ -55,6 +55,11 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
     this.machine = machine;
   }
 
+  /** The name of the group. */
+  public String group() {
+    return driver.group();
+  }
+
   /**
    * Completes when this node has recovered its state and takes part in the group; fails if it
    * cannot. The group may not have a leader yet.
