@@ -44,6 +44,7 @@ import java.util.function.Consumer;
  */
 public final class Coordination implements AutoCloseable {
   static final String GROUP = "coordination";
+  private static final int MIN_VOTERS = 3;
   private static final Duration LOCK_TTL = Duration.ofSeconds(10);
   private static final int MAX_COUNTERS = 1_000;
 
@@ -69,7 +70,8 @@ public final class Coordination implements AutoCloseable {
   private Coordination(ConsistentStore<byte[], byte[]> all, Optional<RaftNode<?, ?, ?>> node) {
     this.all = all;
     this.owners = view("owner/", Codec.STRING, Codec.STRING);
-    this.nodes = new NodeList(view("nodes/", Codec.STRING, Listing.CODEC), node);
+    this.nodes =
+        new NodeList(view(NodeList.PREFIX, Codec.STRING, Listing.CODEC), GROUP, node, MIN_VOTERS);
   }
 
   /**

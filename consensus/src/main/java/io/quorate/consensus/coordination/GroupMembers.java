@@ -1,6 +1,8 @@
 package io.quorate.consensus.coordination;
 
 import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.replica.Ends;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import java.time.Duration;
@@ -8,6 +10,7 @@ import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.IntSupplier;
 
 /** A Raft group of which all nodes are members, and a few of them voters. */
@@ -18,6 +21,9 @@ final class GroupMembers implements NodeList.Component {
   private final IntSupplier voters;
   private final RunningNodes running;
 
+  /** True if a change has failed since this node was removed; its own log may not show that. */
+  private final AtomicBoolean removed = new AtomicBoolean();
+
   GroupMembers(RaftNode<?, ?, ?> group, IntSupplier voters, RunningNodes running) {
     this.group = group;
     this.voters = voters;
@@ -27,6 +33,14 @@ final class GroupMembers implements NodeList.Component {
   /** Returns whether this node's part in the group has stopped, so that it cannot change it. */
   boolean isStopped() {
     return group.failure().isPresent();
+  }
+
+  /**
+   * Returns whether {@code self} is outside the group, and so cannot change it. Reports the finding
+   * of a failed change only once, since the node may be added again.
+   */
+  boolean isOutside(NodeId self) {
+    return removed.getAndSet(false) || !group.status().configuration().members().contains(self);
   }
 
   /** Returns whether more of {@code nodes} should vote. */
@@ -83,6 +97,13 @@ final class GroupMembers implements NodeList.Component {
   private CompletableFuture<Void> set(SortedSet<NodeId> newVoters, SortedSet<NodeId> nodes) {
     SortedSet<NodeId> learners = new TreeSet<>(nodes);
     learners.removeAll(newVoters);
-    return group.setMembers(newVoters, learners, PATIENCE);
+    return group
+        .setMembers(newVoters, learners, PATIENCE)
+        .exceptionallyCompose(
+            failure ->
+                group
+                    .read(machine -> true, Read.LINEARIZABLE)
+                    .handle((done, why) -> removed.getAndSet(Ends.isHopeless(why)))
+                    .thenCompose(before -> CompletableFuture.failedFuture(failure)));
   }
 }

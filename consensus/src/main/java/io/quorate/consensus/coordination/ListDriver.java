@@ -30,6 +30,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -49,12 +50,11 @@ final class ListDriver {
   private static final long ROUND_NANOS = 1_000_000_000L;
 
   /** Rounds between two attempts to find voters for groups that have too few. */
-  private static final int VOTER_ROUNDS = 15;
+  private static final int VOTER_ROUNDS = 5;
 
   /** Limits the changes of the leader if a group has stopped on all nodes. */
   private static final int ATTEMPTS_BEFORE_HANDOVER = 10;
 
-  private static final int MIN_VOTERS = 3;
   private static final int MAX_ITEMS = 10;
 
   private final ConsistentStore<String, Listing> store;
@@ -62,12 +62,13 @@ final class ListDriver {
   private final Environment environment;
   private final EventLoop loop;
   private final RunningNodes running;
+  private final int minVoters;
 
   /** In the order of their registration. Guarded by itself. */
   private final Map<String, Component> components = new LinkedHashMap<>();
 
   /** The number of voters that the group of the list should have. */
-  private volatile int voters = MIN_VOTERS;
+  private volatile int voters;
 
   /** The change in progress; null if there is none. Also read by other threads. */
   private volatile Change change;
@@ -76,13 +77,20 @@ final class ListDriver {
   private boolean reading;
   private int roundsSinceVoters;
   private int attemptsWhileStopped;
+  private int handovers;
 
-  ListDriver(ConsistentStore<String, Listing> store, RaftNode<?, ?, ?> group, EventLoop loop) {
+  ListDriver(
+      ConsistentStore<String, Listing> store,
+      RaftNode<?, ?, ?> group,
+      EventLoop loop,
+      int minVoters) {
     this.store = store;
     this.group = group;
     this.environment = store.environment();
     this.loop = loop;
-    this.running = new RunningNodes(environment);
+    this.running = new RunningNodes(environment, group.group());
+    this.minVoters = minVoters;
+    this.voters = minVoters;
     components.put(OWN, new GroupMembers(group, () -> voters, running));
     roundLater();
   }
@@ -197,7 +205,7 @@ final class ListDriver {
       return;
     }
     int founders = stored.get(FOUNDERS).nodes().size();
-    voters = Math.max(MIN_VOTERS, founders - 1 + founders % 2);
+    voters = Math.max(minVoters, founders - 1 + founders % 2);
     Map<String, Component> all = components();
     if (!followed.covers(wanted.number(), all.keySet())) {
       begin(new Change(stored, all));
@@ -234,7 +242,8 @@ final class ListDriver {
 
   /**
    * One attempt to change components. If some nodes join and others leave, the new nodes only join
-   * at first, since the others may still be needed: the components can use each other.
+   * at first, since the others may still be needed: the components can use each other. Dead nodes
+   * leave at once, because a component that has lost them already could not add them again.
    */
   private final class Change {
     private final Stored stored;
@@ -243,7 +252,7 @@ final class ListDriver {
     private final Listing before;
 
     /** The nodes after this attempt. */
-    private final SortedSet<NodeId> nodes;
+    private volatile SortedSet<NodeId> nodes;
 
     /** The name of the component that is changing; null if there is none. */
     private volatile String current;
@@ -256,11 +265,7 @@ final class ListDriver {
       this.chosen = chosen;
       this.wanted = stored.get(LIST);
       this.before = stored.get(FOLLOWED);
-      SortedSet<NodeId> next = new TreeSet<>(wanted.nodes());
-      if (!before.nodes().containsAll(next)) {
-        next.addAll(before.nodes());
-      }
-      this.nodes = Collections.unmodifiableSortedSet(next);
+      this.nodes = wanted.nodes();
     }
 
     /** Returns whether a user's component may be waiting for a node that is no longer listed. */
@@ -285,6 +290,28 @@ final class ListDriver {
     }
 
     CompletableFuture<?> run() {
+      List<NodeId> leaving = new ArrayList<>(before.nodes());
+      leaving.removeAll(wanted.nodes());
+      if (leaving.isEmpty() || !hasNewNodes()) {
+        return changeOrHandOver();
+      }
+      return running
+          .first(leaving.size(), leaving)
+          .thenComposeAsync(
+              up -> {
+                SortedSet<NodeId> next = new TreeSet<>(wanted.nodes());
+                next.addAll(up);
+                nodes = Collections.unmodifiableSortedSet(next);
+                return changeOrHandOver();
+              },
+              loop);
+    }
+
+    private boolean hasNewNodes() {
+      return !before.nodes().containsAll(wanted.nodes());
+    }
+
+    private CompletableFuture<Void> changeOrHandOver() {
       // After a failure, this node could not repeat the change of a group that it has left.
       if (nodes.contains(environment.self()) && !isUnable()) {
         return changeAll();
@@ -292,22 +319,35 @@ final class ListDriver {
       List<NodeId> heirs = new ArrayList<>(group.status().configuration().voters());
       heirs.retainAll(nodes);
       heirs.remove(environment.self());
+      // The heir may be unable too, so the voters take turns.
+      Collections.rotate(heirs, handovers++);
       return running
           .first(1, heirs)
           .thenCompose(heir -> heir.isEmpty() ? changeAll() : group.transferTo(heir.get(0)));
     }
 
-    /** Returns true from time to time while this node's part in one of the groups has stopped. */
+    /**
+     * Returns true while this node is outside one of the groups, and from time to time while its
+     * part in one of them has stopped.
+     */
     private boolean isUnable() {
-      return !before.covers(wanted.number(), chosen.keySet())
-          && chosen.values().stream()
-              .anyMatch(each -> each instanceof GroupMembers some && some.isStopped())
-          && ++attemptsWhileStopped % ATTEMPTS_BEFORE_HANDOVER == 0;
+      if (before.covers(wanted.number(), chosen.keySet())) {
+        return false;
+      }
+      return groups().anyMatch(GroupMembers::isStopped)
+          ? ++attemptsWhileStopped % ATTEMPTS_BEFORE_HANDOVER == 0
+          : groups().anyMatch(some -> some.isOutside(environment.self()));
+    }
+
+    private Stream<GroupMembers> groups() {
+      return chosen.values().stream()
+          .filter(GroupMembers.class::isInstance)
+          .map(GroupMembers.class::cast);
     }
 
     private CompletableFuture<Void> changeAll() {
       List<String> order = new ArrayList<>(chosen.keySet());
-      if (!nodes.containsAll(before.nodes())) {
+      if (!hasNewNodes() && !nodes.containsAll(before.nodes())) {
         Collections.reverse(order);
       }
       CompletableFuture<Void> all = CompletableFuture.completedFuture(null);
@@ -374,8 +414,8 @@ final class ListDriver {
     }
   }
 
-  private static Listing problem(long number, String component, String reason) {
-    String name = component.equals(OWN) ? Coordination.GROUP : component;
+  private Listing problem(long number, String component, String reason) {
+    String name = component.equals(OWN) ? group.group() : component;
     return Listing.ofProblem(number, component, "component " + name + ": " + reason);
   }
 }

@@ -10,7 +10,6 @@ import io.quorate.consensus.replica.Ends;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.consensus.time.Spans;
-import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
@@ -18,7 +17,9 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.codec.Codec;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -48,9 +49,14 @@ import org.slf4j.LoggerFactory;
  * three or more voters; from then on, change the members of this group only here. The leader of the
  * group changes the components, one after another, and repeats steps that fail. So all processes in
  * the group must register the same components. New nodes come first to the components that were
- * registered first, and leave them last. Thread-safe.
+ * registered first, and leave them last, unless they are dead and being replaced. Thread-safe.
  */
 public final class NodeList implements AutoCloseable {
+  /** The number of voters for a group in which every node votes. */
+  public static final int ALL = Integer.MAX_VALUE;
+
+  static final String PREFIX = "nodes/";
+
   private static final Logger log = LoggerFactory.getLogger(NodeList.class);
   private static final long POLL_NANOS = 200_000_000L;
 
@@ -71,6 +77,7 @@ public final class NodeList implements AutoCloseable {
   }
 
   private final ConsistentStore<String, Listing> store;
+  private final String groupName;
   private final EventLoop loop;
   private final RunningNodes running;
 
@@ -81,12 +88,42 @@ public final class NodeList implements AutoCloseable {
 
   private volatile boolean closed;
 
-  NodeList(ConsistentStore<String, Listing> store, Optional<RaftNode<?, ?, ?>> group) {
+  NodeList(
+      ConsistentStore<String, Listing> store,
+      String groupName,
+      Optional<RaftNode<?, ?, ?>> group,
+      int minVoters) {
     this.store = store;
+    this.groupName = groupName;
     this.group = group;
     this.loop = store.environment().eventLoop("node-list");
-    this.running = new RunningNodes(store.environment());
-    this.driver = group.map(own -> new ListDriver(store, own, loop));
+    this.running = new RunningNodes(store.environment(), groupName);
+    this.driver = group.map(own -> new ListDriver(store, own, loop, minVoters));
+  }
+
+  /**
+   * Opens a list in {@code store}, for a system that has a shared store and no {@link
+   * Coordination}. The list uses the keys that begin with {@code nodes/}, and changes the members
+   * of the store's group. Every member of the group must open the list.
+   *
+   * @param voters an odd number of nodes that vote in the group, or {@link #ALL}. A group that has
+   *     more voters when the list begins keeps them
+   * @throws IllegalStateException if {@code store} was opened from outside its group
+   */
+  public static NodeList open(ConsistentStore<String, ?> store, int voters) {
+    RaftNode<?, ?, ?> member = store.node();
+    return new NodeList(viewOf(store), member.group(), Optional.of(member), requireOdd(voters));
+  }
+
+  private static ConsistentStore<String, Listing> viewOf(ConsistentStore<String, ?> store) {
+    return store.view(PREFIX, Codec.STRING, Listing.CODEC);
+  }
+
+  private static int requireOdd(int voters) {
+    if (voters < 1 || voters % 2 == 0) {
+      throw new IllegalArgumentException("voters must be an odd number, was " + voters);
+    }
+    return voters;
   }
 
   /**
@@ -110,12 +147,10 @@ public final class NodeList implements AutoCloseable {
    * <p>Only nodes that run become voters. If there are too few, the group has fewer voters until
    * more nodes run. A change waits while the new voters would have no majority.
    *
-   * @param voters an odd number of nodes that vote; others only receive the data
+   * @param voters an odd number of nodes that vote, or {@link #ALL}; others only receive the data
    */
   public void follow(String name, int voters, RaftNode<?, ?, ?> member) {
-    if (voters < 1 || voters % 2 == 0) {
-      throw new IllegalArgumentException("voters must be an odd number, was " + voters);
-    }
+    requireOdd(voters);
     follow(name, new GroupMembers(Objects.requireNonNull(member, "member"), () -> voters, running));
   }
 
@@ -171,28 +206,65 @@ public final class NodeList implements AutoCloseable {
     return change(List.of(successor), List.of(node), patience);
   }
 
+  /**
+   * Makes exactly {@code nodes} the list, in one change, for a system that keeps its nodes
+   * elsewhere. Unlike {@link #add}, this call does not wait until new nodes run, so a component may
+   * wait for a wrong name until the list changes again.
+   *
+   * @throws IllegalArgumentException if {@code nodes} is empty
+   */
+  public CompletableFuture<Void> set(Collection<NodeId> nodes, Duration patience) {
+    SortedSet<NodeId> wanted = new TreeSet<>(nodes);
+    if (wanted.isEmpty()) {
+      throw new IllegalArgumentException("nodes must not be empty");
+    }
+    return change(new Edit(List.of(), List.of(), Optional.of(wanted)), patience);
+  }
+
+  /** A change of the list: to {@code exactly} if that is present, otherwise by the two lists. */
+  private record Edit(
+      List<NodeId> joining, List<NodeId> leaving, Optional<SortedSet<NodeId>> exactly) {
+    SortedSet<NodeId> applyTo(Collection<NodeId> listed) {
+      SortedSet<NodeId> next = new TreeSet<>(exactly.isPresent() ? exactly.get() : listed);
+      next.addAll(joining);
+      next.removeAll(leaving);
+      return next;
+    }
+  }
+
   private CompletableFuture<Void> change(
       List<NodeId> joining, List<NodeId> leaving, Duration patience) {
+    return change(new Edit(joining, leaving, Optional.empty()), patience);
+  }
+
+  private CompletableFuture<Void> change(Edit edit, Duration patience) {
     Spans.requirePositive("patience", patience);
-    Environment environment = store.environment();
-    SortedSet<NodeId> staying = new TreeSet<>(joining);
-    group.ifPresent(own -> staying.addAll(own.status().configuration().members()));
-    staying.removeAll(leaving);
-    if (group.isEmpty() || staying.isEmpty() || !leaving.contains(environment.self())) {
-      return new Call(joining, leaving, patience).run();
+    NodeId self = store.environment().self();
+    if (group.isEmpty() || edit.applyTo(List.of(self)).contains(self)) {
+      return new Call(edit, patience).run();
     }
     // A node that has left the group cannot read the progress as a member.
-    staying.add(environment.self());
-    Coordination outside = Coordination.remote(environment, staying);
-    CompletableFuture<Void> changed = outside.nodes().change(joining, leaving, patience);
-    changed.whenComplete((done, failure) -> outside.close());
+    SortedSet<NodeId> members = edit.applyTo(group.get().status().configuration().members());
+    if (members.isEmpty()) {
+      return new Call(edit, patience).run();
+    }
+    members.add(self);
+    ConsistentStore<String, byte[]> remote =
+        ConsistentStore.remote(store.environment(), groupName, members, Codec.STRING, Codec.BYTES);
+    NodeList outside = new NodeList(viewOf(remote), groupName, Optional.empty(), ALL);
+    CompletableFuture<Void> changed = outside.change(edit, patience);
+    changed.whenComplete(
+        (done, failure) -> {
+          outside.close();
+          remote.close();
+        });
     return changed;
   }
 
   /** One call that changes the list. Its steps run one after another. */
   private final class Call {
+    private final Edit edit;
     private final List<NodeId> joining;
-    private final List<NodeId> leaving;
     private final Duration patience;
     private final long deadlineNanos;
 
@@ -201,9 +273,9 @@ public final class NodeList implements AutoCloseable {
     /** True once the list may contain the change. */
     private volatile boolean written;
 
-    Call(List<NodeId> joining, List<NodeId> leaving, Duration patience) {
-      this.joining = joining;
-      this.leaving = leaving;
+    Call(Edit edit, Duration patience) {
+      this.edit = edit;
+      this.joining = edit.joining;
       this.patience = patience;
       this.deadlineNanos = nowNanos() + Spans.countable(patience).toNanos();
     }
@@ -254,9 +326,9 @@ public final class NodeList implements AutoCloseable {
       if (listed.containsAll(joining)) {
         return CompletableFuture.completedFuture(null);
       }
-      if (!listed.containsAll(leaving)) {
+      if (!listed.containsAll(edit.leaving)) {
         throw new RefusedException(
-            "node " + leaving.get(0) + " cannot be replaced, the listed nodes are " + listed);
+            "node " + edit.leaving.get(0) + " cannot be replaced, the listed nodes are " + listed);
       }
       NodeId node = joining.get(0);
       return repeat(() -> running.ask(node))
@@ -279,9 +351,7 @@ public final class NodeList implements AutoCloseable {
           .thenCompose(
               found -> {
                 Listing now = found.value();
-                SortedSet<NodeId> next = new TreeSet<>(now.nodes());
-                next.addAll(joining);
-                next.removeAll(leaving);
+                SortedSet<NodeId> next = edit.applyTo(now.nodes());
                 if (next.isEmpty()) {
                   return CompletableFuture.completedFuture(Optional.empty());
                 }

@@ -11,22 +11,23 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/** Finds the nodes that run and have opened {@link Coordination}. Thread-safe. */
+/** Finds the nodes that run and have opened the group of a list. Thread-safe. */
 final class RunningNodes {
   private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
   private final Environment environment;
+  private final long groupId;
 
-  RunningNodes(Environment environment) {
+  RunningNodes(Environment environment, String group) {
     this.environment = environment;
+    this.groupId = NodeHost.idOf(group);
   }
 
   /** Fails with the reason if {@code node} does not run. */
   CompletableFuture<?> ask(NodeId node) {
-    long id = NodeHost.idOf(Coordination.GROUP);
     return ClientService.of(environment)
         .endpoint()
-        .request(node, ClientService.header(ClientService.HOSTS, id).toByteArray(), TIMEOUT);
+        .request(node, ClientService.header(ClientService.HOSTS, groupId).toByteArray(), TIMEOUT);
   }
 
   /** The first {@code count} running nodes of {@code candidates}, or fewer if there are no more. */

@@ -116,6 +116,75 @@ class NodeListTest {
   }
 
   @Test
+  void one_call_sets_several_nodes_even_on_a_node_that_leaves() {
+    start(5);
+    List<NodeId> wanted = ids.subList(2, 5);
+
+    await(list(0).set(wanted, LIMIT));
+
+    assertThat(calls.get(calls.size() - 1)).containsExactlyElementsOf(wanted);
+    simulation.run(Duration.ofSeconds(1));
+    assertThat(voters(4)).containsExactlyElementsOf(wanted);
+    assertThatThrownBy(() -> list(4).set(List.of(), LIMIT)).hasMessage("nodes must not be empty");
+  }
+
+  @Test
+  void a_dead_node_whose_removal_is_half_done_is_not_added_again_with_a_new_node() {
+    start(5);
+    await(list(0).add(ids.get(3), LIMIT));
+    firstComponent = now -> CompletableFuture.failedFuture(new IllegalStateException("busy"));
+    CompletableFuture<Void> removed = list(0).remove(ids.get(3), LIMIT);
+    simulation.run(Duration.ofSeconds(5));
+    assertThat(calls.get(calls.size() - 1)).doesNotContain(ids.get(3));
+    nodes.get(3).kill();
+    CompletableFuture<Void> added = list(0).add(ids.get(4), LIMIT);
+    simulation.run(Duration.ofSeconds(5));
+    calls.clear();
+
+    firstComponent = now -> CompletableFuture.completedFuture(null);
+    await(CompletableFuture.allOf(removed, added));
+
+    assertThat(calls).isNotEmpty().noneMatch(now -> now.contains(ids.get(3)));
+  }
+
+  @Test
+  void a_leader_that_is_outside_another_group_lets_a_member_change_that_group() {
+    start(4);
+    await(list(0).current());
+    simulation.run(Duration.ofSeconds(5));
+    int outside = leader();
+    int other = (outside + 1) % 3;
+    await(nodes.get(other).service().events().node().removeMember(ids.get(outside), LIMIT));
+    simulation.run(Duration.ofSeconds(5));
+
+    await(list(other).add(ids.get(3), LIMIT));
+
+    assertThat(nodes.get(other).service().events().node().status().configuration().members())
+        .containsExactlyElementsOf(ids.subList(0, 4));
+  }
+
+  @Test
+  void a_list_in_an_existing_store_changes_the_group_of_that_store() {
+    List<ConsistentStore<String, String>> stores = new ArrayList<>();
+    List<NodeList> lists = new ArrayList<>();
+    for (int i = 0; i < 4; i++) {
+      List<NodeId> members = i < 3 ? ids.subList(0, 3) : List.of();
+      Raft raft = Raft.open(simulation.environment(ids.get(i)));
+      stores.add(ConsistentStore.open(raft, "own", members, Codec.STRING, Codec.STRING));
+      lists.add(NodeList.open(stores.get(i), NodeList.ALL));
+    }
+    await(stores.get(0).put("key", "value"));
+
+    await(lists.get(0).add(ids.get(3), LIMIT));
+    assertThat(stores.get(0).node().status().configuration().voters()).hasSize(4);
+    await(lists.get(0).remove(ids.get(0), LIMIT));
+
+    assertThat(await(stores.get(3).get("key"))).isPresent();
+    assertThat(stores.get(3).node().status().configuration().voters())
+        .containsExactlyElementsOf(ids.subList(1, 4));
+  }
+
+  @Test
   void listeners_hear_the_first_nodes_before_anybody_changes_them() {
     start(4);
     List<SortedSet<NodeId>> heard = new ArrayList<>();
