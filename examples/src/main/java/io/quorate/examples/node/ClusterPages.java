@@ -7,6 +7,7 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
 import io.quorate.replication.quorum.MoveProgress;
+import io.quorate.replication.quorum.QuorumStore;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.Locale;
@@ -23,8 +24,7 @@ import java.util.function.Supplier;
  *
  * <ul>
  *   <li>{@code GET /cluster}: JSON of the founders, the members with phase and the address that
- *       this node knows them at, the voters of each group, and the copies of keys that have moved
- *       while this node has keys moved
+ *       this node knows them at, the voters of each group, and the progress while keys move
  *   <li>{@code PUT /cluster/ID} with {@code HOST:PORT} as body: has a node added that was started
  *       with {@code --join}, which does this by itself
  *   <li>{@code DELETE /cluster/ID}: has a node taken out, dead or alive, once its keys are with
@@ -42,7 +42,7 @@ final class ClusterPages {
   private final int replicas;
   private final Registry registry;
   private final Map<String, RaftNode<?, ?, ?>> groups;
-  private final Steward steward;
+  private final Supplier<Optional<QuorumStore<String, byte[]>>> quorum;
   private final Supplier<SortedMap<NodeId, Address>> whereabouts;
 
   /**
@@ -55,13 +55,13 @@ final class ClusterPages {
       int replicas,
       Registry registry,
       Map<String, RaftNode<?, ?, ?>> groups,
-      Steward steward,
+      Supplier<Optional<QuorumStore<String, byte[]>>> quorum,
       Supplier<SortedMap<NodeId, Address>> whereabouts) {
     this.founders = founders;
     this.replicas = replicas;
     this.registry = registry;
     this.groups = groups;
-    this.steward = steward;
+    this.quorum = quorum;
     this.whereabouts = whereabouts;
   }
 
@@ -110,7 +110,7 @@ final class ClusterPages {
     json.put("founders", founders.stream().map(NodeId::value).toList());
     json.put("members", members);
     json.put("voters", voters);
-    Optional<MoveProgress> moved = steward.moved();
+    Optional<MoveProgress> moved = quorum.get().flatMap(store -> await(store.changeInProgress()));
     moved.ifPresent(
         is -> json.put("moving", Map.of("keys", is.keys(), "keysInAll", is.keysInAll())));
     return new HttpReply(

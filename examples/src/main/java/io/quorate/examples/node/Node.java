@@ -2,6 +2,7 @@ package io.quorate.examples.node;
 
 import com.google.gson.Gson;
 import com.google.gson.GsonBuilder;
+import io.quorate.consensus.coordination.NodeList;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.RaftOptions;
@@ -123,6 +124,11 @@ final class Node implements AutoCloseable {
       Registry registry = new Registry(cluster);
       Map<String, RaftNode<?, ?, ?>> groups =
           new TreeMap<>(Map.of("strong", strong.node(), "cluster", cluster.node()));
+      // New nodes come to the components in this order, and leave them in the reverse order.
+      NodeList nodes = opened(NodeList.open(cluster, NodeList.ALL));
+      nodes.follow("registry", registry::confirm);
+      nodes.follow("strong", NodeList.ALL, strong.node());
+      nodes.follow("quorum", now -> quorum.store().thenCompose(store -> store.changeNodes(now)));
       Steward steward =
           opened(
               new Steward(
@@ -130,7 +136,7 @@ final class Node implements AutoCloseable {
                   options,
                   founders,
                   registry,
-                  List.copyOf(groups.values()),
+                  nodes,
                   new World()));
       ClusterPages pages =
           new ClusterPages(
@@ -138,7 +144,7 @@ final class Node implements AutoCloseable {
               Math.min(REPLICAS, founders.size()),
               registry,
               groups,
-              steward,
+              quorum::ifOpen,
               this::whereabouts);
       RecoveryPages recovery = new RecoveryPages(groups.values(), quorum::ifOpen);
       Map<String, KeyValueStore> stores =

@@ -7,14 +7,16 @@ import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
+import io.quorate.examples.node.ClusterEntry.Phase;
 import java.util.Optional;
 import java.util.SortedMap;
+import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * The agreed list of members and their addresses. What is in it is what is wanted: a {@link
- * Steward} brings it about. Safe for use by many threads.
+ * The addresses and phases of the members, in the format of all releases. The {@link Steward}
+ * passes requests to join or leave to the library's list of nodes. Thread-safe.
  */
 final class Registry {
   private static final String PREFIX = "member/";
@@ -60,7 +62,7 @@ final class Registry {
   CompletableFuture<Optional<Long>> enterFounder(NodeId node, Address address) {
     return store.putIfAbsent(
         PREFIX + node,
-        new ClusterEntry(ClusterEntry.Phase.MEMBER, address).encoded());
+        new ClusterEntry(Phase.MEMBER, address).encoded());
   }
 
   /**
@@ -69,7 +71,7 @@ final class Registry {
    * @return whether it is in; false if its name is taken by a member elsewhere
    */
   CompletableFuture<Boolean> enter(NodeId node, Address address) {
-    ClusterEntry learner = new ClusterEntry(ClusterEntry.Phase.LEARNER, address);
+    ClusterEntry learner = new ClusterEntry(Phase.LEARNER, address);
     return store
         .get(PREFIX + node)
         .thenCompose(
@@ -80,7 +82,7 @@ final class Registry {
                     .thenApply(Optional::isPresent);
               }
               ClusterEntry entry = ClusterEntry.decode(found.get().value());
-              return entry.phase() == ClusterEntry.Phase.REMOVED
+              return entry.phase() == Phase.REMOVED
                   ? replace(node, found.get(), learner)
                   : CompletableFuture.completedFuture(entry.address().equals(address));
             });
@@ -92,7 +94,7 @@ final class Registry {
    * @return whether it was in {@code before}
    */
   CompletableFuture<Boolean> advance(
-      NodeId node, ClusterEntry.Phase before, ClusterEntry.Phase after) {
+      NodeId node, Phase before, Phase after) {
     return store
         .get(PREFIX + node)
         .thenCompose(
@@ -105,6 +107,21 @@ final class Registry {
                   ? replace(node, found.orElseThrow(), entry.get().in(after))
                   : CompletableFuture.completedFuture(false);
             });
+  }
+
+  /** Records that the learners among {@code nodes} have joined, and leaving others have left. */
+  CompletableFuture<Void> confirm(SortedSet<NodeId> nodes) {
+    return entries(Read.LINEARIZABLE)
+        .thenCompose(
+            entries ->
+                CompletableFuture.allOf(
+                    entries.keySet().stream()
+                        .map(
+                            id ->
+                                nodes.contains(id)
+                                    ? advance(id, Phase.LEARNER, Phase.MEMBER)
+                                    : advance(id, Phase.LEAVING, Phase.REMOVED))
+                        .toArray(CompletableFuture<?>[]::new)));
   }
 
   private CompletableFuture<Boolean> replace(

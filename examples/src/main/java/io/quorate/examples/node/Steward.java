@@ -1,15 +1,12 @@
 package io.quorate.examples.node;
 
-import io.quorate.consensus.raft.Configuration;
-import io.quorate.consensus.raft.RaftNode;
-import io.quorate.consensus.raft.RaftStatus;
+import io.quorate.consensus.coordination.NodeList;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
 import io.quorate.examples.node.ClusterEntry.Phase;
 import io.quorate.replication.quorum.MoveProgress;
-import io.quorate.replication.quorum.PlacementChange;
 import io.quorate.replication.quorum.PlacementState;
 import io.quorate.replication.quorum.QuorumStore;
 import java.time.Duration;
@@ -23,18 +20,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes the stores follow the {@link Registry}. Each node registers itself, the leader of each Raft
- * group changes that group, and the leader of the registry moves the keys of the quorum store. Each
- * step is idempotent, so a new leader can repeat it. Runs on its own thread.
- *
- * <p>New applications should use {@link io.quorate.consensus.coordination.NodeList} instead. This
- * program cannot, because nodes of its earlier releases do not run that group and enforce the
- * registry whenever they lead.
+ * Passes the requests in the {@link Registry} to the library's {@link NodeList}, which changes the
+ * Raft groups and moves the keys. Each node also registers itself and follows the addresses of the
+ * others. Runs on its own thread.
  */
 final class Steward implements AutoCloseable {
   /** The parts of a node on which the steward acts. */
@@ -56,37 +48,30 @@ final class Steward implements AutoCloseable {
   private static final long PERIOD_MILLIS = 250;
   private static final long WAIT_SECONDS = 5;
   private static final Duration PATIENCE = Duration.ofSeconds(2);
-  private static final CompletableFuture<Void> DONE = CompletableFuture.completedFuture(null);
-
-  /** Rounds before a failed move is repeated; its target may be down. */
-  private static final int ROUNDS_AFTER_FAILURE = 20;
 
   private final NodeId self;
   private final Address listen;
   private final SortedSet<NodeId> founders;
   private final Optional<JoinClient> joining;
   private final Registry registry;
-  private final List<RaftNode<?, ?, ?>> groups;
+  private final NodeList nodes;
   private final World world;
   private final Thread thread;
-  private Optional<CompletableFuture<PlacementState>> moving = Optional.empty();
-  private int roundsToWait;
+  private CompletableFuture<?> change = CompletableFuture.completedFuture(null);
   private boolean entered;
-  private volatile Optional<MoveProgress> moved = Optional.empty();
   private volatile boolean closed;
 
   /**
    * Does nothing until {@link #start} is called.
    *
    * @param listen the advertised address of this node
-   * @param groups all Raft groups, including that of the registry
    */
   Steward(
       Address listen,
       NodeOptions options,
       SortedSet<NodeId> founders,
       Registry registry,
-      List<RaftNode<?, ?, ?>> groups,
+      NodeList nodes,
       World world) {
     this.self = options.id();
     this.listen = listen;
@@ -94,7 +79,7 @@ final class Steward implements AutoCloseable {
     this.joining =
         options.joins() ? Optional.of(new JoinClient(options.join())) : Optional.empty();
     this.registry = registry;
-    this.groups = groups;
+    this.nodes = nodes;
     this.world = world;
     this.thread = new Thread(this::run, "steward");
     thread.setDaemon(true);
@@ -102,11 +87,6 @@ final class Steward implements AutoCloseable {
 
   void start() {
     thread.start();
-  }
-
-  /** The progress of the keys that this node has moved; empty if it moves none. */
-  Optional<MoveProgress> moved() {
-    return moved;
   }
 
   /** The founders and the registered nodes, without the removed ones. */
@@ -134,10 +114,14 @@ final class Steward implements AutoCloseable {
     while (!closed) {
       try {
         TimeUnit.MILLISECONDS.sleep(PERIOD_MILLIS);
-        followRegistry();
-        enterSelf();
-        placeKeys();
-        alignGroups();
+        SortedMap<NodeId, ClusterEntry> entries = await(registry.entries(Read.LOCAL));
+        world.reach(entries);
+        world.members(members(founders, entries));
+        tellProgress(entries);
+        enterSelf(entries.get(self));
+        if (registry.node().status().role() == Role.LEADER && change.isDone()) {
+          change = changeList();
+        }
       } catch (InterruptedException e) {
         return;
       } catch (ExecutionException | TimeoutException | RuntimeException e) {
@@ -147,122 +131,48 @@ final class Steward implements AutoCloseable {
     }
   }
 
-  private void followRegistry() throws InterruptedException, ExecutionException, TimeoutException {
-    SortedMap<NodeId, ClusterEntry> entries = await(registry.entries(Read.LOCAL));
-    world.reach(entries);
-    world.members(members(founders, entries));
-    tellProgress(entries);
-  }
-
-  private void enterSelf() throws InterruptedException, ExecutionException, TimeoutException {
-    if (joining.isPresent()) {
-      joinFurther();
-    } else if (!entered) {
+  /** Registers this node; {@code own} is its entry, or null. */
+  private void enterSelf(ClusterEntry own)
+      throws InterruptedException, ExecutionException, TimeoutException {
+    if (joining.isEmpty() && !entered) {
       await(registry.enterFounder(self, listen));
       entered = true;
-    }
-  }
-
-  private void joinFurther() throws InterruptedException, ExecutionException, TimeoutException {
-    Optional<ClusterEntry> own =
-        Optional.ofNullable(await(registry.entries(Read.LOCAL)).get(self))
-            .filter(entry -> entry.phase() != Phase.REMOVED);
-    if (!entered && own.isPresent()) {
-      // This node has registered before, perhaps with another address.
-      entered = true;
     } else if (!entered) {
-      entered = joining.orElseThrow().enter(self, listen);
-    } else if (own.isPresent() && own.get().phase() == Phase.LEARNER && hasLogs()) {
+      // This node may have registered before, perhaps with another address.
+      entered = (own != null && own.phase() != Phase.REMOVED) || joining.get().enter(self, listen);
+    } else if (own != null && own.phase() == Phase.LEARNER) {
+      // This node receives the log. A leader of an earlier release waits for this confirmation.
       await(registry.advance(self, Phase.LEARNER, Phase.MEMBER));
     }
   }
 
-  /** A linearizable read completes only when this node has all committed entries. */
-  private boolean hasLogs() throws InterruptedException, ExecutionException, TimeoutException {
-    for (RaftNode<?, ?, ?> group : groups) {
-      if (!group.status().configuration().learners().contains(self)) {
-        return false;
-      }
-      await(group.read(machine -> true, Read.LINEARIZABLE));
-    }
-    return true;
-  }
-
-  /** Changes the groups that this node leads. A dead member does not block the other changes. */
-  private void alignGroups() throws InterruptedException, ExecutionException, TimeoutException {
-    List<CompletableFuture<Void>> changes = new ArrayList<>();
-    for (RaftNode<?, ?, ?> group : groups) {
-      if (group.status().role() == Role.LEADER) {
-        await(registry.entries(Read.LINEARIZABLE))
-            .forEach((id, entry) -> changes.add(align(group, id, entry.phase())));
-      }
-    }
-    await(CompletableFuture.allOf(changes.toArray(CompletableFuture<?>[]::new)));
-  }
-
-  private static CompletableFuture<Void> align(RaftNode<?, ?, ?> group, NodeId id, Phase phase) {
-    Configuration now = group.status().configuration();
-    boolean listed = now.members().contains(id);
-    if (phase == Phase.REMOVED) {
-      return listed ? group.removeMember(id, PATIENCE) : DONE;
-    }
-    if (phase == Phase.MEMBER) {
-      return now.votes(id) ? DONE : group.addMember(id, PATIENCE);
-    }
-    return listed ? DONE : group.addLearner(id);
-  }
-
-  private void placeKeys() throws InterruptedException, ExecutionException, TimeoutException {
-    Optional<QuorumStore<String, byte[]>> open = world.quorum();
-    if (registry.node().status().role() != Role.LEADER || open.isEmpty()) {
-      return;
-    }
-    if (moving.isPresent() && !moving.get().isDone()) {
-      return;
-    }
-    if (moving.isPresent() && moving.get().isCompletedExceptionally() && roundsToWait-- > 0) {
-      return;
-    }
-    moving = Optional.empty();
-    moved = Optional.empty();
-    QuorumStore<String, byte[]> quorum = open.get();
-    PlacementState state = await(quorum.placement());
-    if (state.isMoving()) {
-      return;
-    }
+  /** Begins the next change of the list. The list completes it even if the future fails. */
+  private CompletableFuture<?> changeList()
+      throws InterruptedException, ExecutionException, TimeoutException {
+    SortedSet<NodeId> listed = await(nodes.current());
     SortedMap<NodeId, ClusterEntry> entries = await(registry.entries(Read.LINEARIZABLE));
+    SortedSet<NodeId> inGroup = registry.node().status().configuration().members();
+    SortedSet<NodeId> wanted = members(founders, entries);
+    List<NodeId> newcomers = new ArrayList<>();
     for (NodeId id : entries.keySet()) {
-      boolean placed = state.nodes().contains(id);
       Phase phase = entries.get(id).phase();
-      if (phase == Phase.MEMBER && !placed) {
-        move(quorum, state, PlacementChange.add(id));
-        return;
-      }
-      if (phase == Phase.LEAVING && placed) {
-        move(quorum, state, PlacementChange.remove(id));
-        return;
-      }
-      if (phase == Phase.LEAVING) {
-        await(registry.advance(id, Phase.LEAVING, Phase.REMOVED));
-        return;
+      if (phase == Phase.LEARNER && !listed.contains(id)) {
+        wanted.remove(id);
+        newcomers.add(id);
+      } else if (phase == Phase.LEAVING) {
+        wanted.remove(id);
+        if (!listed.contains(id) && !inGroup.contains(id)) {
+          // The node has never joined, so no change of the list ends this phase.
+          await(registry.advance(id, Phase.LEAVING, Phase.REMOVED));
+        }
       }
     }
-  }
-
-  private void move(
-      QuorumStore<String, byte[]> quorum, PlacementState state, PlacementChange change) {
-    CompletableFuture<PlacementState> begun =
-        quorum.change(state.epoch(), change, progress -> moved = Optional.of(progress));
-    moving = Optional.of(begun);
-    roundsToWait = ROUNDS_AFTER_FAILURE;
-    begun.exceptionally(
-        failure -> {
-          log.warn(
-              "keys were not moved change={} reason={}",
-              change,
-              Answers.cause(failure).getMessage());
-          return null;
-        });
+    // Earlier releases change the members without the list, so several may differ at once.
+    if (!wanted.equals(listed)) {
+      return nodes.set(wanted, PATIENCE);
+    }
+    return CompletableFuture.allOf(
+        newcomers.stream().map(id -> nodes.add(id, PATIENCE)).toArray(CompletableFuture<?>[]::new));
   }
 
   private void tellProgress(SortedMap<NodeId, ClusterEntry> entries)
@@ -270,8 +180,7 @@ final class Steward implements AutoCloseable {
     if (joining.isEmpty()) {
       return;
     }
-    boolean votes =
-        groups.stream().allMatch(group -> group.status().configuration().votes(self));
+    boolean votes = registry.node().status().configuration().votes(self);
     Optional<QuorumStore<String, byte[]>> quorum = world.quorum();
     Optional<PlacementState> placement =
         quorum.isPresent() ? Optional.of(await(quorum.get().placement())) : Optional.empty();

@@ -62,7 +62,6 @@ class NodeGrowthTest {
     assertThat(cluster.status(1).get("members").toString())
         .isEqualTo("[\"n1\",\"n2\",\"n3\",\"n4\"]");
     assertThat(cluster.status(4).get("join").getAsString()).isEqualTo("done");
-    assertThat(cluster.output(4)).contains("join learner, catching up");
 
     // An old one is killed, and its place is given up: nothing is lost.
     writers.stop();
@@ -114,6 +113,24 @@ class NodeGrowthTest {
     assertThat(cluster.send(1, "DELETE", "/cluster/n9", "").statusCode()).isEqualTo(404);
     assertThat(cluster.send(1, "PUT", "/cluster/n9", "nonsense").statusCode()).isEqualTo(400);
     assertThat(cluster.send(1, "POST", "/cluster", "").statusCode()).isEqualTo(405);
+  }
+
+  @Test
+  void a_registered_node_that_never_starts_blocks_no_other_and_can_be_removed() throws Exception {
+    cluster = new NodeCluster(directory, 3, 5);
+    cluster.startAll();
+    // The relay accepts connections, but no node is behind it.
+    String address = "127.0.0.1:" + cluster.between(1, 5).get(0).port();
+    cluster.awaitStatus(1, "PUT", "/cluster/n5", address, 204);
+
+    cluster.join(4, 1);
+    awaitThat(() -> printed(4, "join done"));
+    assertThat(phase(1, "n5")).isEqualTo("learner");
+
+    cluster.awaitStatus(1, "DELETE", "/cluster/n5", "", 204);
+    cluster.awaitStatus(1, "DELETE", "/cluster/n4", "", 204);
+    awaitThat(() -> phase(1, "n5").equals("removed") && printed(4, "join removed"));
+    awaitThat(() -> !voters(1).contains("n4"));
   }
 
   @Test
