@@ -251,6 +251,12 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     if (core == null) {
       return "this node is still reading its files";
     }
+    if (core.leader().isPresent() && !leads() && !isStranger()) {
+      return "the leader "
+          + core.leader().get()
+          + " does not answer in time; on a slow network, see RaftOptions.withElectionTimeout"
+          + trouble();
+    }
     String why =
         removal.isCertain()
             ? removal.reason()
