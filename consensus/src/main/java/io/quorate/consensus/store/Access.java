@@ -59,7 +59,7 @@ interface Access extends AutoCloseable {
   /** The values that this process keeps in the store. */
   KeptValues kept();
 
-  /** Declines a turn that was granted to the caller. */
+  /** Declines a turn that the caller has requested or was granted. */
   void decline(Turn turn);
 
   @Override

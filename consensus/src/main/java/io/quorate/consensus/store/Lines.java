@@ -133,10 +133,18 @@ final class Lines {
     serve(line, records, nowNanos);
   }
 
-  /** Records that the caller {@code id} will not write the keys of its turn. */
+  /** Records that the caller {@code id} no longer waits, or will not use its turn. */
   synchronized void decline(KeyFilter resource, long id, Records records, long nowNanos) {
     Line line = lines.first(resource);
-    if (line != null && line.grants.removeIf(grant -> grant.id == id)) {
+    if (line == null) {
+      return;
+    }
+    Waiting waiting = line.byId.get(id);
+    if (waiting != null) {
+      line.remove(waiting);
+      waiting.caller.answer(Turn.Answer.TAKEN);
+    }
+    if (line.grants.removeIf(grant -> grant.id == id) || waiting != null) {
       serve(line, records, nowNanos);
     }
   }

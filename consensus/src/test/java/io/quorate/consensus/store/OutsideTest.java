@@ -790,4 +790,20 @@ class OutsideTest {
     String reason = await(newcomer.get("k").handle((value, error) -> error.getMessage()));
     assertThat(reason).contains("according to [a] the voters are [a, b, c]");
   }
+
+  @Test
+  void a_request_for_many_permits_that_has_timed_out_delays_no_other() {
+    startMembers();
+    SharedSemaphore semaphore =
+        SharedSemaphore.of(
+            guest("g").service().view("permits/", Codec.LONG, Codec.STRING), 5, "owner", LIMIT);
+    await(semaphore.acquire(1, LIMIT));
+    CompletableFuture<Optional<Kept>> all = semaphore.acquire(5, Duration.ofSeconds(2));
+    simulation.run(Duration.ofSeconds(1));
+    CompletableFuture<Optional<Kept>> one = semaphore.acquire(1, LIMIT);
+
+    assertThat(await(all)).isEmpty();
+
+    assertThat(simulation.await(one, Duration.ofSeconds(1))).isPresent();
+  }
 }
