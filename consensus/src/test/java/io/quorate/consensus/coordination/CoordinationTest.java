@@ -180,6 +180,23 @@ class CoordinationTest {
   }
 
   @Test
+  void a_caller_of_many_permits_that_stops_waiting_delays_no_caller_behind_it() {
+    await(guest.ready());
+    await(guest.semaphore("gpus", 4).tryAcquire(2)).orElseThrow();
+    List<Coordination> callers = new ArrayList<>(List.of(guest));
+    members.forEach(member -> callers.add(member.service()));
+    for (Coordination caller : callers) {
+      CompletableFuture<Optional<Kept>> large =
+          caller.semaphore("gpus", 4).acquire(4, Duration.ofSeconds(2));
+      simulation.run(Duration.ofMillis(500));
+      CompletableFuture<Optional<Kept>> small = guest.semaphore("gpus", 4).acquire(1, LIMIT);
+
+      assertThat(await(large)).isEmpty();
+      simulation.await(small, Duration.ofSeconds(1)).orElseThrow().close();
+    }
+  }
+
+  @Test
   void a_changed_number_of_permits_counts_at_once_for_the_processes_that_know_it() {
     List<Kept> held = new ArrayList<>();
     for (int i = 0; i < 2; i++) {
