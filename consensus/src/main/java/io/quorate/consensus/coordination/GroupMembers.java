@@ -83,6 +83,9 @@ final class GroupMembers implements NodeList.Component {
     SortedSet<NodeId> all = new TreeSet<>(up);
     all.addAll(added);
     all.addAll(down);
+    if (all.isEmpty()) {
+      throw new RefusedException("none of the listed nodes answers; start them, or list others");
+    }
     if (2 * down.size() >= all.size()) {
       throw new RefusedException(
           "the voters "
