@@ -168,7 +168,12 @@ final class CoordinationCampaign implements AutoCloseable {
     }
     Process process = new Process(node, node.incarnation());
     CompletableFuture<?> done = work.act(process, node.service());
-    awaitEnd(i, process, done);
+    if (done.isCompletedExceptionally()) {
+      // A group that has stopped refuses at once, again and again.
+      simulation.at(Duration.ofMillis(10), () -> awaitEnd(i, process, done));
+    } else {
+      awaitEnd(i, process, done);
+    }
   }
 
   private void awaitEnd(int i, Process process, CompletableFuture<?> done) {

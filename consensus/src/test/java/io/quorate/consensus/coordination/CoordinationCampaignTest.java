@@ -5,10 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.consensus.coordination.CoordinationCampaign.Process;
 import io.quorate.consensus.coordination.CoordinationCampaign.Work;
 import io.quorate.consensus.election.DistributedLock;
+import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Kept;
 import io.quorate.consensus.store.SharedCounter;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -55,6 +58,39 @@ class CoordinationCampaignTest {
   void all_components_use_the_list_of_nodes_after_the_storm() {
     for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
       NodeListCampaign.run(seed);
+    }
+  }
+
+  @Test
+  void stores_of_one_group_see_only_their_own_keys() {
+    run(Storing::new, 50);
+  }
+
+  private static final class Storing implements Work {
+    private final RandomGenerator random;
+    private final Set<String> foreign = new HashSet<>();
+
+    Storing(Simulation simulation) {
+      this.random = simulation.random("stores");
+    }
+
+    @Override
+    public CompletableFuture<?> act(Process process, Coordination shared) {
+      String name = List.of("user", "users", "users.old").get(random.nextInt(3));
+      ConsistentStore<String, String> store = shared.store(name, Codec.STRING, Codec.STRING);
+      return store
+          .put("key" + random.nextInt(4), name)
+          .thenCompose(version -> store.scanAll(100, Read.LINEARIZABLE))
+          .thenAccept(
+              scan ->
+                  scan.items().stream()
+                      .filter(item -> !item.value().equals(name))
+                      .forEach(item -> foreign.add(item.key())));
+    }
+
+    @Override
+    public void check() {
+      assertThat(foreign).as("keys of other stores").isEmpty();
     }
   }
 

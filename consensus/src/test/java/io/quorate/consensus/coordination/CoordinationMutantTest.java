@@ -49,6 +49,14 @@ class CoordinationMutantTest {
             "parts held"),
         new Bug(
             mutant(
+                "a scan continues behind the end of its view",
+                "store.ViewAccess",
+                "range.to() == null ? endOf(prefix)",
+                "range.to() == null ? null"),
+            "stores_of_one_group_see_only_their_own_keys",
+            "keys of other stores"),
+        new Bug(
+            mutant(
                 "a counter is written without a condition",
                 "store.SharedCounter",
                 "new StoreCommand(List.of(unchanged),",
