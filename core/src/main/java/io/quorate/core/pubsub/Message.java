@@ -241,6 +241,14 @@ public final class Message {
     return payload.clone();
   }
 
+  /**
+   * Returns the payload without a copy, for clients that only accept arrays. As with {@link #wrap},
+   * the array must not be changed.
+   */
+  public byte[] unwrap() {
+    return payload;
+  }
+
   /** The payload as UTF-8 text. */
   public String text() {
     return new String(payload, StandardCharsets.UTF_8);
