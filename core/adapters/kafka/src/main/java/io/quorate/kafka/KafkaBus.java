@@ -60,6 +60,14 @@ import org.slf4j.LoggerFactory;
 public final class KafkaBus implements MessageBus {
   private static final Logger log = LoggerFactory.getLogger(KafkaBus.class);
 
+  /** The phases of a bus, in their order. */
+  private enum Phase {
+    OPEN,
+    /** Subscribers finish their last calls, and may still publish. */
+    ENDING_SUBSCRIPTIONS,
+    CLOSED
+  }
+
   private final Environment environment;
   private final KafkaClients clients;
   private final KafkaBusOptions options;
@@ -80,7 +88,7 @@ public final class KafkaBus implements MessageBus {
   /** Begins the names of this bus's executors; no other open bus of the environment has it. */
   private final String name;
 
-  private volatile boolean closed;
+  private volatile Phase phase = Phase.OPEN;
 
   /** After this time a closing bus passes no more messages to the producer. */
   private volatile long closeByNanos;
@@ -174,9 +182,13 @@ public final class KafkaBus implements MessageBus {
     return requests;
   }
 
+  boolean acceptsMessages() {
+    return phase != Phase.CLOSED;
+  }
+
   /** Returns whether the bus has been closing for longer than its time-out. */
   boolean isOverdue() {
-    return closed && nowNanos() - closeByNanos >= 0;
+    return phase != Phase.OPEN && nowNanos() - closeByNanos >= 0;
   }
 
   long nowNanos() {
@@ -209,7 +221,7 @@ public final class KafkaBus implements MessageBus {
   /** Runs {@code task}, which waits for Kafka. */
   <T> CompletableFuture<T> onAdmin(Callable<T> task) {
     CompletableFuture<T> future = new CompletableFuture<>();
-    if (closed) {
+    if (phase != Phase.OPEN) {
       future.completeExceptionally(new RefusedException("bus is closed"));
       return future;
     }
@@ -274,7 +286,7 @@ public final class KafkaBus implements MessageBus {
   /** Subscribes; the future completes on a thread of the bus. */
   CompletableFuture<Subscription> open(
       String pattern, SubscribeOptions wish, Subscriber subscriber) {
-    if (closed) {
+    if (phase != Phase.OPEN) {
       return CompletableFuture.failedFuture(new RefusedException("bus is closed"));
     }
     int number = threads.take();
@@ -283,7 +295,7 @@ public final class KafkaBus implements MessageBus {
             this, TopicPattern.of(pattern), wish, subscriber, executor("subscriber-" + number));
     readers.add(reader);
     reader.over.thenRun(() -> forget(reader, number));
-    if (closed) {
+    if (phase != Phase.OPEN) {
       reader.end("bus was closed", Duration.ZERO);
     }
     try {
@@ -336,7 +348,7 @@ public final class KafkaBus implements MessageBus {
     if (deadline.isNegative() || deadline.isZero()) {
       throw new IllegalArgumentException("deadline must be positive, was " + deadline);
     }
-    if (closed) {
+    if (phase != Phase.OPEN) {
       return CompletableFuture.failedFuture(new RefusedException("bus is closed"));
     }
     return requests.ask(topic, message, deadline);
@@ -347,15 +359,18 @@ public final class KafkaBus implements MessageBus {
       return ending;
     }
     closeByNanos = nowNanos() + options.timeout().toNanos();
-    closed = true;
+    phase = Phase.ENDING_SUBSCRIPTIONS;
     requests.close();
     List<Reader> all = List.copyOf(readers);
     all.forEach(reader -> reader.end("bus was closed", options.timeout()));
     ending =
         CompletableFuture.allOf(
                 all.stream().map(reader -> reader.over).toArray(CompletableFuture[]::new))
-            // Subscribers may publish until their last call returns.
-            .thenCompose(over -> outbox.close())
+            .thenCompose(
+                over -> {
+                  phase = Phase.CLOSED;
+                  return outbox.whenEmpty();
+                })
             .thenRunAsync(topics::close, admin)
             .whenComplete((over, failure) -> names.release(name));
     return ending;

@@ -37,7 +37,6 @@ final class Outbox {
   private final Numbers numbers = new Numbers();
   private final AtomicInteger pending = new AtomicInteger();
   private final CompletableFuture<Void> emptied = new CompletableFuture<>();
-  private volatile boolean closed;
 
   Outbox(KafkaBus bus, int maxPending) {
     this.bus = bus;
@@ -75,7 +74,7 @@ final class Outbox {
     if (lane == null) {
       TopicPattern.requireTopic(topic);
     }
-    if (closed) {
+    if (!bus.acceptsMessages()) {
       return CompletableFuture.failedFuture(new RefusedException("bus is closed"));
     }
     if (lane == null) {
@@ -110,14 +109,13 @@ final class Outbox {
   /** The producer has taken or refused {@code count} messages of {@code lane}. */
   void sent(Lane lane, int count) {
     lane.pending.addAndGet(-count);
-    if (pending.addAndGet(-count) == 0 && closed) {
+    if (pending.addAndGet(-count) == 0 && !bus.acceptsMessages()) {
       emptied.complete(null);
     }
   }
 
-  /** Refuses further messages; completes when the producer has taken or refused all others. */
-  CompletableFuture<Void> close() {
-    closed = true;
+  /** For a closed bus: completes when the producer has taken or refused all messages. */
+  CompletableFuture<Void> whenEmpty() {
     if (pending.get() == 0) {
       emptied.complete(null);
     }
