@@ -24,6 +24,12 @@ import org.slf4j.LoggerFactory;
 public record KafkaClients(Admin admin, Producer<byte[], byte[]> producer, Consumers consumers) {
   private static final Logger log = LoggerFactory.getLogger(KafkaClients.class);
 
+  /**
+   * Members learn of a rebalance from their next heartbeat, and a member that closes meanwhile has
+   * to wait for them. Kafka's default is 3 s.
+   */
+  private static final String HEARTBEAT_MILLIS = "500";
+
   public KafkaClients {
     Objects.requireNonNull(admin, "admin");
     Objects.requireNonNull(producer, "producer");
@@ -36,10 +42,11 @@ public record KafkaClients(Admin admin, Producer<byte[], byte[]> producer, Consu
     cooperative.put(
         "partition.assignment.strategy",
         "org.apache.kafka.clients.consumer.CooperativeStickyAssignor");
+    cooperative.put("heartbeat.interval.ms", HEARTBEAT_MILLIS);
     try {
       return consumers.open(cooperative);
     } catch (ConfigException e) {
-      // With group.protocol=consumer the broker assigns partitions, in the same manner.
+      // With group.protocol=consumer the broker assigns partitions and sets the heartbeat.
       log.debug("consumer does not take an assignor", e);
       return consumers.open(settings);
     }
