@@ -15,6 +15,7 @@ import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.InterruptException;
+import org.apache.kafka.common.errors.RebalanceInProgressException;
 import org.apache.kafka.common.errors.RetriableException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -26,17 +27,23 @@ import org.slf4j.LoggerFactory;
 final class Commits {
   private static final Logger log = LoggerFactory.getLogger(Commits.class);
 
+  /** An acknowledgement of a message of {@code part}. */
+  private record Ack(Shelf.Part part, CompletableFuture<Void> future) {}
+
   private final KafkaBus bus;
   private final Shelf shelf;
 
   /** Futures that wait for the next commit; guarded by this. */
-  private final List<CompletableFuture<Void>> waiting = new ArrayList<>();
+  private final List<Ack> waiting = new ArrayList<>();
 
   /** Guarded by this. */
   private boolean ended;
 
   /** Futures that wait for the commit in progress; null if there is none. */
-  private List<CompletableFuture<Void>> underWay;
+  private List<Ack> underWay;
+
+  /** The positions of the commit in progress. */
+  private Map<TopicPartition, Long> placesUnderWay = Map.of();
 
   Commits(KafkaBus bus, Shelf shelf) {
     this.bus = bus;
@@ -44,11 +51,11 @@ final class Commits {
   }
 
   /** Any thread: completes when all messages settled before this call are committed. */
-  CompletableFuture<Void> whenStored() {
+  CompletableFuture<Void> whenStored(Shelf.Part part) {
     synchronized (this) {
       if (!ended) {
         CompletableFuture<Void> future = new CompletableFuture<>();
-        waiting.add(future);
+        waiting.add(new Ack(part, future));
         return future;
       }
     }
@@ -64,13 +71,14 @@ final class Commits {
     if (underWay != null) {
       return;
     }
-    List<CompletableFuture<Void>> told = takeWaiting();
+    List<Ack> told = takeWaiting();
     Map<TopicPartition, Long> moved = shelf.moved();
     if (moved.isEmpty()) {
       complete(told, null);
       return;
     }
     underWay = told;
+    placesUnderWay = moved;
     try {
       consumer.commitAsync(offsets(moved), (done, failure) -> stored(told, moved, failure));
     } catch (RuntimeException e) {
@@ -79,19 +87,21 @@ final class Commits {
     }
   }
 
-  private void stored(
-      List<CompletableFuture<Void>> told, Map<TopicPartition, Long> moved, Exception failure) {
+  private void stored(List<Ack> told, Map<TopicPartition, Long> moved, Exception failure) {
     underWay = null;
+    placesUnderWay = Map.of();
     if (failure != null) {
       shelf.notCommitted(moved);
     }
-    if (failure instanceof RetriableException) {
-      synchronized (this) {
-        waiting.addAll(told);
-      }
+    if (failure instanceof RetriableException || failure instanceof RebalanceInProgressException) {
+      retry(told);
     } else {
       complete(told, failure == null ? null : reason(failure));
     }
+  }
+
+  private synchronized void retry(List<Ack> acks) {
+    waiting.addAll(acks);
   }
 
   private static OperationException reason(Exception failure) {
@@ -100,9 +110,15 @@ final class Commits {
         : new IndeterminateException("Kafka has not committed the group's position", failure);
   }
 
-  /** Stores the group's position before it returns, if Kafka answers within {@code timeout}. */
-  void now(Consumer<?, ?> consumer, Duration timeout) {
-    List<CompletableFuture<Void>> told = takeWaiting();
+  /**
+   * Stores the group's position before it returns, if Kafka answers within {@code timeout}.
+   *
+   * @return false if the group is rebalancing: further polls finish that, and allow the commit
+   */
+  boolean now(Consumer<?, ?> consumer, Duration timeout) {
+    List<Ack> told = takeWaiting();
+    // The commit in progress may still fail.
+    shelf.notCommitted(placesUnderWay);
     Map<TopicPartition, Long> moved = shelf.moved();
     OperationException problem = hasEnded();
     try {
@@ -112,6 +128,11 @@ final class Commits {
       problem = null;
     } catch (InterruptException e) {
       throw e;
+    } catch (RebalanceInProgressException e) {
+      shelf.notCommitted(moved);
+      retry(told);
+      told = List.of();
+      return false;
     } catch (KafkaException e) {
       log.debug("group position not committed, messages may be redelivered", e);
       shelf.notCommitted(moved);
@@ -119,6 +140,7 @@ final class Commits {
     } finally {
       complete(told, problem);
     }
+    return true;
   }
 
   /** Stops all commits. */
@@ -132,14 +154,27 @@ final class Commits {
     }
   }
 
-  private synchronized List<CompletableFuture<Void>> takeWaiting() {
-    List<CompletableFuture<Void>> taken = List.copyOf(waiting);
-    waiting.clear();
+  /** Takes the acknowledgements for the next commit, and fails those of revoked partitions. */
+  private List<Ack> takeWaiting() {
+    List<Ack> all;
+    synchronized (this) {
+      all = List.copyOf(waiting);
+      waiting.clear();
+    }
+    List<Ack> taken = new ArrayList<>();
+    for (Ack ack : all) {
+      if (shelf.isRevoked(ack.part())) {
+        String reason = "partition " + ack.part().where + " was revoked before the commit";
+        bus.complete(ack.future(), null, new FencedException(reason));
+      } else {
+        taken.add(ack);
+      }
+    }
     return taken;
   }
 
-  private void complete(List<CompletableFuture<Void>> told, OperationException failure) {
-    told.forEach(each -> bus.complete(each, null, failure));
+  private void complete(List<Ack> told, OperationException failure) {
+    told.forEach(each -> bus.complete(each.future(), null, failure));
   }
 
   private static Map<TopicPartition, OffsetAndMetadata> offsets(Map<TopicPartition, Long> places) {

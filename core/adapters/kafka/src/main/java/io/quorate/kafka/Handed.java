@@ -50,7 +50,9 @@ final class Handed implements Delivery {
 
   @Override
   public CompletableFuture<Void> ack() {
-    return settle() && reader.shelf().settle(turn) ? reader.whenCommitted() : fenced();
+    return settle() && reader.shelf().settle(turn)
+        ? reader.whenCommitted(turn.item().part)
+        : fenced();
   }
 
   @Override

@@ -130,7 +130,7 @@ final class Reader implements Subscription {
       while (!isOver()) {
         stepOrWait();
       }
-      commitNow();
+      commitLast();
     } catch (InterruptException e) {
       end("bus was closed", Duration.ZERO);
     } catch (RefusedException e) {
@@ -420,16 +420,23 @@ final class Reader implements Subscription {
     }
   }
 
-  private void commitNow() {
-    if (options.group().isPresent()) {
-      commits.now(consumer, LAST_COMMIT);
+  /** Returns false if a rebalance prevents the commit. */
+  private boolean commitNow() {
+    return options.group().isEmpty() || commits.now(consumer, LAST_COMMIT);
+  }
+
+  /** Finishes a rebalance if necessary: other members would otherwise repeat settled messages. */
+  private void commitLast() {
+    long byNanos = nowNanos() + LAST_COMMIT.toNanos();
+    while (!commitNow() && nowNanos() - byNanos < 0) {
+      stepOrWait();
     }
   }
 
   /** Any thread: completes when all messages settled before this call are committed. */
-  CompletableFuture<Void> whenCommitted() {
+  CompletableFuture<Void> whenCommitted(Shelf.Part part) {
     return options.group().isPresent()
-        ? commits.whenStored()
+        ? commits.whenStored(part)
         : CompletableFuture.completedFuture(null);
   }
 

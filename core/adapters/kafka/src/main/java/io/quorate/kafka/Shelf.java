@@ -161,6 +161,10 @@ final class Shelf {
     }
   }
 
+  synchronized boolean isRevoked(Part part) {
+    return part.gone;
+  }
+
   /** Changes the state of {@code item}, and counts or gives up its content. */
   private void move(Item item, State to) {
     if (item.record != null) {

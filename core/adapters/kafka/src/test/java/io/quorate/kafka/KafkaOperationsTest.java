@@ -45,10 +45,15 @@ import org.apache.kafka.clients.admin.NewPartitions;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.consumer.Consumer;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.clients.consumer.OffsetCommitCallback;
 import org.apache.kafka.clients.producer.Producer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.RebalanceInProgressException;
 import org.apache.kafka.common.errors.TopicAuthorizationException;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -682,5 +687,74 @@ class KafkaOperationsTest {
     get(bus.publish("model", Message.of("3")));
 
     assertThat(takeText()).isEqualTo("2");
+  }
+
+  /** Creates a bus whose consumers answer the next {@code refusals} commits as in a rebalance. */
+  private KafkaBus rebalancingBus(AtomicInteger refusals) {
+    KafkaClients.Consumers consumers =
+        settings -> {
+          Map<String, Object> all = new HashMap<>(settings);
+          all.put("bootstrap.servers", "127.0.0.1:" + server.process.port());
+          return new KafkaConsumer<>(
+              all, new ByteArrayDeserializer(), new ByteArrayDeserializer()) {
+            @Override
+            public void commitAsync(
+                Map<TopicPartition, OffsetAndMetadata> offsets, OffsetCommitCallback callback) {
+              if (refusals.getAndDecrement() > 0) {
+                callback.onComplete(offsets, new RebalanceInProgressException());
+              } else {
+                super.commitAsync(offsets, callback);
+              }
+            }
+
+            @Override
+            public void commitSync(
+                Map<TopicPartition, OffsetAndMetadata> offsets, Duration timeout) {
+              if (refusals.get() > 0) {
+                refusals.set(0);
+                throw new RebalanceInProgressException();
+              }
+              super.commitSync(offsets, timeout);
+            }
+          };
+        };
+    return bus(new KafkaClients(server.admin(), server.producer(Map.of()), consumers));
+  }
+
+  @Test
+  void an_acknowledgement_during_a_rebalance_is_committed_afterwards() throws Exception {
+    AtomicInteger refusals = new AtomicInteger();
+    KafkaBus bus = rebalancingBus(refusals);
+    get(bus.create("jobs", KafkaBus.topicOptions().withPartitions(1)));
+    get(bus.subscribe("jobs", SubscribeOptions.group("g").acknowledgedByHand(), got::add));
+    get(bus.publish("jobs", Message.of("job")));
+    Delivery job = got.take();
+
+    refusals.set(5);
+    get(job.ack());
+
+    assertThat(committed("jobs")).isEqualTo(1);
+  }
+
+  @Test
+  void a_member_that_ends_during_a_rebalance_commits_its_work() throws Exception {
+    KafkaBus bus = rebalancingBus(new AtomicInteger(Integer.MAX_VALUE));
+    get(bus.create("jobs", KafkaBus.topicOptions().withPartitions(1)));
+    Subscription member = get(bus.subscribe("jobs", SubscribeOptions.group("g"), got::add));
+    get(bus.publish("jobs", Message.of("job")));
+    got.take();
+
+    get(member.unsubscribe());
+
+    assertThat(committed("jobs")).isEqualTo(1);
+  }
+
+  private long committed(String topic) throws Exception {
+    return admin
+        .listConsumerGroupOffsets(prefix + ".g")
+        .partitionsToOffsetAndMetadata()
+        .get()
+        .get(new TopicPartition(prefix + "." + topic, 0))
+        .offset();
   }
 }
