@@ -53,7 +53,10 @@ final class DeadLetters {
             Text.excerpt(reason, MAX_REASON));
     // Kafka alone decides if a dead letter fits: the limits of the bus are for publishers.
     bus.outbox()
-        .send(letters.get(), (name, options) -> Records.deadLetter(name, turn.record(), why))
+        .send(
+            letters.get(),
+            item.bytes,
+            (name, options) -> Records.deadLetter(name, turn.record(), why))
         .whenComplete((receipt, failure) -> stored(item, letters.get(), failure));
   }
 

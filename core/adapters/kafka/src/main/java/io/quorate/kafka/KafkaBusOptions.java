@@ -15,7 +15,8 @@ import java.util.Objects;
  *     or empty: then the bus sees all topics whose names it understands
  * @param timeout for Kafka to answer, where that is not the producer's affair; at least 1 ms
  * @param maxPending messages that wait for the producer to take them, half of them for one topic;
- *     more are refused. At least 1
+ *     more are refused. Large messages count several times, so that all take at most a quarter of
+ *     the heap. At least 1
  */
 public record KafkaBusOptions(String name, String prefix, Duration timeout, int maxPending) {
   private static final int MAX_NAME = 24;

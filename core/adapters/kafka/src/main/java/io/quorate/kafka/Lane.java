@@ -35,7 +35,7 @@ final class Lane {
   private static final int BATCH = 64;
 
   private record Waiting(
-      Outbox.Outgoing outgoing, CompletableFuture<Receipt> future, long addedNanos) {}
+      Outbox.Outgoing outgoing, int weight, CompletableFuture<Receipt> future, long addedNanos) {}
 
   final String topic;
   final int number;
@@ -71,8 +71,8 @@ final class Lane {
     this.filled = new Wakeup(bus.executor("publish-" + number), this::drain);
   }
 
-  void add(Outbox.Outgoing outgoing, CompletableFuture<Receipt> future) {
-    queue.add(new Waiting(outgoing, future, bus.nowNanos()));
+  void add(Outbox.Outgoing outgoing, int weight, CompletableFuture<Receipt> future) {
+    queue.add(new Waiting(outgoing, weight, future, bus.nowNanos()));
     if (!filled.wake()) {
       // The environment is closed: the futures complete here.
       drain();
@@ -83,7 +83,8 @@ final class Lane {
     int count = 0;
     for (Waiting next = queue.poll(); next != null; next = queue.poll()) {
       pass(next);
-      if (++count == BATCH) {
+      count += next.weight();
+      if (count >= BATCH) {
         outbox.sent(this, count);
         count = 0;
       }

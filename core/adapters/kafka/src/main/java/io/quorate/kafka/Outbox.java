@@ -22,6 +22,11 @@ final class Outbox {
   /** A publisher slows down this much for each message while its topic's lane fills up. */
   private static final long PACE_NANOS = TimeUnit.MICROSECONDS.toNanos(50);
 
+  private static final long LONGEST_PACE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+
+  /** Waiting messages take at most this fraction of the heap. */
+  private static final int HEAP_DIVISOR = 4;
+
   /** Builds the record to send, or throws a {@link RefusedException}. */
   @FunctionalInterface
   interface Outgoing {
@@ -33,6 +38,10 @@ final class Outbox {
 
   private final KafkaBus bus;
   private final int maxPending;
+
+  /** A message counts once more against {@link #maxPending} for each so many bytes. */
+  private final long bytesPerMessage;
+
   private final Map<String, Lane> lanes = new ConcurrentHashMap<>();
   private final Numbers numbers = new Numbers();
   private final AtomicInteger pending = new AtomicInteger();
@@ -41,13 +50,15 @@ final class Outbox {
   Outbox(KafkaBus bus, int maxPending) {
     this.bus = bus;
     this.maxPending = maxPending;
+    this.bytesPerMessage = 1 + Runtime.getRuntime().maxMemory() / HEAP_DIVISOR / maxPending;
   }
 
   /**
    * @param own headers that are hidden from subscribers
    */
   CompletableFuture<Receipt> publish(String topic, Message message, Map<String, String> own) {
-    return send(topic, (name, options) -> record(topic, name, options, message, own));
+    return send(
+        topic, message.sizeBytes(), (name, options) -> record(topic, name, options, message, own));
   }
 
   private static ProducerRecord<byte[], byte[]> record(
@@ -69,7 +80,7 @@ final class Outbox {
     return Records.of(name, message, compacted, own);
   }
 
-  CompletableFuture<Receipt> send(String topic, Outgoing outgoing) {
+  CompletableFuture<Receipt> send(String topic, int bytes, Outgoing outgoing) {
     Lane lane = topic == null ? null : lanes.get(topic);
     if (lane == null) {
       TopicPattern.requireTopic(topic);
@@ -82,12 +93,13 @@ final class Outbox {
     }
     // One topic that waits leaves room for the others.
     int most = maxPending - maxPending / 2;
-    int waiting = lane.pending.incrementAndGet();
-    if (waiting > most || pending.incrementAndGet() > maxPending) {
+    int weight = (int) Math.min(most, 1 + bytes / bytesPerMessage);
+    int waiting = lane.pending.addAndGet(weight);
+    if (waiting > most || pending.addAndGet(weight) > maxPending) {
       if (waiting <= most) {
-        sent(lane, 1);
+        sent(lane, weight);
       } else {
-        lane.pending.decrementAndGet();
+        lane.pending.addAndGet(-weight);
       }
       return CompletableFuture.failedFuture(
           new RefusedException(
@@ -96,17 +108,20 @@ final class Outbox {
                   + " for topic "
                   + topic
                   + ", maxPending is "
-                  + maxPending));
+                  + maxPending
+                  + ", and a message counts once more for each "
+                  + bytesPerMessage
+                  + " bytes"));
     }
     CompletableFuture<Receipt> future = new CompletableFuture<>();
-    lane.add(outgoing, future);
+    lane.add(outgoing, weight, future);
     if (waiting > most / 2 && bus.mayPause()) {
-      LockSupport.parkNanos(PACE_NANOS);
+      LockSupport.parkNanos(Math.min(PACE_NANOS * weight, LONGEST_PACE_NANOS));
     }
     return future;
   }
 
-  /** The producer has taken or refused {@code count} messages of {@code lane}. */
+  /** The producer has taken or refused messages of {@code lane} with a weight of {@code count}. */
   void sent(Lane lane, int count) {
     lane.pending.addAndGet(-count);
     if (pending.addAndGet(-count) == 0 && !bus.acceptsMessages()) {

@@ -757,4 +757,24 @@ class KafkaOperationsTest {
         .get(new TopicPartition(prefix + "." + topic, 0))
         .offset();
   }
+
+  @Test
+  void large_messages_are_refused_during_an_outage_before_they_fill_the_heap() throws Exception {
+    KafkaBus bus = bus(server.clients(Map.of()));
+    get(bus.create("images", KafkaBus.topicOptions()));
+    Message image = Message.wrap(new byte[512 << 10]);
+    long accepted = 0;
+
+    server.process.pause();
+    try {
+      while (!bus.publish("images", image).isCompletedExceptionally()) {
+        accepted += image.sizeBytes();
+        assertThat(accepted).isLessThan(Runtime.getRuntime().maxMemory() / 4);
+      }
+      // Spares the broker the accepted messages.
+      bus.clients().producer().close(Duration.ZERO);
+    } finally {
+      server.process.resume();
+    }
+  }
 }
