@@ -80,6 +80,8 @@ final class OptionsLog {
       settings.put("auto.offset.reset", "earliest");
       settings.put("enable.auto.commit", "false");
       settings.put("allow.auto.create.topics", "false");
+      // A fetch that waits for more records delays this read, and the next one.
+      settings.put("fetch.max.wait.ms", "20");
       reader = clients.consumers().open(settings);
       reader.assign(List.of(where));
       reader.seekToBeginning(List.of(where));
