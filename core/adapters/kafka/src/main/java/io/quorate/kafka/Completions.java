@@ -45,10 +45,15 @@ final class Completions {
     }
     queue.add(() -> completeHere(future, value, failure));
     if (!scheduled.get() && scheduled.compareAndSet(false, true)) {
-      if (pauseNanos == 0 || !offer(pausing, this::handOverLater)) {
+      if (!offerAfterPause()) {
         handOver();
       }
     }
+  }
+
+  /** Schedules the queue's task after a pause; returns false if the producer has no backlog. */
+  private boolean offerAfterPause() {
+    return pauseNanos > 0 && offer(pausing, this::handOverLater);
   }
 
   /** Records the time that the producer needed for a message. */
@@ -81,6 +86,7 @@ final class Completions {
     if (next != null
         && !queue.isEmpty()
         && scheduled.compareAndSet(false, true)
+        && !offerAfterPause()
         && !offer(callbacks, this::completeAll)) {
       scheduled.set(false);
     }

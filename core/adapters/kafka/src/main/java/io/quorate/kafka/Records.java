@@ -30,7 +30,9 @@ final class Records {
   static ProducerRecord<byte[], byte[]> of(
       String topic, Message message, boolean compacted, Map<String, String> own) {
     byte[] key = message.key().map(Records::bytes).orElse(null);
-    byte[] value = compacted && message.payload().remaining() == 0 ? null : message.bytes();
+    // The producer copies the payload into its batch.
+    byte[] payload = message.unwrap();
+    byte[] value = compacted && payload.length == 0 ? null : payload;
     ProducerRecord<byte[], byte[]> record = new ProducerRecord<>(topic, key, value);
     message.headers().forEach((name, text) -> record.headers().add(name, bytes(text)));
     own.forEach((name, text) -> record.headers().add(name, bytes(text)));

@@ -49,6 +49,9 @@ class CompletionsTest {
     assertThat(completed).isEmpty();
     callbacks.remove().run();
     assertThat(completed).containsExactly(0, 1, 2);
+    // The task that would take over from a blocked action waits for the next pause.
+    assertThat(callbacks).isEmpty();
+    assertThat(pausing).hasSize(1);
   }
 
   @Test
