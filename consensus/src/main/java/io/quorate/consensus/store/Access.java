@@ -59,7 +59,7 @@ interface Access extends AutoCloseable {
   /** The values that this process keeps in the store. */
   KeptValues kept();
 
-  /** Declines a turn that the caller has requested or was granted. */
+  /** Declines a turn that was granted to the caller. */
   void decline(Turn turn);
 
   @Override

@@ -37,8 +37,8 @@ final class Lines {
   /** Lines whose resources have changed since {@link #settle}. */
   private final Set<Line> changed = new LinkedHashSet<>();
 
-  /** Lines in which a caller has got its turn and has not written its keys yet. */
-  private final Set<Line> granting = new LinkedHashSet<>();
+  /** Lines that wait for a caller which may be gone: it has its turn, or needs several keys. */
+  private final Set<Line> polled = new LinkedHashSet<>();
 
   private long numbers;
 
@@ -133,18 +133,10 @@ final class Lines {
     serve(line, records, nowNanos);
   }
 
-  /** Records that the caller {@code id} no longer waits, or will not use its turn. */
+  /** Records that the caller {@code id} will not write the keys of its turn. */
   synchronized void decline(KeyFilter resource, long id, Records records, long nowNanos) {
     Line line = lines.first(resource);
-    if (line == null) {
-      return;
-    }
-    Waiting waiting = line.byId.get(id);
-    if (waiting != null) {
-      line.remove(waiting);
-      waiting.caller.answer(Turn.Answer.TAKEN);
-    }
-    if (line.grants.removeIf(grant -> grant.id == id) || waiting != null) {
+    if (line != null && line.grants.removeIf(grant -> grant.id == id)) {
       serve(line, records, nowNanos);
     }
   }
@@ -171,9 +163,9 @@ final class Lines {
     }
   }
 
-  /** Skips callers that have not written the keys of their turn in time. */
+  /** Skips callers that are gone, or have not written the keys of their turn in time. */
   synchronized void tick(Records records, long nowNanos) {
-    List.copyOf(granting).forEach(line -> serve(line, records, nowNanos));
+    List.copyOf(polled).forEach(line -> serve(line, records, nowNanos));
   }
 
   /** Removes all lines, since another node leads. */
@@ -183,7 +175,7 @@ final class Lines {
     lines.clear();
     empty = true;
     changed.clear();
-    granting.clear();
+    polled.clear();
     all.forEach(waiting -> waiting.caller.answer(Turn.Answer.AGAIN));
   }
 
@@ -215,10 +207,12 @@ final class Lines {
     if (line.impatient > 0 && line.grants.isEmpty()) {
       answerImpatient(line);
     }
-    if (line.grants.isEmpty()) {
-      granting.remove(line);
+    // A caller that needs several keys may hold up others while some are free.
+    boolean mayHoldUp = !line.waiting.isEmpty() && line.waiting.first().turn.size() > 1;
+    if (line.grants.isEmpty() && !mayHoldUp) {
+      polled.remove(line);
     } else {
-      granting.add(line);
+      polled.add(line);
     }
     if (line.waiting.isEmpty() && line.grants.isEmpty()) {
       lines.remove(line.resource, line);

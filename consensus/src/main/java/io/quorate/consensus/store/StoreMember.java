@@ -190,6 +190,9 @@ final class StoreMember {
     CompletableFuture<byte[]> answer =
         service.endpoint().request(leader, turn.request(StoreService.PASSED_ON, id), Turn.TIMEOUT);
     passedOn.put(answer, leader);
+    if (turn.size() > 1) {
+      cancelWhenGone(answer, caller);
+    }
     answer.whenComplete(
         (bytes, error) -> {
           passedOn.remove(answer);
@@ -200,6 +203,15 @@ final class StoreMember {
             caller.answer(told);
           }
         });
+  }
+
+  /** Withdraws a forwarded request of a caller that is gone, since it may hold up others. */
+  private void cancelWhenGone(CompletableFuture<byte[]> answer, Lines.Caller caller) {
+    if (caller.isGone()) {
+      answer.cancel(false);
+    } else if (!answer.isDone()) {
+      later(TICK_NANOS, () -> cancelWhenGone(answer, caller));
+    }
   }
 
   /** The identity of the log, as far as this node knows. */

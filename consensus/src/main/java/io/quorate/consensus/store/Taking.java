@@ -294,10 +294,6 @@ final class Taking<T extends Registration> implements Access.PageReader {
     }
     if (asking != null) {
       asking.cancel(false);
-      if (turn.size() > 1) {
-        // Callers that need fewer keys may be waiting for this one only.
-        access.decline(turn);
-      }
     }
   }
 

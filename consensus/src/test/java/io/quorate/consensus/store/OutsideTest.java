@@ -806,4 +806,25 @@ class OutsideTest {
 
     assertThat(simulation.await(one, Duration.ofSeconds(1))).isPresent();
   }
+
+  @Test
+  void a_request_for_many_permits_whose_process_has_ended_delays_no_other() {
+    startMembers();
+    SharedSemaphore semaphore = fivePermits(members.get(0).service());
+    await(semaphore.acquire(1, LIMIT));
+    for (int i = 0; i < 4; i++) {
+      SimNode<ConsistentStore<String, String>> guest = guest("g" + i);
+      fivePermits(guest.service()).acquire(5, LIMIT);
+      simulation.run(Duration.ofSeconds(1));
+      CompletableFuture<Optional<Kept>> one = semaphore.acquire(1, LIMIT);
+
+      guest.stop();
+
+      simulation.await(one, Duration.ofSeconds(1)).orElseThrow().close();
+    }
+  }
+
+  private static SharedSemaphore fivePermits(ConsistentStore<String, String> store) {
+    return SharedSemaphore.of(store.view("permits/", Codec.LONG, Codec.STRING), 5, "owner", LIMIT);
+  }
 }
