@@ -1,6 +1,7 @@
 package io.quorate.consensus.store;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftOptions;
@@ -75,6 +76,20 @@ class UnequalMembersTest {
             await(follower.service().get("k", Read.stale(Duration.ofSeconds(1))))
                 .map(Versioned::value))
         .contains("new");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 600})
+  void a_member_that_is_cut_off_answers_stale_reads_up_to_their_bound(int idleSeconds) {
+    Read stale = Read.stale(Duration.ofMinutes(1));
+    simulation.run(Duration.ofSeconds(idleSeconds));
+    simulation.network().isolate(follower.id());
+
+    simulation.run(Duration.ofSeconds(50));
+    assertThat(await(follower.service().get("k", stale))).isPresent();
+    simulation.run(Duration.ofSeconds(11));
+    assertThatThrownBy(() -> await(follower.service().get("k", stale)))
+        .hasStackTraceContaining("no leader heard within PT1M");
   }
 
   private SimNode<ConsistentStore<String, String>> start(NodeId id) {

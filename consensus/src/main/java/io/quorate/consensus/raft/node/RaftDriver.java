@@ -73,6 +73,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   private final Rest rest;
   private final TimeEntries timeEntries = new TimeEntries();
   private RaftCore core;
+  private boolean hasHeard;
   private long lastHeardNanos;
 
   /** The commit index of the leader at {@link #lastHeardNanos}. */
@@ -348,13 +349,15 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
 
   @Override
   public boolean heardWithin(Duration bound) {
-    if (core == null || core.leader().isEmpty()) {
-      return false;
-    }
-    NodeId leader = core.leader().get();
-    return core.role() == Role.LEADER
-        || nowNanos() - lastHeardNanos <= bound.toNanos()
-        || core.resting() && host.pulse().heardWithin(leader, bound.toNanos());
+    return core != null
+        && (core.role() == Role.LEADER
+            || hasHeard && nowNanos() - lastHeardNanos <= bound.toNanos()
+            || restsWithLeaderHeardWithin(bound.toNanos()));
+  }
+
+  private boolean restsWithLeaderHeardWithin(long nanos) {
+    return core.resting()
+        && core.leader().filter(leader -> host.pulse().heardWithin(leader, nanos)).isPresent();
   }
 
   void received(NodeId from, ByteReader in) {
@@ -376,6 +379,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     }
     step(new Input.Receive(new Member(from, birth), message, nowNanos()));
     if (message instanceof Message.Append append && from.equals(core.leader().orElse(null))) {
+      hasHeard = true;
       lastHeardNanos = nowNanos;
       heardCommitIndex = append.commitIndex();
     } else if (message instanceof Message.AppendReply && core.mayRest()) {
@@ -559,6 +563,13 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
 
   /** A node that this group relied on while it rested has fallen silent, or was restarted. */
   void leaderSilent() {
+    // Pulses have stood in for heartbeats, and their absence is noticed well within this time.
+    long recentNanos = 10 * options.electionTimeout().toNanos();
+    if (isRunning()
+        && nowNanos() - lastHeardNanos > recentNanos
+        && restsWithLeaderHeardWithin(recentNanos)) {
+      lastHeardNanos = nowNanos() - recentNanos;
+    }
     step(new Input.Wake(true, nowNanos()));
   }
 
