@@ -73,6 +73,11 @@ public final class Questions {
       request.refuse(driver.whyNoLeader());
       return;
     }
+    if (mode instanceof Read.AtLeast && driver.applier().appliedIndex() == 0) {
+      // After a restart or with a new disk, all keys would seem to be absent.
+      request.refuse(driver.environment().self() + " has applied no entries yet");
+      return;
+    }
     byte[] question = in.bytes(in.remaining());
     Environment environment = driver.environment();
     Reply<RaftClient.Answer> reply = new Reply<>(environment);
