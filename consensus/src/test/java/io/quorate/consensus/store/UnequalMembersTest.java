@@ -16,6 +16,7 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A follower that has other options than the leader, or an older state. */
@@ -79,17 +80,38 @@ class UnequalMembersTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {0, 600})
-  void a_member_that_is_cut_off_answers_stale_reads_up_to_their_bound(int idleSeconds) {
+  @CsvSource({"0, false", "600, false", "0, true", "600, true"})
+  void a_member_that_is_cut_off_answers_stale_reads_up_to_their_bound(
+      int idleSeconds, boolean leads) {
+    ConsistentStore<String, String> store = leads ? leader : follower.service();
     Read stale = Read.stale(Duration.ofMinutes(1));
     simulation.run(Duration.ofSeconds(idleSeconds));
-    simulation.network().isolate(follower.id());
+    simulation.network().isolate(store.environment().self());
 
     simulation.run(Duration.ofSeconds(50));
-    assertThat(await(follower.service().get("k", stale))).isPresent();
+    assertThat(await(store.get("k", stale))).isPresent();
     simulation.run(Duration.ofSeconds(11));
-    assertThatThrownBy(() -> await(follower.service().get("k", stale)))
+    assertThatThrownBy(() -> await(store.get("k", stale)))
         .hasStackTraceContaining("no leader heard within PT1M");
+  }
+
+  @Test
+  void clients_do_not_read_from_a_member_that_is_still_empty() {
+    follower.crash();
+    follower.wipe();
+    IDS.stream()
+        .filter(id -> !id.equals(follower.id()))
+        .forEach(id -> simulation.network().block(id, follower.id()));
+    follower.restart();
+
+    for (int i = 0; i < 8; i++) {
+      SimNode<ConsistentStore<String, String>> client =
+          simulation.node(
+              NodeId.of("g" + i),
+              environment ->
+                  ConsistentStore.remote(environment, "kv", IDS, Codec.STRING, Codec.STRING));
+      assertThat(await(client.service().get("k", Read.LOCAL))).isPresent();
+    }
   }
 
   private SimNode<ConsistentStore<String, String>> start(NodeId id) {

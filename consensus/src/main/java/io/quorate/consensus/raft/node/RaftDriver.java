@@ -71,14 +71,9 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   private final Proposals<C, R> proposals;
   private final LeaderCalls calls;
   private final Rest rest;
+  private final Freshness freshness;
   private final TimeEntries timeEntries = new TimeEntries();
   private RaftCore core;
-  private boolean hasHeard;
-  private long lastHeardNanos;
-
-  /** The commit index of the leader at {@link #lastHeardNanos}. */
-  private long heardCommitIndex;
-
   private Optional<NodeId> lastLeader = Optional.empty();
   private boolean stopped;
   private final BooleanSupplier tick = this::tick;
@@ -115,6 +110,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     this.calls = new LeaderCalls(this, contacts, options.electionTimeout().toNanos());
     this.sender = new Sender(host, group.id(), contacts);
     this.rest = new Rest(this, host);
+    this.freshness = new Freshness(host);
     this.relay = new Relay<>(this, host, group);
     this.memory = host.memory().open();
     this.fullDisks = new FullDisks(this);
@@ -344,20 +340,12 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
 
   @Override
   public long heardIndex() {
-    return leads() ? core.commitIndex() : heardCommitIndex;
+    return freshness.index(core);
   }
 
   @Override
   public boolean heardWithin(Duration bound) {
-    return core != null
-        && (core.role() == Role.LEADER
-            || hasHeard && nowNanos() - lastHeardNanos <= bound.toNanos()
-            || restsWithLeaderHeardWithin(bound.toNanos()));
-  }
-
-  private boolean restsWithLeaderHeardWithin(long nanos) {
-    return core.resting()
-        && core.leader().filter(leader -> host.pulse().heardWithin(leader, nanos)).isPresent();
+    return core != null && freshness.isWithin(core, bound.toNanos(), nowNanos());
   }
 
   void received(NodeId from, ByteReader in) {
@@ -379,9 +367,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     }
     step(new Input.Receive(new Member(from, birth), message, nowNanos()));
     if (message instanceof Message.Append append && from.equals(core.leader().orElse(null))) {
-      hasHeard = true;
-      lastHeardNanos = nowNanos;
-      heardCommitIndex = append.commitIndex();
+      freshness.heard(append.commitIndex(), nowNanos);
     } else if (message instanceof Message.AppendReply && core.mayRest()) {
       restAtOnce();
     }
@@ -563,12 +549,8 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
 
   /** A node that this group relied on while it rested has fallen silent, or was restarted. */
   void leaderSilent() {
-    // Pulses have stood in for heartbeats, and their absence is noticed well within this time.
-    long recentNanos = 10 * options.electionTimeout().toNanos();
-    if (isRunning()
-        && nowNanos() - lastHeardNanos > recentNanos
-        && restsWithLeaderHeardWithin(recentNanos)) {
-      lastHeardNanos = nowNanos() - recentNanos;
+    if (isRunning()) {
+      freshness.restEnds(core, nowNanos());
     }
     step(new Input.Wake(true, nowNanos()));
   }
@@ -599,6 +581,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     client.retry();
     reads.retry();
     if (leads()) {
+      confirmedNanos().ifPresent(freshness::contactAt);
       eligibility.handOverIfDue(core.log().configuration());
     }
     if (core.role() == Role.LEADER) {

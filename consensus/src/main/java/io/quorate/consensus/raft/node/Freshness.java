@@ -1,0 +1,72 @@
+package io.quorate.consensus.raft.node;
+
+import io.quorate.consensus.raft.Role;
+import io.quorate.consensus.raft.core.RaftCore;
+import io.quorate.core.NodeId;
+import java.util.SortedSet;
+import java.util.function.Predicate;
+
+/**
+ * The last contact of this node with a working group, which bounds the age of stale reads. Owned by
+ * the group's loop.
+ */
+final class Freshness {
+  /** The absence of pulses is noticed well within this number of election time-outs. */
+  private static final int NOTICED_TIMEOUTS = 10;
+
+  private final NodeHost host;
+  private boolean known;
+  private long contactNanos;
+
+  /** The commit index in the last message of a leader. */
+  private long heardIndex;
+
+  Freshness(NodeHost host) {
+    this.host = host;
+  }
+
+  /** Records a message of the leader. */
+  void heard(long commitIndex, long nowNanos) {
+    heardIndex = commitIndex;
+    contactAt(nowNanos);
+  }
+
+  /** Records a contact with the leader, or of the leader with a majority. */
+  void contactAt(long nanos) {
+    if (!known || nanos - contactNanos > 0) {
+      known = true;
+      contactNanos = nanos;
+    }
+  }
+
+  /** Records the contact by pulses, before a silent node ends the rest of the group. */
+  void restEnds(RaftCore core, long nowNanos) {
+    long recentNanos = NOTICED_TIMEOUTS * host.options().electionTimeout().toNanos();
+    if (restsInContactWithin(core, recentNanos)) {
+      contactAt(nowNanos - recentNanos);
+    }
+  }
+
+  /** The index that this node must have applied to be as fresh as its last contact. */
+  long index(RaftCore core) {
+    return core.role() == Role.LEADER ? core.commitIndex() : heardIndex;
+  }
+
+  boolean isWithin(RaftCore core, long boundNanos, long nowNanos) {
+    return core.role() == Role.LEADER
+        || known && nowNanos - contactNanos <= boundNanos
+        || restsInContactWithin(core, boundNanos);
+  }
+
+  private boolean restsInContactWithin(RaftCore core, long nanos) {
+    if (!core.resting()) {
+      return false;
+    }
+    Predicate<NodeId> heard =
+        node -> node.equals(host.environment().self()) || host.pulse().heardWithin(node, nanos);
+    SortedSet<NodeId> voters = core.log().configuration().voters();
+    return core.role() == Role.LEADER
+        ? 2 * voters.stream().filter(heard).count() > voters.size()
+        : core.leader().filter(heard).isPresent();
+  }
+}
