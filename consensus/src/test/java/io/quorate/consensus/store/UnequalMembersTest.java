@@ -26,6 +26,7 @@ class UnequalMembersTest {
 
   private final Simulation simulation = Simulation.seeded(8);
   private RaftOptions options = RaftOptions.defaults();
+  private final SimNode<ConsistentStore<String, String>> leaderNode;
   private final ConsistentStore<String, String> leader;
   private final SimNode<ConsistentStore<String, String>> follower;
 
@@ -33,7 +34,8 @@ class UnequalMembersTest {
     List<SimNode<ConsistentStore<String, String>>> nodes = IDS.stream().map(this::start).toList();
     await(nodes.get(0).service().ready());
     int index = IDS.indexOf(nodes.get(0).service().node().status().leader().orElseThrow());
-    leader = nodes.get(index).service();
+    leaderNode = nodes.get(index);
+    leader = leaderNode.service();
     follower = nodes.get((index + 1) % 3);
     await(leader.put("k", "old"));
     simulation.run(Duration.ofSeconds(1));
@@ -93,6 +95,16 @@ class UnequalMembersTest {
     simulation.run(Duration.ofSeconds(11));
     assertThatThrownBy(() -> await(store.get("k", stale)))
         .hasStackTraceContaining("no leader heard within PT1M");
+  }
+
+  @Test
+  void a_leader_that_was_paused_returns_no_value_beyond_the_bound() {
+    leaderNode.pause(LIMIT);
+    simulation.run(Duration.ofSeconds(5));
+    await(follower.service().put("k", "new"));
+
+    assertThat(await(leader.get("k", Read.stale(Duration.ofSeconds(1)))).map(Versioned::value))
+        .contains("new");
   }
 
   @Test

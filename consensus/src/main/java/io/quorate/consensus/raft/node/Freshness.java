@@ -3,6 +3,7 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.raft.core.RaftCore;
 import io.quorate.core.NodeId;
+import java.util.OptionalLong;
 import java.util.SortedSet;
 import java.util.function.Predicate;
 
@@ -13,6 +14,9 @@ import java.util.function.Predicate;
 final class Freshness {
   /** The absence of pulses is noticed well within this number of election time-outs. */
   private static final int NOTICED_TIMEOUTS = 10;
+
+  /** A leader that runs steps down after about this number of time-outs without a majority. */
+  private static final int DOUBT_TIMEOUTS = 2;
 
   private final NodeHost host;
   private boolean known;
@@ -50,6 +54,17 @@ final class Freshness {
   /** The index that this node must have applied to be as fresh as its last contact. */
   long index(RaftCore core) {
     return core.role() == Role.LEADER ? core.commitIndex() : heardIndex;
+  }
+
+  /** Returns whether this leader may have been replaced unknowingly, for example during a pause. */
+  boolean isInDoubt(RaftCore core, long nowNanos) {
+    if (core.role() != Role.LEADER) {
+      return false;
+    }
+    long recentNanos = DOUBT_TIMEOUTS * host.options().electionTimeout().toNanos();
+    OptionalLong confirmed = core.confirmedNanos(nowNanos);
+    return !(confirmed.isPresent() && nowNanos - confirmed.getAsLong() <= recentNanos
+        || restsInContactWithin(core, recentNanos));
   }
 
   boolean isWithin(RaftCore core, long boundNanos, long nowNanos) {

@@ -339,6 +339,11 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   }
 
   @Override
+  public boolean leadsInDoubt() {
+    return isRunning() && freshness.isInDoubt(core, nowNanos());
+  }
+
+  @Override
   public long heardIndex() {
     return freshness.index(core);
   }

@@ -48,6 +48,9 @@ public final class ReadQueue {
     /** Returns whether a leader was heard, or this node led, within {@code bound}. */
     boolean heardWithin(Duration bound);
 
+    /** Returns whether this node leads without a recent confirmation by a majority. */
+    boolean leadsInDoubt();
+
     /** The latest commit index of the leader that is known here. */
     long heardIndex();
 
@@ -135,7 +138,8 @@ public final class ReadQueue {
     Batch leased = new Batch(new ArrayList<>(), true);
     for (Reader<?, ?> reader : arrived) {
       reader.expireAt(deadlineNanos);
-      if (reader.mode instanceof Read.Linearizable) {
+      if (reader.mode instanceof Read.Linearizable
+          || reader.mode instanceof Read.Stale && asker.leadsInDoubt()) {
         (reader.usesLease() ? leased : confirmed).readers.add(reader);
       } else {
         serveHere(reader);
