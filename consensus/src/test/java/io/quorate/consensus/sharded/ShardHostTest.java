@@ -359,16 +359,21 @@ class ShardHostTest {
   @Test
   void a_node_with_a_full_disk_is_offered_no_shards_to_lead_until_it_has_room() {
     try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(1))) {
-      three.nodes.get(2).stop();
       three.nodes.get(2).disk().freeBytes(0);
-      three.simulation.run(Duration.ofSeconds(5));
-      three.nodes.get(2).restart();
-      three.simulation.run(Duration.ofSeconds(5));
+      // Long keys fill the files that the log has prepared.
+      String key = "k".repeat(200_000);
+      for (int i = 0; i < 120; i++) {
+        three.await(three.store(0).put(key + i, 1L).exceptionally(full -> 0L));
+      }
+      for (int i = 0; i < 100; i++) {
+        three.await(three.store(0).put("k" + i, 1L).exceptionally(full -> 0L));
+      }
 
       for (int i = 0; i < 700; i++) {
         three.simulation.await(three.store(0).put("k" + i, 1L), Duration.ofMillis(200));
         three.simulation.run(Duration.ofMillis(50));
       }
+      assertThat(three.ledShards(2)).isZero();
       three.nodes.get(2).disk().restoreCapacity();
       three.simulation.run(Duration.ofSeconds(15));
 
