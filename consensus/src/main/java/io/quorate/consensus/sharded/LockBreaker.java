@@ -6,6 +6,7 @@ import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.Transaction;
 import io.quorate.consensus.store.Versioned;
+import io.quorate.core.Clock;
 import io.quorate.core.EventLoop;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,6 +26,9 @@ final class LockBreaker {
   /** The time after which a transaction that has not ended is aborted. */
   private static final Duration PATIENCE = Duration.ofSeconds(2);
 
+  /** A transaction has at least as many looks at its lock, since slow links delay it too. */
+  private static final int MIN_LOOKS = 6;
+
   private static final long POLL_NANOS = 25_000_000;
 
   /** A delayed request of an aborted transaction must still find the verdict. */
@@ -37,10 +41,15 @@ final class LockBreaker {
   private static final int PAGE = 1_000;
 
   private final EventLoop loop;
+  private final Clock clock;
   private final IntFunction<ConsistentStore<byte[], byte[]>> stores;
 
-  LockBreaker(EventLoop loop, IntFunction<ConsistentStore<byte[], byte[]>> stores) {
+  /** The version of a lock, when it was first seen, and the number of looks since. */
+  private record Seen(long version, long sinceNanos, int looks) {}
+
+  LockBreaker(EventLoop loop, Clock clock, IntFunction<ConsistentStore<byte[], byte[]>> stores) {
     this.loop = loop;
+    this.clock = clock;
     this.stores = stores;
   }
 
@@ -108,11 +117,10 @@ final class LockBreaker {
 
   /** Waits until {@code key} is not locked. Aborts a transaction that does not end in time. */
   CompletableFuture<Void> awaitUnlocked(int shard, byte[] key) {
-    return awaitUnlocked(shard, key, 0, PATIENCE.toNanos());
+    return awaitUnlocked(shard, key, new Seen(0, 0, 0));
   }
 
-  private CompletableFuture<Void> awaitUnlocked(
-      int shard, byte[] key, long knownVersion, long leftNanos) {
+  private CompletableFuture<Void> awaitUnlocked(int shard, byte[] key, Seen before) {
     return lock(shard, key)
         .thenCompose(
             found -> {
@@ -121,11 +129,16 @@ final class LockBreaker {
               }
               Versioned<byte[]> lock = found.get();
               // Another transaction has its own time.
-              long left = lock.version() == knownVersion ? leftNanos : PATIENCE.toNanos();
+              long nowNanos = clock.monotonicNanos();
+              Seen seen =
+                  lock.version() == before.version
+                      ? new Seen(before.version, before.sinceNanos, before.looks + 1)
+                      : new Seen(lock.version(), nowNanos, 0);
+              boolean overdue =
+                  nowNanos - seen.sinceNanos >= PATIENCE.toNanos() && seen.looks >= MIN_LOOKS;
               return settle(shard, key, lock)
-                  .thenCompose(ended -> ended || left > 0 ? later() : abort(lock))
-                  .thenCompose(
-                      done -> awaitUnlocked(shard, key, lock.version(), left - POLL_NANOS));
+                  .thenCompose(ended -> ended || !overdue ? later() : abort(lock))
+                  .thenCompose(done -> awaitUnlocked(shard, key, seen));
             });
   }
 

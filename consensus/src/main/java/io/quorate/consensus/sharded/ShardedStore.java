@@ -85,7 +85,7 @@ public final class ShardedStore<K, V> implements AutoCloseable {
     this.loop = environment.eventLoop(LOOP);
     this.members = new ShardMembers(environment, name);
     this.clients = new ShardClients(environment, name);
-    this.locks = new LockBreaker(loop, this::shard);
+    this.locks = new LockBreaker(loop, environment.clock(), this::shard);
     this.access = new ShardAccess(this::shard, locks);
     this.transactions =
         new Transactions(
@@ -267,7 +267,7 @@ public final class ShardedStore<K, V> implements AutoCloseable {
    * @param work returns a future that completes after all reads and writes of the transaction
    * @return the result of {@code work}, once the writes are durable; fails with its exception,
    *     which cancels the transaction, or with a {@link RefusedException} if other operations came
-   *     first for ten seconds
+   *     first for ten seconds, or for up to a minute if attempts are slow
    */
   public <T> CompletableFuture<T> transact(
       Function<? super ShardTransaction<K, V>, ? extends CompletableFuture<T>> work) {

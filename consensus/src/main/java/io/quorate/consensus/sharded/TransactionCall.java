@@ -13,8 +13,13 @@ import java.util.random.RandomGenerator;
 
 /** Runs the function of a transaction until the transaction commits. */
 final class TransactionCall<K, V, T> {
-  /** The time after which no further attempt begins. */
+  /** The time after which no further attempt begins, unless there were few. */
   private static final Duration PATIENCE = Duration.ofSeconds(10);
+
+  /** On slow links, a call has so many attempts unless they take {@link #MAX_PATIENCE}. */
+  private static final int MIN_ATTEMPTS = 30;
+
+  private static final Duration MAX_PATIENCE = Duration.ofMinutes(1);
 
   private static final long FIRST_PAUSE_NANOS = 5_000_000;
   private static final int MAX_DOUBLINGS = 6;
@@ -89,10 +94,11 @@ final class TransactionCall<K, V, T> {
   }
 
   private CompletableFuture<T> again(Footprint footprint) {
-    if (environment.clock().monotonicNanos() - startNanos > PATIENCE.toNanos()) {
+    Duration patience = attempts < MIN_ATTEMPTS ? MAX_PATIENCE : PATIENCE;
+    if (environment.clock().monotonicNanos() - startNanos > patience.toNanos()) {
       throw new RefusedException(
           "transaction not committed within "
-              + PATIENCE
+              + patience
               + ", since other operations always changed its keys first");
     }
     attempts++;

@@ -17,6 +17,7 @@ import io.quorate.core.MemoryBudget;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.NetworkOptions;
 import io.quorate.core.sim.SimNetwork;
 import io.quorate.core.sim.SimNode;
 import java.time.Duration;
@@ -199,7 +200,7 @@ class TransactionsTest {
     ShardClients clients = new ShardClients(cluster.nodes.get(0).environment(), "accounts");
     EventLoop loop = cluster.nodes.get(0).environment().eventLoop("test");
     IntFunction<ConsistentStore<byte[], byte[]>> stores = shard -> clients.shard(layout, shard);
-    LockBreaker locks = new LockBreaker(loop, stores);
+    LockBreaker locks = new LockBreaker(loop, cluster.nodes.get(0).clock(), stores);
     ShardAccess access = new ShardAccess(stores, locks);
     // This source of ids is not random, so another node can know the id in advance.
     byte[] id = new byte[ShardLock.ID_BYTES];
@@ -266,7 +267,7 @@ class TransactionsTest {
     ShardLayout layout = ShardLayout.of(cluster.ids, OPTIONS);
     ShardClients clients = new ShardClients(node.environment(), "accounts");
     IntFunction<ConsistentStore<byte[], byte[]>> stores = shard -> clients.shard(layout, shard);
-    LockBreaker locks = new LockBreaker(node.environment().eventLoop("test"), stores);
+    LockBreaker locks = new LockBreaker(node.environment().eventLoop("test"), node.clock(), stores);
     long[] wallMillis = {0};
     Clock suspended =
         new Clock() {
@@ -319,6 +320,41 @@ class TransactionsTest {
         .hasCauseInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("split the transaction");
     assertThat(cluster.await(cluster.store(1).forEach(item -> {}))).isZero();
+  }
+
+  @Test
+  void contending_transactions_all_commit_on_slow_links() {
+    fill(100);
+    cluster.simulation.network().options(NetworkOptions.wan());
+    List<CompletableFuture<?>> transfers = new ArrayList<>();
+    for (int i = 0; i < 15; i++) {
+      transfers.add(transfer(cluster.store(i % 3), "ada", "bob", 0));
+    }
+
+    transfers.forEach(cluster::await);
+  }
+
+  @Test
+  void a_dead_caller_blocks_its_keys_for_a_few_seconds_even_on_slow_links() {
+    fill(100);
+    cluster.simulation.network().options(NetworkOptions.wan());
+    long longestNanos = 0;
+    for (int i = 0; i < 6; i++) {
+      SimNode<ShardedStore<String, Long>> client = cluster.client("client-" + i);
+      cluster.await(transfer(client.service(), "ada", "bob", 0));
+      cluster.simulation.run(Duration.ofSeconds(2));
+      transfer(client.service(), "ada", "bob", 0);
+      cluster.simulation.run(Duration.ofMillis(200 + 30 * i));
+      client.crash();
+      cluster.simulation.run(Duration.ofMillis(500));
+      long beforeNanos = cluster.simulation.nowNanos();
+
+      cluster.await(transfer(cluster.store(0), "ada", "bob", 0));
+      longestNanos = Math.max(longestNanos, cluster.simulation.nowNanos() - beforeNanos);
+    }
+
+    assertThat(Duration.ofNanos(longestNanos))
+        .isBetween(Duration.ofSeconds(2), Duration.ofSeconds(8));
   }
 
   @Test
@@ -432,7 +468,7 @@ class TransactionsTest {
     ShardLayout layout = ShardLayout.of(cluster.ids, OPTIONS);
     ShardClients clients = new ShardClients(cluster.nodes.get(0).environment(), "accounts");
     IntFunction<ConsistentStore<byte[], byte[]>> stores = shard -> clients.shard(layout, shard);
-    LockBreaker locks = new LockBreaker(null, stores);
+    LockBreaker locks = new LockBreaker(null, null, stores);
     ShardAccess access = new ShardAccess(stores, locks);
     Transactions transactions =
         new Transactions(
