@@ -21,6 +21,9 @@ import java.util.Optional;
  * shorter log. Blocks.
  */
 final class Recovery {
+  private static final String REMEDY =
+      "; if other replicas have the data, delete the directory of this store and start again";
+
   private final SegmentFiles files;
   private final Index index;
   private final Map<NodeId, NodeId> writers = new HashMap<>();
@@ -63,7 +66,7 @@ final class Recovery {
       int number = numbers.get(i);
       boolean last = i == numbers.size() - 1;
       if (!first && number != segment + 1) {
-        throw new CorruptionException(files.path(segment + 1), 0, "the segment is missing");
+        throw new CorruptionException(files.path(segment + 1), 0, "the segment is missing" + REMEDY);
       }
       boolean resumed = first && usable && number == segment;
       if (!readHeader(number, resumed, first && !usable)) {
@@ -72,7 +75,7 @@ final class Recovery {
           files.delete(number);
           break;
         }
-        throw new CorruptionException(files.path(number), 0, "not a segment header");
+        throw new CorruptionException(files.path(number), 0, "not a segment header" + REMEDY);
       }
       if (!resumed) {
         segment = number;
@@ -89,7 +92,7 @@ final class Recovery {
 
   private void requireFile(Entry entry) {
     if (!files.contains(entry.segment)) {
-      throw new CorruptionException(files.path(entry.segment), entry.offset, "file is missing");
+      throw new CorruptionException(files.path(entry.segment), entry.offset, "file is missing" + REMEDY);
     }
   }
 
@@ -117,7 +120,7 @@ final class Recovery {
       int behind = goodGroupBehind(number, RecordFormat.SEGMENT_HEADER_BYTES, nextSequence);
       if (behind >= 0) {
         throw new CorruptionException(
-            files.path(number), 0, "header is damaged, a good group is at " + behind);
+            files.path(number), 0, "header is damaged, a good group is at " + behind + REMEDY);
       }
       return false;
     }
@@ -129,7 +132,7 @@ final class Recovery {
       throw new CorruptionException(
           files.path(segment),
           offset,
-          "groups " + nextSequence + " to " + (firstSequence - 1) + " are damaged or missing");
+          "groups " + nextSequence + " to " + (firstSequence - 1) + " are damaged or missing" + REMEDY);
     }
     return true;
   }
@@ -152,7 +155,7 @@ final class Recovery {
       throw new CorruptionException(
           files.path(segment),
           offset,
-          "group " + nextSequence + " is damaged, a good one is at " + behind);
+          "group " + nextSequence + " is damaged, a good one is at " + behind + REMEDY);
     }
     if (last) {
       files.cut(segment, offset);

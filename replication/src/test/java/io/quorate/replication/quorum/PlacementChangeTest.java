@@ -476,7 +476,9 @@ class PlacementChangeTest {
 
       assertThatThrownBy(() -> cluster.change(0, PlacementChange.add(N4)))
           .hasCauseInstanceOf(IndeterminateException.class)
-          .hasMessageContaining("the disk is full or has failed");
+          .hasMessageContaining("[n4] lack keys: the disk is full or has failed")
+          .hasMessageContaining("cancelChange")
+          .hasMessageNotContaining("Range[");
       allThere(cluster, written, 2);
       written.put("during", cluster.put(1, "during", "v", Consistency.LINEARIZABLE));
       // Room again: it comes on by itself.

@@ -6,6 +6,7 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Listeners;
+import io.quorate.partitioning.Member;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.quorum.MoveProgress;
 import io.quorate.replication.quorum.Placement;
@@ -13,6 +14,7 @@ import io.quorate.replication.quorum.PlacementChange;
 import io.quorate.replication.quorum.PlacementRegister;
 import io.quorate.replication.quorum.PlacementState;
 import io.quorate.replication.quorum.QuorumOptions;
+import io.quorate.replication.quorum.core.Partitioned;
 import io.quorate.replication.quorum.core.QuorumSizes;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -23,6 +25,7 @@ import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,6 +34,7 @@ import org.slf4j.LoggerFactory;
  * has become of them. Belongs to the loop.
  */
 final class Changes {
+  private static final int MAX_OBSTACLES = 5;
   private static final Logger log =
       LoggerFactory.getLogger("io.quorate.replication.quorum.Changes");
 
@@ -164,7 +168,25 @@ final class Changes {
     for (List<NodeId> set : next.sets()) {
       QuorumSizes.of(options).requireIntersection(set.size());
     }
+    warnOfMissingZones(next);
     return next;
+  }
+
+  /** A member without a zone counts as a zone of its own, wherever it really is. */
+  private static void warnOfMissingZones(Placement next) {
+    if (next instanceof Partitioned its) {
+      List<NodeId> without =
+          its.partitioner().members().stream()
+              .filter(member -> member.zone().isEmpty())
+              .map(Member::node)
+              .toList();
+      if (!without.isEmpty() && without.size() < next.nodes().size()) {
+        log.warn(
+            "nodes have no zone, so two replicas of a key may be in one zone; remove them and add"
+                + " them with PlacementChange.add(Member) nodes={}",
+            without);
+      }
+    }
   }
 
   /** Nodes that are to hold keys for the first time must answer, and have room. */
@@ -262,8 +284,23 @@ final class Changes {
                   "the change is still in progress, but no keys have moved for "
                       + options.moves().patience()
                       + ": "
-                      + progress.nodes()));
+                      + obstacles(progress)
+                      + "; start these nodes or make room on them, or call cancelChange. If most"
+                      + " replicas of some keys are lost for good, see PlacementRegister.forceTo"));
     }
+  }
+
+  /** The first few problems of the nodes that lack keys, each with the nodes that report it. */
+  private static String obstacles(MoveProgress progress) {
+    Map<String, List<NodeId>> nodes = new LinkedHashMap<>();
+    for (NodeId node : progress.waitingFor()) {
+      String problem = progress.nodes().get(node).problem();
+      nodes.computeIfAbsent(problem, first -> new ArrayList<>()).add(node);
+    }
+    return nodes.entrySet().stream()
+        .limit(MAX_OBSTACLES)
+        .map(each -> each.getValue() + " lack keys" + (each.getKey().isEmpty() ? "" : ": ") + each.getKey())
+        .collect(Collectors.joining("; "));
   }
 
   private CompletableFuture<PlacementState> end(Call call) {
