@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,10 +30,23 @@ final class GroupCommit {
   private static final long AMPLE_BYTES = 64 << 20;
   private static final long FULL_RETRY_NANOS = 1_000_000_000L;
 
+  /** A log of more segments keeps a reserve on its disk, without which it could never shrink. */
+  private static final int SEGMENTS_WITHOUT_RESERVE = 8;
+
+  /** The segments of the reserve that values must leave free. */
+  private static final int RESERVED_FROM_VALUES = 4;
+
+  /** The segments of the reserve that deletions must leave free for merging. */
+  private static final int RESERVED_FROM_DELETIONS = 2;
+
+  /** Merging gives each key a new place, so an index on disk grows by about two copies of it. */
+  private static final int INDEX_BYTES_PER_KEY = 128;
+
   private final EventLoop loop;
   private final Executor disk;
   private final SegmentFiles files;
   private final LocalOptions options;
+  private final LongSupplier keys;
   private final Runnable onWritten;
 
   private ByteWriter staging = new ByteWriter(1 << 16);
@@ -64,6 +78,7 @@ final class GroupCommit {
    * Goes on at {@code tail}.
    *
    * @param disk runs one task at a time, in order
+   * @param keys the present number of keys
    * @param onWritten told after each group, and when a full disk may have room again
    */
   GroupCommit(
@@ -72,7 +87,9 @@ final class GroupCommit {
       SegmentFiles files,
       LocalOptions options,
       IndexFiles.Position tail,
+      LongSupplier keys,
       Runnable onWritten) {
+    this.keys = keys;
     this.loop = loop;
     this.disk = disk;
     this.files = files;
@@ -83,7 +100,7 @@ final class GroupCommit {
     this.nextSequence = tail.sequence();
     this.durableSequence = nextSequence - 1;
     this.room = files.roomBytes();
-    this.full = room < 0;
+    this.full = room < reservedFromValues();
     if (full) {
       loop.execute(this::retryWhenFull);
     }
@@ -152,7 +169,7 @@ final class GroupCommit {
     writtenBytes += length;
     writingBytes = length;
     boolean measure =
-        create || room < AMPLE_BYTES || bytesSinceMeasured >= MEASURE_EVERY_BYTES;
+        create || room < AMPLE_BYTES + reservedFromValues() || bytesSinceMeasured >= MEASURE_EVERY_BYTES;
     if (measure) {
       bytesSinceMeasured = 0;
     }
@@ -180,8 +197,9 @@ final class GroupCommit {
             }
             ahead =
                 files.writeGroup(group.segment, group.offset, group.bytes.array(), group.length);
+            // Near the end of a segment, no failing extension tells that the next has no room.
             measured =
-                group.measure ? OptionalLong.of(files.roomBytes()) : OptionalLong.empty();
+                group.measure || files.hasAllPieces() ? OptionalLong.of(files.roomBytes()) : OptionalLong.empty();
           } catch (SegmentFiles.NoRoomException e) {
             loop.execute(() -> waitForRoom(group, e));
             return;
@@ -200,6 +218,7 @@ final class GroupCommit {
       return;
     }
     whyFull = e.getCause() instanceof NoSpaceException ? "the disk is full" : e.getMessage();
+    room = -1;
     becameFull();
     loop.schedule(FULL_RETRY_NANOS, () -> write(group));
   }
@@ -219,7 +238,7 @@ final class GroupCommit {
     writingBytes = 0;
     durableSequence = sequence;
     measured.ifPresent(this::measured);
-    if (!ahead || room < 0) {
+    if (!ahead || room < reservedFromValues()) {
       becameFull();
     }
     List<Runnable> waiters = writingWaiters;
@@ -246,7 +265,7 @@ final class GroupCommit {
           loop.execute(
               () -> {
                 measured(bytes);
-                full = room < 0;
+                full = room < reservedFromValues();
                 onWritten.run();
                 if (full) {
                   loop.schedule(FULL_RETRY_NANOS, this::retryWhenFull);
@@ -305,10 +324,31 @@ final class GroupCommit {
    * Returns whether the disk can hold {@code bytes} more; if not, it is full until it is seen to.
    */
   boolean hasRoomFor(long bytes) {
-    if (!full && bytes > room) {
+    if (!full && bytes > room - reservedFromValues()) {
       becameFull();
     }
     return !full;
+  }
+
+  /** Returns whether the reserve of a full disk can hold a deletion of {@code bytes}. */
+  boolean hasReserveFor(long bytes) {
+    long leftBytes = reserveBytes(RESERVED_FROM_DELETIONS);
+    return leftBytes > 0 && bytes <= room - leftBytes;
+  }
+
+  /** Returns whether the disk can hold the copy of a segment. */
+  boolean hasRoomToMerge() {
+    return room >= files.stepBytes();
+  }
+
+  private long reservedFromValues() {
+    long bytes = reserveBytes(RESERVED_FROM_VALUES);
+    return bytes > 0 && options.onDisk() ? bytes + INDEX_BYTES_PER_KEY * keys.getAsLong() : bytes;
+  }
+
+  private long reserveBytes(int segments) {
+    boolean large = files.totalBytes() > (long) SEGMENTS_WITHOUT_RESERVE * options.segmentBytes();
+    return large ? segments * files.stepBytes() : 0;
   }
 
   /** From now on a full disk is a failure. */

@@ -60,6 +60,14 @@ public interface LocalStore {
   /** Returns whether the disk takes writes. */
   boolean isWritable();
 
+  /**
+   * Returns whether the disk takes tombstones and {@link #forget}. A large store keeps a reserve
+   * for them, so this may be true on a full disk.
+   */
+  default boolean takesDeletions() {
+    return isWritable();
+  }
+
   /** Returns whether there is memory for {@code key}, as there always is for one that exists. */
   boolean hasMemoryFor(Key key);
 
@@ -69,7 +77,7 @@ public interface LocalStore {
    * @return the sequence to wait for
    * @throws io.quorate.core.RefusedException if not {@link #isWritable}, if the disk has no room for
    *     it, which makes it full, or if the key is new and there is no memory for it; nothing has
-   *     changed
+   *     changed. A tombstone needs only {@link #takesDeletions}
    */
   long put(Key key, Cell cell);
 

@@ -61,6 +61,10 @@ final class LogStructuredStore implements LocalStore {
 
   private boolean snapshotting;
 
+  /** The sequence of the last {@link #forget}; no other write can make a key absent. */
+  private long forgottenSequence;
+
+
   /** The first failure to read the index. */
   private Optional<StorageException> indexFailure = Optional.empty();
 
@@ -105,7 +109,7 @@ final class LogStructuredStore implements LocalStore {
             ? Optional.of(new Lookups(onDisk, cache, reads, loop, this::indexFailed))
             : Optional.empty();
     this.merge = new Merge(this, files, reads, loop, options);
-    this.commit = new GroupCommit(loop, disk, files, options, tail, this::written);
+    this.commit = new GroupCommit(loop, disk, files, options, tail, this::size, this::written);
     commit.onFailure(e -> List.copyOf(snapshots).forEach(its -> its.completeExceptionally(e)));
   }
 
@@ -257,6 +261,20 @@ final class LogStructuredStore implements LocalStore {
   }
 
   @Override
+  public boolean takesDeletions() {
+    return isWritable() || hasReserveFor(0);
+  }
+
+  private boolean hasReserveFor(long bytes) {
+    return !hasFailed() && !isClosing() && commit.hasReserveFor(bytes + MAX_OVERHEAD_BYTES);
+  }
+
+  /** Returns whether writes are refused for lack of room, and merging can make some. */
+  boolean needsRoom() {
+    return commit.isFull() && commit.hasRoomToMerge();
+  }
+
+  @Override
   public boolean hasMemoryFor(Key key) {
     return memory.isEmpty() || index.get(key) != null || memory.get().hasRoomFor(key);
   }
@@ -269,10 +287,11 @@ final class LogStructuredStore implements LocalStore {
       throw new RefusedException(
           "key " + key + " and its value have " + bytes + " bytes, the maximum is " + MAX_CELL_BYTES);
     }
-    requireWritable(bytes);
+    // Needed to free room: deletions, and the record of forgotten ones under the empty key.
+    boolean frees = cell.isTombstone() || key.bytes().length == 0;
+    requireWritable(bytes, frees);
     if (memory.isPresent() && index.get(key) == null) {
-      if (cell.isTombstone() || key.bytes().length == 0) {
-        // Needed to free memory: deletions, and the record of forgotten ones under the empty key.
+      if (frees) {
         memory.get().add(key);
       } else {
         memory.get().take(key);
@@ -283,7 +302,7 @@ final class LogStructuredStore implements LocalStore {
 
   @Override
   public long forget(Key key) {
-    requireWritable(key.bytes().length);
+    requireWritable(key.bytes().length, true);
     Entry before = entryOf(key);
     if (before == null) {
       return durableSequence();
@@ -292,10 +311,14 @@ final class LogStructuredStore implements LocalStore {
     memory.ifPresent(its -> its.release(key));
     cache.remove(before);
     commit.appendForgotten(key);
-    return lastSequence();
+    forgottenSequence = lastSequence();
+    return forgottenSequence;
   }
 
-  private void requireWritable(long bytes) {
+  private void requireWritable(long bytes, boolean frees) {
+    if (frees && hasReserveFor(bytes)) {
+      return;
+    }
     if (!commit.hasRoomFor(bytes + MAX_OVERHEAD_BYTES) || !isWritable()) {
       throw new RefusedException(
           hasFailed()
@@ -348,7 +371,7 @@ final class LogStructuredStore implements LocalStore {
   @Override
   public long sequenceOf(Key key) {
     Entry entry = entryOf(key);
-    return entry == null ? lastSequence() : entry.sequence;
+    return entry == null ? forgottenSequence : entry.sequence;
   }
 
   @Override

@@ -11,7 +11,8 @@ import java.util.concurrent.Executor;
  *
  * <p>Oldest first keeps the order of the log: when a segment goes, nothing older is left that a
  * forgotten key's record in it would have to silence. Runs when more than half of the log is garbage,
- * so each byte is copied about once on average. State belongs to the loop.
+ * so each byte is copied about once on average. On a full disk it passes over the log for much less
+ * garbage, since nothing else can make room. State belongs to the loop.
  */
 final class Merge {
   private static final int CHUNK_BYTES = 32 << 10;
@@ -22,6 +23,12 @@ final class Merge {
   private final EventLoop loop;
   private final LocalOptions options;
   private boolean running;
+
+  /** On a full disk, the segments before this one are merged. */
+  private int passEnd;
+
+  /** The least garbage since that pass began: padding remains, however often it is merged. */
+  private long leastGarbage;
 
   Merge(
       LogStructuredStore store,
@@ -43,10 +50,24 @@ final class Merge {
       return;
     }
     long garbage = store.logBytes() - store.liveBytes() - options.segmentBytes();
-    if (oldest < store.tailSegment() && garbage > store.liveBytes() + options.segmentBytes()) {
+    boolean due =
+        garbage > store.liveBytes() + options.segmentBytes() || isDueForRoom(oldest, garbage);
+    if (due && oldest < store.tailSegment()) {
       running = true;
       next(oldest, RecordFormat.SEGMENT_HEADER_BYTES);
     }
+  }
+
+  private boolean isDueForRoom(int oldest, long garbage) {
+    leastGarbage = Math.min(leastGarbage, garbage);
+    if (!store.needsRoom()) {
+      return false;
+    }
+    if (oldest >= passEnd && garbage - leastGarbage >= options.segmentBytes() / 2) {
+      passEnd = store.tailSegment();
+      leastGarbage = garbage;
+    }
+    return oldest < passEnd;
   }
 
   private void next(int segment, int offset) {

@@ -74,6 +74,11 @@ final class SegmentFiles implements AutoCloseable {
     return storage.usableBytes() - 2L * pieceBytes;
   }
 
+  /** The room that the records of one segment take while they are written, with a piece ahead. */
+  long stepBytes() {
+    return (long) segmentBytes + pieceBytes;
+  }
+
   List<Integer> numbers() {
     return List.copyOf(files.keySet());
   }
@@ -134,7 +139,7 @@ final class SegmentFiles implements AutoCloseable {
     int end = offset + length + RecordFormat.GROUP_HEADER_BYTES + RecordFormat.ALIGNMENT;
     if (end > allocated) {
       try {
-        extend(file, (long) end + pieceBytes);
+        extend(file, lengthAhead(end));
       } catch (StorageException e) {
         throw new NoRoomException(e);
       }
@@ -148,13 +153,23 @@ final class SegmentFiles implements AutoCloseable {
     return end >= segmentBytes || hasRoomAhead(file, end);
   }
 
+  /** One more piece, but not beyond the segment: merging must not make the log longer. */
+  private long lengthAhead(int end) {
+    return Math.max(end, Math.min((long) end + pieceBytes, segmentBytes));
+  }
+
+  /** Returns whether the last segment has its full length. */
+  boolean hasAllPieces() {
+    return allocated >= segmentBytes;
+  }
+
   /** Makes room before it is needed, so that a full disk is known before a group must be written. */
   private boolean hasRoomAhead(StorageFile file, int end) {
-    if (allocated - end >= pieceBytes / 2) {
+    if (allocated - end >= pieceBytes / 2 || hasAllPieces()) {
       return true;
     }
     try {
-      extend(file, (long) end + pieceBytes);
+      extend(file, lengthAhead(end));
     } catch (StorageException e) {
       // Nothing that anybody waits for: without room ahead, writes are refused in time.
       return false;

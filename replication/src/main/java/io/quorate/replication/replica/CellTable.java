@@ -386,7 +386,7 @@ public final class CellTable {
    */
   CompletableFuture<Integer> forgetDead(HeldByAll heldByAll, long minAgeMillis) {
     int from = mortal.nextSetBit(nextMortal);
-    if (from < 0 || !store.isWritable()) {
+    if (from < 0 || !store.takesDeletions()) {
       nextMortal = 0;
       return CompletableFuture.completedFuture(0);
     }

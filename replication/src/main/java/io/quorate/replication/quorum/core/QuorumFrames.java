@@ -19,7 +19,8 @@ import java.util.List;
  *   varint    operation
  *   Read      (1) epoch (varint), key (block), flags (1: 1 with value, 2 strong)
  *   Write     (2) epoch (varint), key (block), cell
- *   Held      (3) flags (1: 1 has value, 2 writable, 4 crowded), floor (8), wall (8), cell
+ *   Held      (3) flags (1: 1 has value, 2 writable, 4 crowded, 8 reserved), floor (8), wall (8),
+ *             cell
  *   Stored    (4)
  *   Refused   (5) reason (1), epoch (varint)
  * </pre>
@@ -51,7 +52,7 @@ public final class QuorumFrames {
     } else if (message instanceof QuorumMessage.Held held) {
       out.int8(3).varint(held.operation());
       out.int8(
-          (held.hasValue() ? 1 : 0) | (held.writable() ? 2 : 0) | (held.crowded() ? 4 : 0));
+          (held.hasValue() ? 1 : 0) | (held.writable() ? 2 : 0) | (held.crowded() ? 4 : 0) | (held.reserved() ? 8 : 0));
       out.int64(held.floor()).int64(held.wallMillis());
       held.cell().write(out);
     } else if (message instanceof QuorumMessage.Stored stored) {
@@ -108,7 +109,8 @@ public final class QuorumFrames {
             floor,
             wallMillis,
             (flags & 2) != 0,
-            (flags & 4) != 0);
+            (flags & 4) != 0,
+            (flags & 8) != 0);
       }
       case 4 -> {
         return new QuorumMessage.Stored(operation);

@@ -41,6 +41,7 @@ public sealed interface QuorumMessage {
    * @param wallMillis the replica's wall time
    * @param writable whether its disk takes writes
    * @param crowded whether it does not hold the key, and has no memory for it
+   * @param reserved whether its disk takes deletions although it is full
    */
   record Held(
       long operation,
@@ -49,7 +50,8 @@ public sealed interface QuorumMessage {
       long floor,
       long wallMillis,
       boolean writable,
-      boolean crowded)
+      boolean crowded,
+      boolean reserved)
       implements Reply {
     Tag tag() {
       return cell.tag();

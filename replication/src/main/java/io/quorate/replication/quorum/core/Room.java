@@ -18,7 +18,7 @@ record Room(long certain, long full, long crowded, long unknown) {
       if (held == null) {
         continue;
       }
-      if (!held.writable()) {
+      if (!held.writable() && !(held.reserved() && operation.kind == Operation.Kind.DELETE)) {
         full |= 1L << i;
       } else if (held.crowded() && operation.kind == Operation.Kind.PUT) {
         crowded |= 1L << i;

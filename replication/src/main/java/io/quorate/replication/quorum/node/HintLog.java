@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 
 /**
  * Writes that a replica may have missed, kept until it has them.
@@ -27,12 +28,17 @@ import java.util.concurrent.CompletableFuture;
 final class HintLog {
   private final LocalStore store;
   private final int maxHints;
+
+  /** False while the cells of this node need the rest of the disk as their reserve. */
+  private final BooleanSupplier hasRoom;
+
   private final Map<NodeId, Set<Key>> keysOf = new HashMap<>();
   private int count;
   private long dropped;
 
-  HintLog(LocalStore store, int maxHints) {
+  HintLog(LocalStore store, int maxHints, BooleanSupplier hasRoom) {
     this.store = store;
+    this.hasRoom = hasRoom;
     this.maxHints = maxHints;
     store.forEach(
         stored -> {
@@ -55,7 +61,7 @@ final class HintLog {
     if (older) {
       return;
     }
-    if (count >= maxHints && store.find(its).isEmpty() || !store.isWritable()) {
+    if (count >= maxHints && store.find(its).isEmpty() || !store.isWritable() || !hasRoom.getAsBoolean()) {
       dropped++;
       return;
     }

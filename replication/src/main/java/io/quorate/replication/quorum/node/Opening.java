@@ -156,7 +156,8 @@ final class Opening {
                           options,
                           identity,
                           cells,
-                          new HintLog(store, options.limits().maxHints()),
+                          new HintLog(
+                              store, options.limits().maxHints(), cells.store()::isWritable),
                           register));
               return Calls.endingOnFailure(node, store::shutdown);
             });

@@ -151,7 +151,8 @@ final class Replica {
         table.floor(),
         clock.ownWallMillis(),
         table.store().isWritable(),
-        !table.store().hasMemoryFor(read.key()));
+        !table.store().hasMemoryFor(read.key()),
+        !table.store().isWritable() && table.store().takesDeletions());
   }
 
   private void write(QuorumMessage.Write write, Answer answer) {

@@ -78,7 +78,7 @@ class CoordinatorCoreTest implements CoordinatorCore.Effects {
   }
 
   private void held(NodeId from, Cell cell) {
-    core.answered(from, new QuorumMessage.Held(2, cell, true, 0, 1_000, true, false), MILLI);
+    core.answered(from, new QuorumMessage.Held(2, cell, true, 0, 1_000, true, false, false), MILLI);
   }
 
   private void stored(NodeId from) {
@@ -230,7 +230,7 @@ class CoordinatorCoreTest implements CoordinatorCore.Effects {
   void a_full_disk_on_a_quorum_refuses_a_write_before_anything_is_sent() {
     start(Operation.Kind.PUT, Consistency.LINEARIZABLE);
     for (NodeId node : List.of(A, B)) {
-      core.answered(node, new QuorumMessage.Held(2, cell(5), true, 0, 1_000, false, false), MILLI);
+      core.answered(node, new QuorumMessage.Held(2, cell(5), true, 0, 1_000, false, false, false), MILLI);
     }
 
     assertThat(outcomes.get(0)).isInstanceOf(CoordinatorCore.Outcome.Refused.class);
@@ -238,7 +238,7 @@ class CoordinatorCoreTest implements CoordinatorCore.Effects {
   }
 
   private void crowded(NodeId from) {
-    core.answered(from, new QuorumMessage.Held(2, Cell.NONE, true, 0, 1_000, true, true), MILLI);
+    core.answered(from, new QuorumMessage.Held(2, Cell.NONE, true, 0, 1_000, true, true, false), MILLI);
   }
 
   @Test
@@ -349,13 +349,13 @@ class CoordinatorCoreTest implements CoordinatorCore.Effects {
     assertThat(sent).allMatch(each -> each.request().epoch() == 4);
     // The answer of a under the previous epoch does not count: such a late answer may come from a
     // joining node.
-    core.answered(B, new QuorumMessage.Held(2, cell(5), true, 0, 1_000, true, false), 3 * MILLI);
-    core.answered(C, new QuorumMessage.Held(2, cell(5), true, 0, 1_000, true, false), 3 * MILLI);
+    core.answered(B, new QuorumMessage.Held(2, cell(5), true, 0, 1_000, true, false, false), 3 * MILLI);
+    core.answered(C, new QuorumMessage.Held(2, cell(5), true, 0, 1_000, true, false, false), 3 * MILLI);
     assertThat(outcomes).isEmpty();
     long id = wireId();
-    core.answered(B, new QuorumMessage.Held(id, cell(5), true, 0, 1_000, true, false), 4 * MILLI);
+    core.answered(B, new QuorumMessage.Held(id, cell(5), true, 0, 1_000, true, false, false), 4 * MILLI);
     assertThat(outcomes).isEmpty();
-    core.answered(C, new QuorumMessage.Held(id, cell(5), true, 0, 1_000, true, false), 4 * MILLI);
+    core.answered(C, new QuorumMessage.Held(id, cell(5), true, 0, 1_000, true, false, false), 4 * MILLI);
     assertThat(outcomes).containsExactly(new CoordinatorCore.Outcome.Done(cell(5), false));
   }
 
