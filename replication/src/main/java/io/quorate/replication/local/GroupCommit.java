@@ -336,6 +336,11 @@ final class GroupCommit {
     return leftBytes > 0 && bytes <= room - leftBytes;
   }
 
+  /** Returns whether values are refused, or will be after a few more segments. */
+  boolean isNearlyFull() {
+    return full || room < reservedFromValues() + reserveBytes(RESERVED_FROM_VALUES);
+  }
+
   /** Returns whether the disk can hold the copy of a segment. */
   boolean hasRoomToMerge() {
     return room >= files.stepBytes();

@@ -269,9 +269,9 @@ final class LogStructuredStore implements LocalStore {
     return !hasFailed() && !isClosing() && commit.hasReserveFor(bytes + MAX_OVERHEAD_BYTES);
   }
 
-  /** Returns whether writes are refused for lack of room, and merging can make some. */
+  /** Returns whether the disk is full or nearly so, and merging can make room. */
   boolean needsRoom() {
-    return commit.isFull() && commit.hasRoomToMerge();
+    return commit.isNearlyFull() && commit.hasRoomToMerge();
   }
 
   @Override

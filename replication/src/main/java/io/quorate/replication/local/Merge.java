@@ -11,7 +11,7 @@ import java.util.concurrent.Executor;
  *
  * <p>Oldest first keeps the order of the log: when a segment goes, nothing older is left that a
  * forgotten key's record in it would have to silence. Runs when more than half of the log is garbage,
- * so each byte is copied about once on average. On a full disk it passes over the log for much less
+ * so each byte is copied about once on average. On a nearly full disk it passes over the log for much less
  * garbage, since nothing else can make room. State belongs to the loop.
  */
 final class Merge {
@@ -24,7 +24,7 @@ final class Merge {
   private final LocalOptions options;
   private boolean running;
 
-  /** On a full disk, the segments before this one are merged. */
+  /** On a nearly full disk, the segments before this one are merged. */
   private int passEnd;
 
   /** The least garbage since that pass began: padding remains, however often it is merged. */

@@ -420,9 +420,15 @@ public final class CellTable {
   }
 
   private void forgetIfDead(Key key, HeldByAll heldByAll, long beforeMillis) {
-    boolean dead = store.find(key).filter(held -> isDeadSince(held, beforeMillis)).isPresent();
-    if (dead && isHeldByAll(key, heldByAll)) {
+    Optional<Stored> dead = store.find(key).filter(held -> isDeadSince(held, beforeMillis));
+    if (dead.isEmpty()) {
+      return;
+    }
+    if (isHeldByAll(key, heldByAll)) {
       forget(key);
+    } else if (!store.isWritable()) {
+      // No comparison may succeed before there is room, so the expired value must go first.
+      keep(key, Cell.tombstone(dead.get().tag()));
     }
   }
 

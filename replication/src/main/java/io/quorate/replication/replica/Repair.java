@@ -447,7 +447,7 @@ public final class Repair implements AutoCloseable {
         .whenComplete(
             (result, failure) -> {
               running = false;
-              if (failure == null) {
+              if (failure == null || !table.store().isWritable()) {
                 purge.runRound();
               }
             });

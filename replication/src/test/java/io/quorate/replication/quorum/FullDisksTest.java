@@ -73,6 +73,35 @@ class FullDisksTest {
   }
 
   @Test
+  void expired_values_leave_a_full_disk_that_has_missed_some_of_them() {
+    try (QuorumCluster cluster = cluster(false)) {
+      cluster.nodes.get(2).disk().capacityBytes(CAPACITY_BYTES / 2);
+      WriteOptions brief =
+          WriteOptions.at(Consistency.QUORUM).withTimeToLive(Duration.ofSeconds(30));
+      for (int i = 0; i < 1_000; i++) {
+        cluster.simulation.await(
+            cluster.store(0).put("k" + i, VALUE, brief), QuorumCluster.PATIENCE);
+      }
+      assertThat(cluster.status(2).writable()).isFalse();
+
+      cluster.run(180_000);
+
+      assertThat(cluster.status(2).writable()).isTrue();
+      assertThat(cluster.status(0).keys()).isZero();
+    }
+  }
+
+  @Test
+  void overwrites_are_never_refused_although_the_values_fill_half_of_the_disk() {
+    try (QuorumCluster cluster = cluster(false)) {
+      for (int i = 0; i < 3_000; i++) {
+        assertThat(tryPut(cluster, "k" + i % 750)).as("put %d", i).isTrue();
+        cluster.run(2);
+      }
+    }
+  }
+
+  @Test
   void a_full_disk_is_not_merged_again_and_again() {
     try (QuorumCluster cluster = cluster(false)) {
       fill(cluster);
