@@ -68,6 +68,11 @@ final class LimitDemand {
     }
   }
 
+  /** Removes a request that will not be repeated from the estimate. */
+  void withdraw(long permits) {
+    estimate = Math.max(0, estimate - permits);
+  }
+
   /** Returns the last count to the next one, because the reservation has failed. */
   void countAgain() {
     asked.addAndGet(lately);

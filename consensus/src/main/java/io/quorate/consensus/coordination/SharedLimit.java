@@ -61,6 +61,9 @@ public final class SharedLimit implements Registration {
   /** A process that is not in use reserves for this time, so that it writes rarely. */
   private static final long IDLE_VALID_NANOS = TimeUnit.SECONDS.toNanos(5);
 
+  /** While most permits are free, a reservation outlasts stalls of nearly this length. */
+  private static final long AMPLE_VALID_NANOS = TimeUnit.SECONDS.toNanos(1);
+
   private static final int SPARE_PART = 32;
   private static final int ATTEMPTS_PER_PERIOD = 200;
 
@@ -294,6 +297,9 @@ public final class SharedLimit implements Registration {
       entry.getValue().cancel();
       callers.remove();
       next.granted.settle(!hopeless, null);
+      if (hopeless) {
+        abandoned(next);
+      }
     }
     awaited = 0;
   }
@@ -301,7 +307,15 @@ public final class SharedLimit implements Registration {
   private void expire(Waiting caller) {
     if (waiting.remove(caller) != null) {
       caller.granted.settle(false, null);
+      abandoned(caller);
       serve();
+    }
+  }
+
+  /** Small requests still count as demand, since their callers usually ask again. */
+  private void abandoned(Waiting caller) {
+    if (caller.permits > limit / 2) {
+      demand.withdraw(caller.permits);
     }
   }
 
@@ -389,14 +403,24 @@ public final class SharedLimit implements Registration {
     // Callers that wait would request more if they did not have to.
     double growth = waiting.isEmpty() ? 1.2 : 2;
     long tell = scarce ? Math.max(need, (long) Math.min(limit, demand.inPeriod() * growth)) : 0;
-    validNanos =
-        isIdle() && use.needs().isEmpty() ? Math.max(IDLE_VALID_NANOS, windowNanos) : windowNanos;
+    validNanos = Math.max(windowNanos, leastValidNanos(use));
     boolean renew = remaining + more > 0 && untilNanos - nowNanos() < validNanos / 4 * 3;
     if (!announced || renew || plan.used + more + returned > 0 || isNews(tell)) {
       write(use, plan, tell, done);
     } else {
       done.complete(null);
     }
+  }
+
+  /** The time for which a reservation may outlast its window, since no process misses it. */
+  private long leastValidNanos(LimitUse use) {
+    if (!use.needs().isEmpty()) {
+      return 0;
+    }
+    if (isIdle()) {
+      return IDLE_VALID_NANOS;
+    }
+    return use.free() > limit / 2 ? AMPLE_VALID_NANOS : 0;
   }
 
   /**
@@ -465,6 +489,10 @@ public final class SharedLimit implements Registration {
       next.put(LimitUse.NEED + process, need, spentTtl);
     }
     long givenNanos = nowNanos();
+    if (untilNanos - givenNanos > validNanos) {
+      // The shorter reservation may replace the present one without an answer.
+      untilNanos = givenNanos + validNanos;
+    }
     next.commit()
         .whenComplete(
             (outcome, error) ->

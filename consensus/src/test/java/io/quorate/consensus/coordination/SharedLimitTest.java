@@ -74,6 +74,67 @@ class SharedLimitTest {
   }
 
   @Test
+  void a_process_that_misses_the_answer_to_a_shorter_reservation_does_not_exceed_the_limit() {
+    simulation
+        .network()
+        .options(NetworkOptions.lan().withLatency(Duration.ofMillis(5), Duration.ZERO));
+    for (int millis = 0; millis < 100; millis += 5) {
+      UsedPermits used = new UsedPermits(simulation, 1_000, SECOND);
+      SharedLimit idle = nodes.get(3).service().limit("calls" + millis, 1_000, SECOND);
+      simulation.run(SECOND);
+      assertThat(idle.tryAcquire()).isTrue();
+      simulation.run(Duration.ofMillis(millis));
+      simulation.network().isolate(GUESTS.get(0));
+      simulation.run(Duration.ofMillis(2_500));
+
+      SharedLimit other = nodes.get(0).service().limit("calls" + millis, 1_000, SECOND);
+      if (simulation.await(other.acquire(1_000, Duration.ofMillis(500)), SECOND)) {
+        used.add(1_000);
+      }
+      while (idle.tryAcquire()) {
+        used.add(1);
+      }
+
+      used.check();
+      List.of(idle, other).forEach(SharedLimit::close);
+      simulation.network().heal();
+      simulation.await(nodes.get(3).service().counter("calls").get(), Duration.ofSeconds(10));
+      simulation.run(SECOND);
+    }
+  }
+
+  @Test
+  void a_short_stall_of_the_group_refuses_no_call_while_most_permits_are_free() {
+    SharedLimit limit = nodes.get(3).service().limit("calls", 1_000_000, SECOND);
+    simulation.run(SECOND);
+    int[] refused = new int[1];
+    simulation.every(Duration.ofMillis(2), () -> refused[0] += limit.tryAcquire() ? 0 : 1);
+    simulation.run(SECOND);
+
+    nodes.subList(0, 3).forEach(node -> node.pause(Duration.ofMillis(250)));
+    simulation.run(SECOND);
+
+    assertThat(refused[0]).isZero();
+  }
+
+  @Test
+  void a_large_request_that_was_abandoned_keeps_no_permits_from_other_processes() {
+    for (boolean cancelled : List.of(true, false)) {
+      Duration period = Duration.ofHours(cancelled ? 1 : 2);
+      List<SharedLimit> limits = open(1_000, period);
+      assertThat(simulation.await(limits.get(3).acquire(300, SECOND), SECOND)).isTrue();
+      CompletableFuture<Boolean> large =
+          limits.get(3).acquire(900, cancelled ? period : Duration.ofSeconds(9));
+      simulation.run(Duration.ofSeconds(10));
+      large.cancel(false);
+
+      CompletableFuture<Boolean> other = limits.get(4).acquire(600, Duration.ofSeconds(10));
+
+      assertThat(simulation.await(other, Duration.ofSeconds(11))).isTrue();
+    }
+  }
+
+  @Test
   void greedy_processes_use_the_whole_limit_and_never_more() {
     for (Duration period : List.of(SECOND, Duration.ofSeconds(10))) {
       UsedPermits used = new UsedPermits(simulation, 1_000, period);
