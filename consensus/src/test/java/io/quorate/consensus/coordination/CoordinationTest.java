@@ -197,6 +197,31 @@ class CoordinationTest {
   }
 
   @Test
+  void a_killed_caller_of_many_permits_delays_no_caller_behind_it() {
+    await(guest.ready());
+    await(guest.semaphore("gpus", 4).tryAcquire(2)).orElseThrow();
+    for (NodeId member : MEMBERS) {
+      SimNode<Coordination> caller =
+          simulation.node(
+              NodeId.of("at-" + member),
+              environment -> {
+                connect(environment);
+                return Coordination.remote(environment, List.of(member));
+              });
+      CompletableFuture<Optional<Kept>> large =
+          caller.service().semaphore("gpus", 4).acquire(4, LIMIT);
+      simulation.run(Duration.ofMillis(500));
+      CompletableFuture<Optional<Kept>> small = guest.semaphore("gpus", 4).acquire(1, LIMIT);
+      simulation.run(Duration.ofMillis(500));
+      assertThat(List.of(large, small)).noneMatch(CompletableFuture::isDone);
+
+      caller.kill();
+
+      simulation.await(small, Duration.ofSeconds(3)).orElseThrow().close();
+    }
+  }
+
+  @Test
   void a_changed_number_of_permits_counts_at_once_for_the_processes_that_know_it() {
     List<Kept> held = new ArrayList<>();
     for (int i = 0; i < 2; i++) {
