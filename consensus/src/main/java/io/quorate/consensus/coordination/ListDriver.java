@@ -9,6 +9,7 @@ import static io.quorate.consensus.coordination.Listing.REQUEST;
 import io.quorate.consensus.coordination.NodeList.Component;
 import io.quorate.consensus.raft.Configuration;
 import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.store.ConsistentStore;
@@ -192,10 +193,17 @@ final class ListDriver {
     change = null;
     Listing wanted = stored.get(LIST);
     Listing followed = stored.get(FOLLOWED);
-    Configuration present = group.status().configuration();
-    if (Collections.disjoint(present.members(), wanted.nodes())
-        && Collections.disjoint(present.members(), followed.nodes())) {
-      // There is no list yet, or the list comes from the backup of another cluster.
+    RaftStatus status = group.status();
+    Configuration present = status.configuration();
+    boolean foreign =
+        Collections.disjoint(present.members(), wanted.nodes())
+            && Collections.disjoint(present.members(), followed.nodes());
+    // Only a restore writes the founders again after the members have changed.
+    boolean outdated =
+        stored.version(FOUNDERS) > status.configurationIndex()
+            && !followed.nodes().equals(present.members());
+    if (foreign || outdated) {
+      // There is no list yet, or the list comes from a backup with other members.
       ifUnchanged(stored)
           .put(LIST, Listing.of(wanted.number() + 1, present.members()))
           .put(FOLLOWED, Listing.of(wanted.number(), present.members()))

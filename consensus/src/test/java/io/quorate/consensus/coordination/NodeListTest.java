@@ -538,6 +538,23 @@ class NodeListTest {
   }
 
   @Test
+  void a_backup_from_before_a_change_does_not_bring_back_the_older_list() {
+    start(5);
+    await(list(0).add(ids.get(0), LIMIT));
+    ByteArrayOutputStream backup = new ByteArrayOutputStream();
+    await(nodes.get(0).service().shared().all().backup(backup));
+    await(list(0).replace(ids.get(2), ids.get(3), LIMIT));
+
+    ByteArrayInputStream older = new ByteArrayInputStream(backup.toByteArray());
+    await(nodes.get(0).service().shared().all().restore(older));
+    simulation.run(Duration.ofSeconds(3));
+    await(list(0).add(ids.get(4), LIMIT));
+
+    assertThat(calls.get(calls.size() - 1))
+        .containsExactly(ids.get(0), ids.get(1), ids.get(3), ids.get(4));
+  }
+
+  @Test
   void another_node_completes_a_change_if_a_group_has_stopped_on_the_leader() {
     start(4);
     await(list(0).add(ids.get(0), LIMIT));
