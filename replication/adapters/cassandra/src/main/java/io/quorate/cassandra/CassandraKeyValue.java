@@ -24,9 +24,8 @@ import io.quorate.replication.quorum.ReadOptions;
 import io.quorate.replication.quorum.WriteOptions;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.Collection;
+import java.util.HexFormat;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -101,19 +100,18 @@ public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
     this.places = Places.of(session);
     this.keys = Objects.requireNonNull(keys, "keys");
     this.values = Objects.requireNonNull(values, "values");
-    this.clock =
-        new VersionClock(
-            Objects.requireNonNull(writer, "writer"),
-            () -> ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now()));
+    Objects.requireNonNull(writer, "writer");
+    // First, because the server's answer then names a wrong primary key.
+    String inserting = "INSERT INTO " + table + " (key, cell) VALUES (?, ?) USING TIMESTAMP ?";
+    this.insert = prepare(session, inserting);
+    requireBlobs(table, insert.getVariableDefinitions());
+    this.clock = VersionClock.of(session, insert.getVariableDefinitions().get(0), writer);
     this.select =
         prepare(
             session, "SELECT cell, TTL(cell), WRITETIME(cell) FROM " + table + " WHERE key = ?");
     String range = " FROM " + table + " WHERE token(key) > ? AND token(key) <= ?";
     this.selectAll = prepare(session, "SELECT cell, TTL(cell), WRITETIME(cell), key" + range);
     this.selectKeys = prepare(session, "SELECT key, WRITETIME(cell)" + range);
-    String inserting = "INSERT INTO " + table + " (key, cell) VALUES (?, ?) USING TIMESTAMP ?";
-    this.insert = prepare(session, inserting);
-    requireBlobs(table, insert.getVariableDefinitions());
     this.insertForATime = prepare(session, inserting + " AND TTL ?");
     this.delete = prepare(session, "DELETE FROM " + table + " USING TIMESTAMP ? WHERE key = ?");
   }
@@ -315,10 +313,19 @@ public final class CassandraKeyValue<K, V> implements KeyValue<K, V> {
         pages(selectAll),
         Optional.empty(),
         row -> {
-          K key = keys.decode(bytesOf(row.getByteBuffer(3)));
+          K key = keyOf(bytesOf(row.getByteBuffer(3)));
           Versioned<V> found = versioned(key, row);
           return found.value().map(value -> () -> visitor.accept(key, found));
         });
+  }
+
+  private K keyOf(byte[] bytes) {
+    try {
+      return keys.decode(bytes);
+    } catch (RuntimeException e) {
+      String hex = HexFormat.of().formatHex(bytes);
+      throw new RefusedException("key 0x" + hex + " cannot be read: " + e, e);
+    }
   }
 
   /** Reads all keys of the table, page by page. */

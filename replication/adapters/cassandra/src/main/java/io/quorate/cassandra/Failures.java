@@ -29,7 +29,8 @@ final class Failures {
     if (cause instanceof OperationException operation) {
       return operation;
     }
-    String message = "Cassandra: " + cause.getMessage();
+    String message =
+        "Cassandra: " + (cause instanceof DriverException ? cause.getMessage() : cause.toString());
     return isWrite && !isRefusedByAll(cause)
         ? new IndeterminateException(message, cause)
         : new RefusedException(message, cause);

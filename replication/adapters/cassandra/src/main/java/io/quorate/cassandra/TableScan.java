@@ -2,6 +2,7 @@ package io.quorate.cassandra;
 
 import com.datastax.oss.driver.api.core.CqlSession;
 import com.datastax.oss.driver.api.core.DriverException;
+import com.datastax.oss.driver.api.core.connection.FrameTooLongException;
 import com.datastax.oss.driver.api.core.cql.AsyncResultSet;
 import com.datastax.oss.driver.api.core.cql.Row;
 import com.datastax.oss.driver.api.core.metadata.TokenMap;
@@ -166,6 +167,10 @@ final class TableScan {
               } else if (cause instanceof ReadFailureException && part.cuts() < MOST_CUTS) {
                 divideRest(part);
                 nextPart(result);
+              } else if (cause instanceof FrameTooLongException && rows > 1) {
+                // These rows are larger than the previous ones.
+                rows = Math.max(1, rows / PIECES);
+                nextPage(part, state, result);
               } else if (isPassing(cause) && System.nanoTime() - answeredNanos < PATIENCE_NANOS) {
                 if (!isWaiting) {
                   log.warn("scan of a table waits for the server", cause);
@@ -191,6 +196,7 @@ final class TableScan {
   private static boolean isPassing(Throwable cause) {
     return cause instanceof DriverException
         && !(cause instanceof QueryValidationException)
+        && !(cause instanceof FrameTooLongException)
         && !(cause instanceof ReadFailureException);
   }
 

@@ -1,11 +1,18 @@
 package io.quorate.cassandra;
 
+import com.datastax.oss.driver.api.core.CqlIdentifier;
+import com.datastax.oss.driver.api.core.CqlSession;
+import com.datastax.oss.driver.api.core.cql.ColumnDefinition;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.replication.Tag;
 import java.nio.ByteBuffer;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.WeakHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 
@@ -28,6 +35,11 @@ final class VersionClock {
   /** Limit for remembered keys with a version from the future; the latest are kept. */
   private static final int MAX_KEYS = 10_000;
 
+  private record Owner(CqlIdentifier keyspace, CqlIdentifier table, NodeId writer) {}
+
+  /** Guarded by itself. */
+  private static final Map<CqlSession, Map<Owner, VersionClock>> BY_SESSION = new WeakHashMap<>();
+
   private final NodeId writer;
   private final long epoch;
   private final LongSupplier micros;
@@ -48,6 +60,22 @@ final class VersionClock {
     this.writer = writer;
     this.epoch = micros.getAsLong();
     this.micros = micros;
+  }
+
+  /**
+   * Returns the clock for the table of {@code column}. The stores of one writer on one session
+   * share it, so that a write through one store is newer than a version read through another.
+   */
+  static VersionClock of(CqlSession session, ColumnDefinition column, NodeId writer) {
+    synchronized (BY_SESSION) {
+      return BY_SESSION
+          .computeIfAbsent(session, its -> new HashMap<>())
+          .computeIfAbsent(
+              new Owner(column.getKeyspace(), column.getTable(), writer),
+              owner ->
+                  new VersionClock(
+                      writer, () -> ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now())));
+    }
   }
 
   /**

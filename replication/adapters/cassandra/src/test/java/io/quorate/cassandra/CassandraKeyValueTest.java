@@ -443,7 +443,8 @@ class CassandraKeyValueTest {
         micros + 3_600_000_000L);
 
     store.get("loaded").join();
-    store.put("loaded", "new").join();
+    // Another store of this process knows the version, too.
+    store().put("loaded", "new").join();
 
     assertThat(store.get("loaded").join().value()).contains("new");
   }

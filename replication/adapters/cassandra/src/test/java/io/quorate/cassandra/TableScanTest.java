@@ -3,6 +3,9 @@ package io.quorate.cassandra;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.datastax.oss.driver.api.core.CqlSession;
+import com.datastax.oss.driver.api.core.config.DefaultDriverOption;
+import com.datastax.oss.driver.api.core.config.DriverConfigLoader;
 import com.datastax.oss.driver.api.core.servererrors.ReadFailureException;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
@@ -123,6 +126,26 @@ class TableScanTest {
           .setAttribute(
               new ObjectName("org.apache.cassandra.db:type=StorageService"),
               new Attribute("TombstoneFailureThreshold", most));
+    }
+  }
+
+  @Test
+  void a_page_that_exceeds_the_frame_limit_of_the_session_is_read_in_smaller_ones()
+      throws Exception {
+    KeyValue<String, String> writer = filled("shop.mixed");
+    for (int i = 0; i < 20; i++) {
+      writer.put("large-" + i, "v".repeat(100_000)).get(1, TimeUnit.MINUTES);
+    }
+    try (CqlSession limited =
+        server.connect(
+            DriverConfigLoader.programmaticBuilder()
+                .withString(DefaultDriverOption.PROTOCOL_VERSION, "V4")
+                .withBytes(DefaultDriverOption.PROTOCOL_MAX_FRAME_LENGTH, 400_000))) {
+      KeyValue<String, String> store =
+          new CassandraKeyValue<>(
+              limited, "shop.mixed", Codec.STRING, Codec.STRING, NodeId.of("test"));
+
+      assertThat(store.forEach((key, value) -> {}).get(1, TimeUnit.MINUTES)).isEqualTo(KEYS + 20);
     }
   }
 }
