@@ -151,14 +151,20 @@ final class PermitQueue {
   }
 
   private void leave(Waiter waiter) {
+    boolean heldOthersUp;
     lock.lock();
     try {
+      // The next waiter may need fewer permits.
+      heldOthersUp = waiter.permits > 1 && waiters.first() == waiter;
       remove(waiter);
       if (size == 0) {
         cancelLook();
       }
     } finally {
       lock.unlock();
+    }
+    if (heldOthersUp) {
+      changed();
     }
   }
 

@@ -31,11 +31,12 @@ public final class RateLimiter implements Limiter, Measured {
   /**
    * The rate and the burst; replaced as a whole.
    *
+   * @param fraction the rest of the interval in 2^-32 ns; a byte may take only a few nanoseconds
    * @param isBurstGiven whether the user has set the burst; else it follows from the rate
    */
-  private record Rate(long intervalNanos, int burst, long burstNanos, boolean isBurstGiven) {
+  private record Rate(long intervalNanos, long fraction, int burst, boolean isBurstGiven) {
     static Rate of(long permits, Duration period, int burst) {
-      return of(interval(permits, period), burst, true);
+      return of(permits, period).withBurst(burst);
     }
 
     /**
@@ -46,7 +47,8 @@ public final class RateLimiter implements Limiter, Measured {
       long intervalNanos = interval(permits, period);
       long perSecond = 1_000_000_000 / intervalNanos;
       long burst = Math.max(1, Math.min(1_000_000, Math.max(perSecond / 10, Math.min(10, perSecond))));
-      return of(intervalNanos, (int) burst, false);
+      long fraction = (long) (0x1p32 * (period.toNanos() % permits) / permits);
+      return new Rate(intervalNanos, fraction, (int) burst, false);
     }
 
     private static long interval(long permits, Duration period) {
@@ -55,11 +57,15 @@ public final class RateLimiter implements Limiter, Measured {
       return periodNanos / permits;
     }
 
-    static Rate of(long intervalNanos, int burst, boolean isBurstGiven) {
+    Rate withBurst(int burst) {
       // Far from where nanoseconds overflow, however rare the calls.
       long most = Math.min(1_000_000, 1 + (Long.MAX_VALUE >> 2) / intervalNanos);
       Checks.range("burst", burst, 1, most);
-      return new Rate(intervalNanos, burst, intervalNanos * (burst - 1L), isBurstGiven);
+      return new Rate(intervalNanos, fraction, burst, true);
+    }
+
+    double exactNanos() {
+      return intervalNanos + fraction / 0x1p32;
     }
 
     /**
@@ -67,13 +73,15 @@ public final class RateLimiter implements Limiter, Measured {
      * permits}.
      */
     long aheadNanos(int permits) {
-      return Math.max(0, burstNanos - costNanos(permits - 1));
+      return costNanos(Math.max(0, burst - permits));
     }
 
     /** The time that {@code permits} take at this rate; bounded, so that sums do not overflow. */
     long costNanos(int permits) {
       long longest = Long.MAX_VALUE >> 2;
-      return permits > longest / intervalNanos ? longest : permits * intervalNanos;
+      return permits > longest / intervalNanos
+          ? longest
+          : permits * intervalNanos + (permits * fraction >>> 32);
     }
 
     Rate at(long permits, Duration period) {
@@ -107,6 +115,9 @@ public final class RateLimiter implements Limiter, Measured {
   private final PermitQueue queue = new PermitQueue(new Turns());
   /** Held while the rate is changed, which two may do at once. */
   private final ReentrantLock changing = new ReentrantLock();
+  /** Holds the common rate of this limiter's registry; null without a registry. */
+  private final RateLimiter model;
+  /** The same object as the model's, unless this limiter has a rate of its own. */
   private volatile Rate rate;
   /** When the next call would be due if calls came exactly at the rate. */
   private final AtomicLong dueNanos;
@@ -116,6 +127,11 @@ public final class RateLimiter implements Limiter, Measured {
   private final LongAdder refused = new LongAdder();
 
   private RateLimiter(String name, Rate rate, LongSupplier clock) {
+    this(name, rate, clock, null);
+  }
+
+  private RateLimiter(String name, Rate rate, LongSupplier clock, RateLimiter model) {
+    this.model = model;
     this.name = Checks.name(name);
     this.clock = clock;
     this.rate = rate;
@@ -158,12 +174,26 @@ public final class RateLimiter implements Limiter, Measured {
    * given stays.
    */
   public void setRate(long permits, Duration period) {
-    change(before -> before.at(permits, period));
+    change(before -> commonIfEqual(before.at(permits, period)));
   }
 
   /** Changes how many may go at one moment, while calls are running. */
   public void setBurst(int burst) {
-    change(before -> Rate.of(before.intervalNanos, burst, true));
+    change(before -> commonIfEqual(before.withBurst(burst)));
+  }
+
+  /** A limiter that is set back to the rate of its registry follows the registry again. */
+  private Rate commonIfEqual(Rate changed) {
+    if (changed.equals(rate)) {
+      return rate;
+    }
+    Rate common = model == null ? null : model.rate;
+    return changed.equals(common) ? common : changed;
+  }
+
+  /** Adopts the model's rate if this limiter still has the rate of {@code former}. */
+  void followModel(RateLimiter former) {
+    change(before -> before == former.rate ? model.rate : before);
   }
 
   private void change(UnaryOperator<Rate> change) {
@@ -172,7 +202,7 @@ public final class RateLimiter implements Limiter, Measured {
       Rate before = rate;
       Rate after = change.apply(before);
       long nowNanos = clock.getAsLong();
-      double factor = (double) after.intervalNanos / before.intervalNanos;
+      double factor = after.exactNanos() / before.exactNanos();
       rate = after;
       // Recent calls keep their number of permits, which now take longer or shorter.
       dueNanos.updateAndGet(
@@ -240,11 +270,12 @@ public final class RateLimiter implements Limiter, Measured {
 
   /** A new limiter with the same rate and clock. */
   RateLimiter another(String name) {
-    return new RateLimiter(name, rate, clock);
+    return new RateLimiter(name, rate, clock, this);
   }
 
-  boolean hasRateOf(RateLimiter other) {
-    return rate.equals(other.rate);
+  /** Returns whether this limiter follows its registry. An own rate may be equal by coincidence. */
+  boolean hasCommonRate() {
+    return rate == model.rate;
   }
 
   @Override
@@ -265,7 +296,7 @@ public final class RateLimiter implements Limiter, Measured {
       long due = dueNanos.get();
       long aheadNanos = due - nowNanos;
       if (aheadNanos > mostNanos) {
-        long farthestNanos = now.burstNanos + now.costNanos(highestCost);
+        long farthestNanos = now.aheadNanos(1) + now.costNanos(highestCost);
         if (aheadNanos <= farthestNanos) {
           return 0;
         }
@@ -324,7 +355,7 @@ public final class RateLimiter implements Limiter, Measured {
     return Figure.of(
         this,
         Figure.gauge(
-            "resilience.limit.per.second", () -> 1e9 / rate.intervalNanos, "name", name),
+            "resilience.limit.per.second", () -> 1e9 / rate.exactNanos(), "name", name),
         Figure.gauge("resilience.limit.waiting", queue::size, "name", name),
         Figure.counter("resilience.limit.admitted", admitted::sum, "name", name),
         Figure.counter("resilience.limit.refused", () -> stats().refused(), "name", name));

@@ -3,6 +3,7 @@ package io.quorate.resilience;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongSupplier;
 
 /**
@@ -43,7 +44,7 @@ public final class RateLimiterRegistry implements Measured {
             "rate limiter",
             maxKeys,
             model::another,
-            limiter -> limiter.isIdle() && limiter.hasRateOf(model));
+            limiter -> limiter.isIdle() && limiter.hasCommonRate());
   }
 
   /**
@@ -74,14 +75,13 @@ public final class RateLimiterRegistry implements Measured {
 
   /** Changes the rate of all keys, except those whose own rate was changed. */
   public void setRate(long permits, Duration period) {
-    RateLimiter before = model.another(name);
+    AtomicReference<RateLimiter> before = new AtomicReference<>();
     limiters.change(
-        () -> model.setRate(permits, period),
-        limiter -> {
-          if (limiter.hasRateOf(before)) {
-            limiter.setRate(permits, period);
-          }
-        });
+        () -> {
+          before.set(model.another(name));
+          model.setRate(permits, period);
+        },
+        limiter -> limiter.followModel(before.get()));
   }
 
   public Stats stats() {

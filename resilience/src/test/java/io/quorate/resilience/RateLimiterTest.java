@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 /** Tests costs, changed rates and limits for each key. The basics are in {@link LimiterTest}. */
@@ -170,5 +171,45 @@ class RateLimiterTest {
     }
 
     assertThat(admitted).isEqualTo(8);
+  }
+
+  @Test
+  void a_rate_of_a_few_nanoseconds_for_each_byte_is_exact() throws Exception {
+    RateLimiter bytes = RateLimiter.of("upload", 600_000_000, Duration.ofSeconds(1), 60_000, time);
+    long startNanos = time.getAsLong();
+
+    for (int i = 0; i <= 10_000; i++) {
+      bytes.acquire(60_000, Duration.ofSeconds(1));
+    }
+
+    assertThat(time.getAsLong() - startNanos).isBetween(SECOND - MILLI, SECOND + MILLI);
+  }
+
+  @Test
+  void a_key_keeps_its_own_rate_although_the_common_rate_was_equal_for_a_while() {
+    Duration second = Duration.ofSeconds(1);
+    RateLimiterRegistry tenants = RateLimiterRegistry.of("tenants", 10, second, 1, 100, time);
+    tenants.limiter("premium").setRate(100, second);
+    tenants.limiter("former premium").setRate(100, second);
+    tenants.limiter("former premium").setRate(10, second);
+
+    tenants.setRate(100, second);
+    tenants.setRate(20, second);
+
+    assertThat(admittedIn(tenants.limiter("premium"), second)).isEqualTo(100);
+    assertThat(admittedIn(tenants.limiter("former premium"), second)).isEqualTo(20);
+  }
+
+  @Test
+  void a_cheap_call_is_served_as_soon_as_the_costly_call_before_it_stops_waiting() {
+    RateLimiter tokens = RateLimiter.of("tokens", 1_000, Duration.ofSeconds(1), 1_000, time);
+    tokens.acquire(1_000);
+    CompletableFuture<Long> costly = tokens.queue().enter(1_000, 5 * SECOND, time, time);
+    CompletableFuture<Long> cheap = tokens.queue().enter(1, 5 * SECOND, time, time);
+    time.advance(100 * MILLI);
+
+    costly.cancel(false);
+
+    assertThat(cheap).isCompletedWithValue(1L);
   }
 }
