@@ -26,14 +26,15 @@ public final class Deadline {
     return NONE;
   }
 
-  /** Passes when {@code remaining} is over on the machine's clock; zero has passed already. */
+  /** Passes when {@code remaining} is over on the machine's clock; zero or less has passed. */
   public static Deadline after(Duration remaining) {
     return after(remaining, RealTime.clock());
   }
 
-  /** Passes when {@code remaining} is over on {@code clock}; zero has passed already. */
+  /** Passes when {@code remaining} is over on {@code clock}; zero or less has passed. */
   public static Deadline after(Duration remaining, LongSupplier clock) {
-    return afterNanos(Checks.notNegative("remaining", remaining), clock);
+    long nanos = remaining.isNegative() ? 0 : Checks.notNegative("remaining", remaining);
+    return afterNanos(nanos, clock);
   }
 
   /**

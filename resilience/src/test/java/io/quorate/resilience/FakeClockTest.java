@@ -63,4 +63,14 @@ class FakeClockTest {
         .isInstanceOf(IllegalStateException.class);
     assertThatThrownBy(() -> clock.advance(Duration.ofMillis(-1))).hasMessageContaining("duration");
   }
+
+  @Test
+  void a_task_with_the_longest_delay_does_not_run_early() {
+    clock.advance(Duration.ofSeconds(1));
+    clock.schedule(Long.MAX_VALUE, () -> {});
+
+    clock.advance(Duration.ofDays(365));
+
+    assertThat(clock.pendingTasks()).isOne();
+  }
 }

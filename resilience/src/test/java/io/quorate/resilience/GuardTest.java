@@ -536,4 +536,12 @@ class GuardTest {
 
     assertThat(outerBreaker.state()).isEqualTo(OPEN);
   }
+
+  @Test
+  void a_request_that_arrives_after_its_deadline_is_refused() {
+    Guard late = Guard.named("ranker").build().within(Deadline.after(Duration.ofMillis(-3)));
+
+    assertThatThrownBy(() -> late.call(() -> "answer"))
+        .isInstanceOf(RejectedException.DeadlineExceeded.class);
+  }
 }

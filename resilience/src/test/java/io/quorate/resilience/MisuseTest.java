@@ -68,7 +68,7 @@ class MisuseTest {
         refused("timeout", "PT-1S", () -> Guard.named("g").timeout(NEGATIVE)),
         refused("budget", "no retry",
             () -> Guard.named("g").budget(RetryBudget.defaults(0)).build()),
-        refused("remaining", "PT-1S", () -> Deadline.after(NEGATIVE, () -> 0)),
+        refused("remaining", "PT9600H", () -> Deadline.after(Duration.ofDays(400), () -> 0)),
         refused("maxBreakers", "0",
             () -> BreakerRegistry.create(OPTIONS, 0, () -> 0, 0, Listener.none())));
   }

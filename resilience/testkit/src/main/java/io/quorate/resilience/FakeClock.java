@@ -45,7 +45,8 @@ public final class FakeClock implements LongSupplier, Timer {
     }
     lock.lock();
     try {
-      Task task = new Task(nowNanos + delayNanos, scheduled++, action);
+      long dueNanos = nowNanos + Math.min(delayNanos, Long.MAX_VALUE - nowNanos);
+      Task task = new Task(dueNanos, scheduled++, action);
       tasks.add(task);
       return () -> cancel(task);
     } finally {
