@@ -24,6 +24,9 @@ final class Loader<K, V> {
 
   private static final long WARN_EVERY_NANOS = 60_000_000_000L;
 
+  /** Bounds the search through the causes of an exception, which may form a cycle. */
+  private static final int MAX_CAUSES = 16;
+
   private final StaleCache.Options options;
   private final Function<K, CompletionStage<V>> source;
   private final ValueStore<K, Entry<V>> store;
@@ -97,7 +100,7 @@ final class Loader<K, V> {
    */
   void beginBehind(Load<K, V> load) {
     try {
-      timer.executor().execute(() -> begin(load));
+      timer.executor().execute(() -> begin(load, null));
     } catch (RuntimeException e) {
       // The executor accepts no more tasks.
       end(load, null, e);
@@ -134,9 +137,15 @@ final class Loader<K, V> {
     }
   }
 
-  void begin(Load<K, V> load) {
+  /**
+   * Starts a load on this thread.
+   *
+   * @param caller fails if the caller that owns this thread is interrupted while it loads; the load
+   *     is then repeated in the background for the other callers. Null in the background
+   */
+  void begin(Load<K, V> load, CompletableFuture<V> caller) {
     try {
-      look(load);
+      look(load, caller);
     } catch (RuntimeException | Error e) {
       // A user-provided store has thrown: the key must not remain marked as being loaded.
       end(load, null, e);
@@ -150,7 +159,7 @@ final class Loader<K, V> {
         : change.whenCompleteAsync((done, failure) -> {}, timer.executor());
   }
 
-  private void look(Load<K, V> load) {
+  private void look(Load<K, V> load, CompletableFuture<V> caller) {
     Entry<V> held = store.get(load.key);
     if (held != null && spreadAgeNanos(load.key, held) <= options.fresh().toNanos()) {
       // Another load has ended since this caller read the store.
@@ -160,17 +169,17 @@ final class Loader<K, V> {
       return;
     }
     if (second == null) {
-      loadAnew(load);
+      loadAnew(load, caller);
       return;
     }
     CompletableFuture<Entry<V>> found = second.get(load.key);
     if (found.isDone()) {
-      lookedUp(load, found.join());
+      lookedUp(load, found.join(), caller);
       return;
     }
     // Leaves the thread of the second level's client, which other callers need.
     found
-        .thenAcceptAsync(entry -> lookedUp(load, entry), timer.executor())
+        .thenAcceptAsync(entry -> lookedUp(load, entry, null), timer.executor())
         .exceptionally(thrown -> end(load, null, thrown));
   }
 
@@ -179,7 +188,7 @@ final class Loader<K, V> {
    * value that is due for a reload is returned if memory has none as good; the next request then
    * reloads it.
    */
-  private void lookedUp(Load<K, V> load, Entry<V> found) {
+  private void lookedUp(Load<K, V> load, Entry<V> found, CompletableFuture<V> caller) {
     if (found != null) {
       Entry<V> held = store.get(load.key);
       long ageNanos = spreadAgeNanos(load.key, found);
@@ -194,7 +203,7 @@ final class Loader<K, V> {
         keepMeanwhile(load, found);
       }
     }
-    loadAnew(load);
+    loadAnew(load, caller);
   }
 
   private void keepMeanwhile(Load<K, V> load, Entry<V> found) {
@@ -208,18 +217,21 @@ final class Loader<K, V> {
     }
   }
 
-  private void loadAnew(Load<K, V> load) {
+  private void loadAnew(Load<K, V> load, CompletableFuture<V> caller) {
     begun.increment();
     CompletableFuture<V> loaded;
     try {
       CompletionStage<V> stage = callSource(load);
       loaded = Objects.requireNonNull(stage, "the loader returned no stage").toCompletableFuture();
     } catch (RuntimeException | Error e) {
-      end(load, null, e);
-      return;
+      loaded = CompletableFuture.failedFuture(e);
     }
     if (loaded.isDone()) {
-      loaded.handle((value, failure) -> end(load, value, failure));
+      loaded.handle(
+          (value, failure) ->
+              caller != null && isInterruption(failure) && !load.isOver()
+                  ? handOver(load, caller, failure)
+                  : end(load, value, failure));
       return;
     }
     Runnable cancelTimer = startTimer(load, loaded);
@@ -228,6 +240,24 @@ final class Loader<K, V> {
           cancelTimer.run();
           return end(load, value, failure);
         });
+  }
+
+  /** Returns whether an interrupt of this thread is the likely cause of {@code failure}. */
+  private static boolean isInterruption(Throwable failure) {
+    Throwable cause = failure;
+    for (int depth = 0; cause != null && depth < MAX_CAUSES; depth++) {
+      if (cause instanceof InterruptedException || Interrupter.isInterrupted()) {
+        return true;
+      }
+      cause = cause.getCause();
+    }
+    return false;
+  }
+
+  private Void handOver(Load<K, V> load, CompletableFuture<V> caller, Throwable failure) {
+    caller.completeExceptionally(Failures.unwrapped(failure));
+    beginBehind(load);
+    return null;
   }
 
   private TimedOutException timedOut() {

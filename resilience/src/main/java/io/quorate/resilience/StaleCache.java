@@ -26,7 +26,8 @@ import org.slf4j.LoggerFactory;
  * stale-while-revalidate and stale-if-error).
  *
  * <p>The loader runs on the thread that asks, or where the timer runs users' code if there is an old
- * value to answer with; there it may block.
+ * value to answer with; there it may block. If the asking thread is interrupted while it loads,
+ * only that caller fails: the load is repeated in the background for the others.
  *
  * <p>A key is loaded once at a time, however many ask. A load that fails is not repeated for a
  * while, which doubles with each failure; whoever asks meanwhile gets the old value or, at once,
@@ -231,13 +232,15 @@ public final class StaleCache<K, V> {
       hits.increment();
       return CompletableFuture.completedFuture(held.value);
     }
-    boolean isGoodEnough = ageNanos <= options.revalidate.toNanos();
-    Load<K, V> load = loads.load(key, isGoodEnough ? loader::beginBehind : loader::begin);
-    if (isGoodEnough) {
+    if (ageNanos <= options.revalidate.toNanos()) {
+      loads.load(key, loader::beginBehind);
       staleHits.increment();
       return CompletableFuture.completedFuture(held.value);
     }
-    return held == null && second == null ? load.future() : orStale(load, held);
+    CompletableFuture<V> interrupted = new CompletableFuture<>();
+    Load<K, V> load = loads.load(key, begun -> loader.begin(begun, interrupted));
+    CompletableFuture<V> loaded = interrupted.isDone() ? interrupted : load.future();
+    return held == null && second == null ? loaded : orStale(loaded, load, held);
   }
 
   /** The old value of {@code key} if it is not too old: a fallback for calls made elsewhere. */
@@ -309,8 +312,9 @@ public final class StaleCache<K, V> {
     };
   }
 
-  private CompletableFuture<V> orStale(Load<K, V> load, Entry<V> held) {
-    return load.future()
+  private CompletableFuture<V> orStale(
+      CompletableFuture<V> loaded, Load<K, V> load, Entry<V> held) {
+    return loaded
         .handle(
             (value, failure) -> {
               if (failure == null) {

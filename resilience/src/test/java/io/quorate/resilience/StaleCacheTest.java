@@ -447,4 +447,26 @@ class StaleCacheTest {
       throw new IllegalStateException(e);
     }
   }
+
+  @Test
+  void an_interrupt_of_the_caller_that_loads_does_not_fail_other_callers() {
+    List<StaleCache<String, String>> self = new ArrayList<>();
+    List<CompletableFuture<String>> others = new ArrayList<>();
+    self.add(
+        cache(
+            options,
+            key -> {
+              if (!others.isEmpty()) {
+                return CompletableFuture.completedFuture("value");
+              }
+              others.add(self.get(0).value(key));
+              throw new IllegalStateException(new InterruptedException());
+            }));
+
+    CompletableFuture<String> interrupted = self.get(0).value("key");
+
+    assertThat(interrupted).isCompletedExceptionally();
+    assertThat(others.get(0)).isCompletedWithValue("value");
+    assertThat(self.get(0).value("key")).isCompletedWithValue("value");
+  }
 }

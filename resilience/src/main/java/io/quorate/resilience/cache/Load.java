@@ -56,7 +56,7 @@ public final class Load<K, V> extends ReentrantLock {
     isGone = true;
   }
 
-  boolean isOver() {
+  public boolean isOver() {
     return end.isDone();
   }
 
