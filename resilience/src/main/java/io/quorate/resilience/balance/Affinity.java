@@ -49,11 +49,15 @@ final class Affinity<T> extends Policy<T> {
   private static <T> Member<T> substitute(
       Group<T> group, Tried<T> tried, int level, long affinity, double bound) {
     Member<T> best = null;
-    long bestScore = 0;
-    for (Member<T> member : group.members) {
-      long score = PickRandom.mix(affinity ^ PickRandom.mix(member.target.hashCode()));
+    double bestScore = 0;
+    for (int i = 0; i < group.members.length; i++) {
+      Member<T> member = group.members[i];
+      double weight = group.weightAt(i);
+      long hash = PickRandom.mix(affinity ^ PickRandom.mix(member.target.hashCode()));
+      // Rendezvous hashing. Equal weights give the order of the hashes.
+      double score = group.isUneven ? weight / -Math.log(0.5 + hash * 0x1p-64) : hash;
       if ((best == null || score > bestScore)
-          && member.inFlight() < bound
+          && member.inFlight() < bound * weight
           && Group.admits(member, tried, level)) {
         best = member;
         bestScore = score;
@@ -83,7 +87,7 @@ final class Affinity<T> extends Policy<T> {
       Group.Share<T> share = group.shareOf(targets.get(i));
       if (share != null
           && turn < share.ramp()
-          && share.member().inFlight() < bound
+          && share.member().inFlight() < bound * share.weight()
           && Group.admits(share.member(), tried, level)) {
         return share.member();
       }
@@ -91,12 +95,12 @@ final class Affinity<T> extends Policy<T> {
     return targets.isEmpty() ? null : substitute(group, tried, level, affinity, bound);
   }
 
-  /** Calls that a replica may have in flight, one more included. */
+  /** Calls in flight for each unit of weight below which a replica takes another one. */
   private double loadBound(Group<T> group) {
     int inFlight = 1;
     for (Member<T> member : group.members) {
       inFlight += member.inFlight();
     }
-    return Math.ceil(maxLoad * inFlight / Math.max(1, group.members.length));
+    return maxLoad * inFlight / group.weight;
   }
 }

@@ -39,7 +39,10 @@ final class Clients<T, C> implements Resolver<C> {
         failures.add(e);
       }
     }
-    opened = current;
+    if (!replicas.isEmpty()) {
+      // The balancer ignores an empty result and keeps using its clients.
+      opened = current;
+    }
     return replicas;
   }
 

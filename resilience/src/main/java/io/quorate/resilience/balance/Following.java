@@ -123,10 +123,8 @@ final class Following<T> {
       if (named.isEmpty()) {
         throw new IllegalStateException("the resolver returned no replica");
       }
-      if (!closed) {
-        members.accept(distinct(named));
-        compare(named);
-      }
+      members.accept(distinct(named));
+      compare(named);
     } catch (Exception | Error e) {
       // Failed user code: the replicas stay, and the resolver is called again.
       failure = e;
@@ -239,7 +237,7 @@ final class Following<T> {
     return Math.max(0, clock.getAsLong() - resolvedAtNanos);
   }
 
-  /** Stops. The result of a running call is ignored. */
+  /** Stops. The result of a running call is still passed on: it may contain new clients. */
   void close() {
     CompletableFuture<Void> waiting;
     lock.lock();

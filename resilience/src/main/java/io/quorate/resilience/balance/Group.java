@@ -88,6 +88,11 @@ final class Group<T> {
     return byTarget.get(target);
   }
 
+  /** The weight of {@code members[index]}. */
+  double weightAt(int index) {
+    return index == 0 ? bounds[0] : bounds[index] - bounds[index - 1];
+  }
+
   /** The member at {@code fraction} of the total weight. */
   int indexAt(double fraction) {
     double at = fraction * weight;

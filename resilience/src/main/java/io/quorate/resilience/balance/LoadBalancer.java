@@ -159,7 +159,7 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
     policy.begin(random.next());
     checker = builder.checker(this::setHealthy);
     sweeps = new Sweeps(clock);
-    following = builder.following(this::set);
+    following = builder.following(this::follow);
     releases = builder.release.isPresent();
     set(replicas);
     if (following != null) {
@@ -237,6 +237,13 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
   @Override
   public boolean abandoned(long token, Outcome outcome, long nowNanos) {
     return calls.abandon(token, outcome, nowNanos);
+  }
+
+  /** A result that arrives after {@link #close} matters only if its targets must be released. */
+  private void follow(Collection<Replica<T>> replicas) {
+    if (!closed || releases) {
+      set(replicas);
+    }
   }
 
   /** Replicas that fail may have moved to other addresses. */
@@ -332,7 +339,8 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
   }
 
   /**
-   * Picks {@code target} again, slowly at first. Does nothing if it is not draining.
+   * Picks {@code target} again, slowly at first, and cuts a long ejection short. Does nothing if it
+   * is not draining.
    *
    * @throws IllegalArgumentException if the target is no member
    */
@@ -421,7 +429,7 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
       checker.close();
     }
     if (releases) {
-      roster.set(List.of(), true);
+      roster.close();
     }
   }
 

@@ -1,6 +1,8 @@
 package io.quorate.resilience.balance;
 
 import java.util.Collection;
+import java.util.OptionalDouble;
+import java.util.stream.Stream;
 
 /**
  * Distinguishes a replica that fails from requests that fail everywhere, such as those for unknown
@@ -34,15 +36,28 @@ final class Outliers {
     return usual < 1 && member.consecutiveFailures.get() >= failuresThatEject * factor;
   }
 
-  /** The median failure rate of the others: it stays low when up to half of them are down. */
+  /**
+   * The failure rate of all others, or of those in the same zone if that is lower. Other zones may
+   * have had no call since an outage long ago.
+   */
   private static <T> double usualFailureRate(Member<T> member, Collection<Member<T>> members) {
+    String zone = member.replica.zone();
+    Stream<Member<T>> near = members.stream().filter(other -> other.replica.zone().equals(zone));
+    return Math.min(
+        medianRate(member, members.stream()).orElse(0), medianRate(member, near).orElse(1));
+  }
+
+  /** The median failure rate of the others: it stays low when up to half of them are down. */
+  private static <T> OptionalDouble medianRate(Member<T> member, Stream<Member<T>> members) {
     double[] rates =
-        members.stream()
+        members
             .filter(other -> other != member && other.recentCalls() >= MIN_CALLS)
             .mapToDouble(other -> likelyRate(other.recentFailures(), other.recentCalls()))
             .sorted()
             .toArray();
-    return rates.length == 0 ? 0 : rates[(rates.length - 1) / 2];
+    return rates.length == 0
+        ? OptionalDouble.empty()
+        : OptionalDouble.of(rates[(rates.length - 1) / 2]);
   }
 
   /** The highest plausible failure rate, given these calls. */

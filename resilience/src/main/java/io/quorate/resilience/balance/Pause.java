@@ -99,6 +99,12 @@ final class Pause {
     untilNanos = nowNanos;
   }
 
+  /** Ends the pause as soon as it has lasted as long as a first one. */
+  void cutShort(long nowNanos) {
+    leastCalls = 0;
+    end(mayEnd(nowNanos) ? nowNanos : untilNanos - nanos + firstNanos);
+  }
+
   /** Returns whether {@code timeNanos} is after the last pause. */
   boolean isOver(long timeNanos) {
     return timeNanos - untilNanos >= 0;

@@ -62,9 +62,9 @@ public abstract class Policy<T> {
 
   /**
    * The first replica of the key's preference list that is available. If none is, or the one found
-   * has more than {@code maxLoad} times the mean in flight, the next one of the list; past its end,
-   * a replacement that stays the same for the key. The list spans zones. Calls with an empty list
-   * are balanced by {@link #peakEwma}.
+   * has more than {@code maxLoad} times its weight's share of the calls in flight, the next one of
+   * the list; past its end, a replacement that stays the same for the key. The list spans zones.
+   * Calls with an empty list are balanced by {@link #peakEwma}.
    *
    * <p>A newcomer takes its keys over one by one during its slow start, always the same ones first.
    *

@@ -3,10 +3,12 @@ package io.quorate.resilience.balance;
 import io.quorate.resilience.balance.LoadBalancer.Listener;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.locks.ReentrantLock;
@@ -49,6 +51,8 @@ final class Roster<T> {
   private long pastCalls;
   /** Members that the change at hand takes out for good or to drain. */
   private final List<Member<T>> closing = new ArrayList<>();
+  /** The targets released by and since {@link #close}; null before. */
+  private Set<T> releasedAtClose;
   private volatile Fleet<T> fleet;
   private long publishedNanos;
   /** True if the fleet lacks the last changes. Written under the lock. */
@@ -185,7 +189,12 @@ final class Roster<T> {
   /** Runs {@code action} on {@code member}, and has it leave or come back as that makes it. */
   private void update(Member<T> member, long nowNanos, Runnable action) {
     boolean before = isIn(member);
+    boolean wasDown = !member.healthy || member.draining;
     action.run();
+    if (wasDown && member.healthy && !member.draining && member.ejected) {
+      // Probably restarted or repaired, so its earlier failures are no reason to wait.
+      member.pause.cutShort(nowNanos);
+    }
     if (before && !isIn(member)) {
       member.awaySinceNanos = nowNanos;
     } else if (!before && isIn(member)) {
@@ -247,6 +256,9 @@ final class Roster<T> {
 
   /** Before the first replica there is nobody to spare a newcomer, nor a reason to doubt it. */
   private void join(Replica<T> replica, boolean proven, float mean, long nowNanos) {
+    if (releasedAtClose != null && !releasedAtClose.add(replica.target())) {
+      return;
+    }
     boolean first = fleet.members == 0;
     Member<T> member = new Member<>(replica, decay, ejection);
     member.healthy = proven || first;
@@ -261,6 +273,20 @@ final class Roster<T> {
     }
     members.put(member.target, member);
     noteUse(member);
+    if (releasedAtClose != null) {
+      drop(member.target);
+    }
+  }
+
+  /** Releases all members, and from now on each new target as soon as it joins. */
+  void close() {
+    change(
+        nowNanos -> {
+          if (releasedAtClose == null) {
+            releasedAtClose = new HashSet<>(members.keySet());
+            List.copyOf(members.keySet()).forEach(this::drop);
+          }
+        });
   }
 
   private float meanNanos() {

@@ -609,4 +609,96 @@ class DailyOperationTest {
       balancer.done(token, Outcome.SUCCESS, time.getAsLong());
     }
   }
+
+  @Test
+  void a_long_ejection_ends_when_the_replica_returns_from_maintenance_or_a_restart()
+      throws Exception {
+    for (boolean isDrained : new boolean[] {true, false}) {
+      LoadBalancer<String> balancer = balancer().build(replicas("r", 4));
+      failures(balancer, "r1", 5_600);
+
+      if (isDrained) {
+        balancer.drain("r1").join();
+        balancer.undrain("r1");
+      } else {
+        balancer.setHealthy("r1", false);
+        balancer.setHealthy("r1", true);
+      }
+
+      assertThat(callsToFirst(balancer, 10_000)).as("drained: %s", isDrained).isPositive();
+    }
+  }
+
+  @Test
+  void old_failures_of_idle_zones_do_not_keep_a_dead_replica_in_use() throws Exception {
+    List<Replica<String>> zoned =
+        IntStream.range(0, 12).mapToObj(i -> Replica.of("r" + i).withZone("z" + i / 4)).toList();
+    LoadBalancer<String> balancer = balancer().policy(Policy.roundRobin()).zone("z0").build(zoned);
+    failures(balancer, "none", 1_500);
+    failures(balancer, "r.*", 3_000);
+    failures(balancer, "none", 30_000);
+
+    assertThat(failures(balancer, "r0", 600)).isLessThan(15);
+  }
+
+  /** Makes ten calls a second, which fail at the replicas that match {@code dead}. */
+  private int failures(LoadBalancer<String> balancer, String dead, int calls) throws Exception {
+    int failed = 0;
+    for (int i = 0; i < calls; i++) {
+      time.runFor(100 * MILLI);
+      failed +=
+          guard.call(balancer, r -> r.matches(dead) ? unreachable(r) : r, e -> "").isEmpty()
+              ? 1
+              : 0;
+    }
+    return failed;
+  }
+
+  @Test
+  void affinity_bounds_the_load_and_chooses_replacements_by_weight() {
+    for (String owner : List.of("heavy", "gone")) {
+      double maxLoad = owner.equals("heavy") ? 1.1 : Double.POSITIVE_INFINITY;
+      LoadBalancer<String> balancer =
+          balancer()
+              .policy(Policy.affinity(key -> List.of(owner), maxLoad))
+              .build(List.of(Replica.of("heavy").withWeight(4), Replica.of("light")));
+      int heavy = 0;
+      for (int key = 0; key < 1_000; key++) {
+        long token = balancer.pick(key, Tried.none(), time.getAsLong());
+        heavy += balancer.target(token).equals("heavy") ? 1 : 0;
+      }
+      assertThat(heavy).as("owner %s", owner).isBetween(750, 890);
+    }
+  }
+
+  @Test
+  void clients_outlive_an_empty_result_and_are_released_even_if_opened_during_close() {
+    List<String> named = new ArrayList<>(List.of("a"));
+    List<String> events = new ArrayList<>();
+    List<LoadBalancer<StringBuilder>> self = new ArrayList<>();
+    Resolver<StringBuilder> clients =
+        Resolver.of(() -> named)
+            .connectedBy(
+                target -> {
+                  if (target.equals("b")) {
+                    self.get(0).close();
+                  }
+                  events.add("open " + target);
+                  return new StringBuilder(target);
+                });
+    self.add(
+        LoadBalancer.<StringBuilder>builder()
+            .time(time, time)
+            .resolver(clients)
+            .release(client -> events.add("close " + client))
+            .build());
+
+    named.clear();
+    time.runFor(30 * SECOND);
+    named.addAll(List.of("a", "b"));
+    time.runFor(30 * SECOND);
+
+    assertThat(events).containsExactly("open a", "close a", "open b", "close b");
+    assertThat(self.get(0).stats().replicas()).isEmpty();
+  }
 }
