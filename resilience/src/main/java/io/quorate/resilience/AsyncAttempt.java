@@ -223,7 +223,7 @@ final class AsyncAttempt<T, R> implements Attempt {
       if (forCallee == Outcome.FAILURE) {
         uncounted = p.reportFailure(admission, picker, pick, failure);
       } else {
-        p.breaker.settle(admission, forCallee, nowNanos);
+        p.breaker.settle(admission, p.outcomeForBreaker(forCallee, failure), nowNanos);
       }
     }
     p.attempted(outcome, nowNanos - startNanos, failure);

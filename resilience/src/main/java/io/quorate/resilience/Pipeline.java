@@ -200,6 +200,19 @@ final class Pipeline {
   }
 
   /**
+   * The outcome that an attempt has for the breaker if it is no failure. A probe whose nested call
+   * is refused by the same breaker counts as a success: outer calls may hold all probe slots, so
+   * that no call would ever reach the service and close the breaker.
+   */
+  Outcome outcomeForBreaker(Outcome outcome, Throwable thrown) {
+    boolean isOwnRefusal =
+        thrown != null
+            && Failures.unwrapped(thrown) instanceof RejectedException.CircuitOpen refusal
+            && refusal.isOf(breaker);
+    return isOwnRefusal ? Outcome.SUCCESS : outcome;
+  }
+
+  /**
    * Reports a failed attempt to the breaker. A call with retries counts once, when it has failed:
    * the service works if a repeated call succeeds. When a replica with many calls restarts, only
    * the first failures count.

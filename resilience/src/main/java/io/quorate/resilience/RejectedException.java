@@ -65,6 +65,10 @@ public abstract class RejectedException extends RuntimeException implements Bool
       this.breaker = null;
     }
 
+    boolean isOf(CircuitBreaker other) {
+      return breaker == other;
+    }
+
     private Object writeReplace() {
       return new CircuitOpen(this);
     }

@@ -271,7 +271,9 @@ final class SyncCall {
         if (forCallee == Outcome.FAILURE) {
           uncounted = p.reportFailure(admission, picker, pick, failure);
         } else {
-          settle(p.breaker, admission, forCallee, timed, endNanos);
+          Outcome forBreaker =
+              failure == null ? forCallee : p.outcomeForBreaker(forCallee, failure);
+          settle(p.breaker, admission, forBreaker, timed, endNanos);
         }
       }
       if (picker != null) {

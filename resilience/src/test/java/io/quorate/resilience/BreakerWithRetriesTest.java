@@ -122,4 +122,39 @@ class BreakerWithRetriesTest {
     assertCounted(1, 1);
     assertThat(breaker.stats().slowCalls()).isZero();
   }
+
+  @Test
+  void nested_calls_that_need_more_probes_than_there_are_do_not_keep_the_breaker_open() {
+    Guard guard = guard().build();
+    for (boolean isAsync : new boolean[] {false, true}) {
+      while (breaker.state() != OPEN) {
+        guard.call(
+            () -> {
+              throw new IllegalStateException();
+            },
+            failure -> "");
+      }
+      time.advance(3 * SECOND);
+
+      for (int i = 0; i < 5; i++) {
+        if (isAsync) {
+          nestedAsync(guard, 4);
+        } else {
+          guard.call(() -> nested(guard, 3), failure -> "");
+        }
+      }
+
+      assertThat(breaker.state()).isEqualTo(CircuitBreaker.State.CLOSED);
+    }
+  }
+
+  private static String nested(Guard guard, int depth) {
+    return depth == 0 ? "answer" : guard.call(() -> nested(guard, depth - 1));
+  }
+
+  private static CompletableFuture<String> nestedAsync(Guard guard, int depth) {
+    return depth == 0
+        ? CompletableFuture.completedFuture("answer")
+        : guard.callAsync(attempt -> nestedAsync(guard, depth - 1));
+  }
 }
