@@ -100,7 +100,18 @@ final class Loader<K, V> {
    */
   void beginBehind(Load<K, V> load) {
     try {
-      timer.executor().execute(() -> begin(load, null));
+      // Bounds the wait for a thread too: the executor may be stuck, or may drop the task.
+      Runnable cancelTimer =
+          timer.schedule(options.loadTimeout().toNanos(), () -> end(load, null, timedOut()));
+      timer
+          .executor()
+          .execute(
+              () -> {
+                cancelTimer.run();
+                if (!load.isOver()) {
+                  begin(load, null);
+                }
+              });
     } catch (RuntimeException e) {
       // The executor accepts no more tasks.
       end(load, null, e);

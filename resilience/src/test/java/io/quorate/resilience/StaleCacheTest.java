@@ -15,6 +15,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -468,5 +469,30 @@ class StaleCacheTest {
     assertThat(interrupted).isCompletedExceptionally();
     assertThat(others.get(0)).isCompletedWithValue("value");
     assertThat(self.get(0).value("key")).isCompletedWithValue("value");
+  }
+
+  @Test
+  void a_reload_that_never_gets_a_thread_fails_in_time() {
+    Timer withoutThreads =
+        new Timer() {
+          @Override
+          public Runnable schedule(long delayNanos, Runnable task) {
+            return time.schedule(delayNanos, task);
+          }
+
+          @Override
+          public Executor executor() {
+            return dropped -> {};
+          }
+        };
+    StaleCache<String, String> stuck =
+        StaleCache.create(options, CompletableFuture::completedFuture, time, withoutThreads);
+    stuck.put("key", "old");
+    time.advance(61 * SECOND);
+    assertThat(stuck.value("key")).isCompletedWithValue("old");
+
+    time.advance(600 * SECOND);
+
+    assertThat(stuck.value("key")).isCompletedWithValue("key");
   }
 }
