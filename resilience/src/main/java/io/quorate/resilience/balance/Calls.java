@@ -11,6 +11,9 @@ import java.util.Objects;
  * recorded when it ends. Lock-free, allocates nothing.
  */
 final class Calls<T> {
+  /** An ignored call that took less time was refused by a breaker or limit, and not sent. */
+  private static final long SENT_NANOS = 50_000;
+
   private static final VarHandle REAP_AT;
 
   static {
@@ -172,6 +175,9 @@ final class Calls<T> {
       }
       case IGNORED -> {
         member.ignored.incrementAndGet();
+        if (latencyNanos >= SENT_NANOS) {
+          member.fruitless.incrementAndGet();
+        }
         member.latency.abandon(latencyNanos, tick);
       }
       default -> throw new AssertionError("unhandled outcome " + outcome);

@@ -77,7 +77,12 @@ final class Fleet<T> {
     for (Entry<T> entry : picked) {
       byZone.computeIfAbsent(entry.member.replica.zone(), zone -> new ArrayList<>()).add(entry);
     }
-    if (localZone.isEmpty() || !byZone.containsKey(localZone) || byZone.size() == 1) {
+    // Replicas that are known to fail are in use: the policy needs all zones to avoid them.
+    boolean usesFailing = panicking || picked.stream().anyMatch(entry -> entry.member.spared);
+    if (usesFailing
+        || localZone.isEmpty()
+        || !byZone.containsKey(localZone)
+        || byZone.size() == 1) {
       zones = List.of(all);
       bounds = new double[] {1};
     } else {

@@ -18,6 +18,7 @@ final class Member<T> {
   /** Counts of calls are modulo 2^40. */
   static final long COUNT_MASK = (1L << 64 - IN_FLIGHT_BITS) - 1;
   private static final long PICK = (1L << IN_FLIGHT_BITS) + 1;
+  private static final int REVIEWED_CALLS = 50;
   private static final VarHandle WORK;
   private static final VarHandle IDLE_COST;
 
@@ -55,6 +56,9 @@ final class Member<T> {
   final AtomicLong failures = new AtomicLong();
   final AtomicLong ignored = new AtomicLong();
 
+  /** Ignored calls that were sent: rejected as invalid, or cancelled. */
+  final AtomicLong fruitless = new AtomicLong();
+
   /** Calls that have been judged though their work goes on: they end without another word. */
   final AtomicLong abandoned = new AtomicLong();
 
@@ -84,12 +88,18 @@ final class Member<T> {
   boolean refuted;
   /** True if its first slow start is over: from then on it counts with its whole weight. */
   boolean established;
+  /** True if it fails and was not ejected only because too many others are. */
+  boolean spared;
+  /** True if most recent calls were {@link #fruitless}: its latency and load then mean little. */
+  boolean isMostlyFruitless;
   boolean ramping;
   long rampFromNanos;
   long rampNanos;
   private long judgedAnswered;
   private long judgedFailures;
   private long judgedIgnored;
+  private long reviewedFruitless;
+  private long reviewedUseful;
   private long lastCalls;
   private long lastFailures;
 
@@ -162,6 +172,23 @@ final class Member<T> {
 
   long recentFailures() {
     return lastFailures + failuresSinceJudged();
+  }
+
+  /** Updates {@link #isMostlyFruitless} after enough calls; returns whether it has changed. */
+  boolean reviewFruitless() {
+    long fruitlessNow = fruitless.get();
+    long usefulNow = answered() - ignored.get();
+    long without = fruitlessNow - reviewedFruitless;
+    // Keeps the sign: a call that is just ending may make the difference negative.
+    long useful = usefulNow - reviewedUseful << IN_FLIGHT_BITS >> IN_FLIGHT_BITS;
+    if (without + useful < REVIEWED_CALLS) {
+      return false;
+    }
+    reviewedFruitless = fruitlessNow;
+    reviewedUseful = usefulNow;
+    boolean before = isMostlyFruitless;
+    isMostlyFruitless = without > 3 * useful;
+    return isMostlyFruitless != before;
   }
 
   /** Starts the next stretch of calls over which the success rate is judged. */

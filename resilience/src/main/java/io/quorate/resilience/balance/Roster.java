@@ -29,6 +29,12 @@ final class Roster<T> {
   /** A replica begins its slow start with this share of its weight. */
   private static final double FIRST_RAMP = 0.1;
 
+  /**
+   * A ramp that limits a replica to the share of its weight, however idle it is. A replica that
+   * rejects all requests as invalid would otherwise attract nearly all calls.
+   */
+  private static final double OWN_SHARE_ONLY = Math.nextDown(1.0);
+
   /** From this number on, changes that follow each other closely are published together. */
   private static final int MANY_MEMBERS = 1_000;
 
@@ -165,7 +171,7 @@ final class Roster<T> {
 
   private double ramp(Member<T> member, long nowNanos) {
     if (!member.ramping) {
-      return 1;
+      return member.isMostlyFruitless ? OWN_SHARE_ONLY : 1;
     }
     double progress = (double) (nowNanos - member.rampFromNanos) / member.rampNanos;
     return Math.max(FIRST_RAMP, Math.min(1, progress));
@@ -443,6 +449,7 @@ final class Roster<T> {
     if (member.ejected || member.removed) {
       return;
     }
+    member.spared = ejection.maxEjectedShare() > 0;
     for (Member<T> other : members.values()) {
       if (other.ejected && other.pause.mayEnd(nowNanos)) {
         other.pause.end(nowNanos);
@@ -507,6 +514,11 @@ final class Roster<T> {
           member.pause.endAfterManyCalls(calls, nowNanos);
           changed |= offerTrial(member, nowNanos);
         }
+        if (member.spared && (member.ejected || hasAnswered(member))) {
+          member.spared = false;
+          changed = true;
+        }
+        changed |= member.reviewFruitless();
         if (member.ramping && nowNanos - member.rampFromNanos >= member.rampNanos) {
           member.ramping = false;
           noteUse(member);
@@ -520,6 +532,10 @@ final class Roster<T> {
       lock.unlock();
     }
     notices.deliver();
+  }
+
+  private static boolean hasAnswered(Member<?> member) {
+    return !member.onProbation && member.consecutiveFailures.get() == 0;
   }
 
   /** Lets one call try an ejected member when that is due; returns whether it is from now on. */

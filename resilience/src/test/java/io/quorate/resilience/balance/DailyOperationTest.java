@@ -701,4 +701,38 @@ class DailyOperationTest {
     assertThat(events).containsExactly("open a", "close a", "open b", "close b");
     assertThat(self.get(0).stats().replicas()).isEmpty();
   }
+
+  @Test
+  void calls_leave_a_dead_local_zone_that_has_most_of_the_replicas() throws Exception {
+    List<Replica<String>> zoned =
+        IntStream.range(0, 5).mapToObj(i -> Replica.of("r" + i).withZone("z" + i / 3)).toList();
+    for (boolean isChecked : new boolean[] {false, true}) {
+      LoadBalancer<String> balancer = balancer().zone("z0").build(zoned);
+      List<String> local = List.of("r0", "r1", "r2");
+      local.forEach(replica -> balancer.setHealthy(replica, !isChecked));
+
+      assertThat(failures(balancer, "r[012]", 600)).as("checked: %s", isChecked).isLessThan(60);
+
+      local.forEach(replica -> balancer.setHealthy(replica, true));
+      failures(balancer, "none", 1_200);
+      assertThat(failures(balancer, "r[34]", 100)).as("calls to the other zone").isZero();
+    }
+  }
+
+  @Test
+  void a_replica_that_rejects_all_requests_as_invalid_attracts_no_more_than_its_share() {
+    LoadBalancer<String> balancer = balancer().build(replicas("r", 3));
+    int rejected = 0;
+    for (int i = 0; i < 10_000; i++) {
+      long token = balancer.pick(0, Tried.none(), time.getAsLong());
+      boolean rejects = balancer.target(token).equals("r1");
+      Outcome outcome = rejects ? Outcome.IGNORED : Outcome.SUCCESS;
+      time.after(
+          rejects ? MILLI : 20 * MILLI, () -> balancer.done(token, outcome, time.getAsLong()));
+      rejected += rejects ? 1 : 0;
+      time.runFor(2 * MILLI);
+    }
+
+    assertThat(rejected).isLessThan(3_600);
+  }
 }
