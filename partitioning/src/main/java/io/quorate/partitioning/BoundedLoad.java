@@ -2,6 +2,7 @@ package io.quorate.partitioning;
 
 import java.util.HashMap;
 import java.util.Map;
+import java.util.TreeMap;
 
 /**
  * Consistent hashing with bounded loads: keys go to their owner while it has room, else to another
@@ -28,6 +29,8 @@ public final class BoundedLoad<N> {
 
   private final double factor;
   private final PaddedCounter total = new PaddedCounter();
+  /** Counters of the members, and of former members with requests in flight. Guarded by total. */
+  private final Map<String, PaddedCounter> known = new TreeMap<>();
   private volatile Seating<N> seating;
 
   /**
@@ -73,12 +76,14 @@ public final class BoundedLoad<N> {
 
   /**
    * Continues with another placement. Requests in flight stay counted where they are; those on
-   * nodes that have left are counted in the total until they end.
+   * nodes that have left are counted in the total until they end, and at their node if it returns.
    */
   public void place(Partitioner<N> placement) {
     PlacementException.present(placement, "placement");
     synchronized (total) {
-      seating = Seating.of(placement, seating.counters());
+      known.values().removeIf(counter -> counter.get() == 0);
+      known.putAll(seating.counters());
+      seating = Seating.of(placement, known);
     }
   }
 

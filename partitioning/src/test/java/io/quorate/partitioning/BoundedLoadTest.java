@@ -239,4 +239,18 @@ class BoundedLoadTest {
     assertThat(load.inFlight()).isZero();
     assertThat(load.inFlight("node-00001")).isZero();
   }
+
+  @Test
+  void a_node_that_leaves_and_returns_still_has_its_requests_in_flight() {
+    Partitioner<String> all = Samples.ring(Member.all(List.of("a", "b", "c")), 1);
+    BoundedLoad<String> load = new BoundedLoad<>(all, C);
+    Lease<String> lease = load.acquire("key");
+    Partitioner<String> others = all.without(lease.node()).after();
+
+    load.place(others);
+    load.place(others);
+    load.place(all);
+
+    assertThat(load.inFlight(lease.node())).isOne();
+  }
 }
