@@ -11,9 +11,9 @@ import java.util.function.LongSupplier;
  * one up takes no lock.
  *
  * <p>Bounded whatever names come in. When full, the closed breaker that has gone longest without
- * being looked up, give or take one round, makes room. One that is not closed is never dropped, for
- * that would let calls through to what is known to be down. If all are open, further names share
- * one breaker, until there is room.
+ * being looked up, give or take one round, makes room. An open breaker is dropped only after ten
+ * minutes without calls, when the next call would close it anyway. If all are open, further names
+ * share one breaker, until there is room.
  */
 public final class BreakerRegistry implements Measured {
   /**
@@ -52,7 +52,7 @@ public final class BreakerRegistry implements Measured {
             key ->
                 new CircuitBreaker(
                     key, this.options, clock, timer, Mix.mix(seed + key.hashCode()), contained),
-            CircuitBreaker::isClosed);
+            CircuitBreaker::isIdle);
   }
 
   /** A registry on the machine's clock, of at most 10,000 breakers. */

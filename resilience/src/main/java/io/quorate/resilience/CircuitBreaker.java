@@ -227,9 +227,16 @@ public final class CircuitBreaker implements Measured {
     return now.state();
   }
 
-  /** Returns whether it is closed, without telling anybody of what the clock says. */
-  boolean isClosed() {
-    return phase instanceof Phase.Closed;
+  /** Returns whether it is closed, or unused for so long that the next call would close it. */
+  boolean isIdle() {
+    Phase now = phase;
+    if (now instanceof Phase.Open open) {
+      long quietNanos = clock.getAsLong() - open.sinceNanos - open.durationNanos;
+      return quietNanos > Phase.HalfOpen.OUTDATED_NANOS;
+    }
+    return now instanceof Phase.HalfOpen halfOpen
+        ? halfOpen.isOutdated(clock.getAsLong())
+        : now instanceof Phase.Closed;
   }
 
   /** Notes the reason of a failure that is about to be counted; null if it has none. */

@@ -230,7 +230,7 @@ abstract class Phase {
 
   static final class HalfOpen extends Phase {
     /** The time without calls after which an outage says nothing about the callee. */
-    private static final long OUTDATED_NANOS = 600_000_000_000L;
+    static final long OUTDATED_NANOS = 600_000_000_000L;
 
     final LeasedSlots probes;
     /** Probes that are out for longer than a lease; other probes have their places. */

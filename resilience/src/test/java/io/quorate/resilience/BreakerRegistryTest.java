@@ -86,4 +86,15 @@ class BreakerRegistryTest {
       assertThat(breaker.state()).isEqualTo(OPEN);
     }
   }
+
+  @Test
+  void open_breakers_of_hosts_that_are_no_longer_called_make_room() {
+    BreakerRegistry registry = registry(2);
+    Breakers.fail(registry.breaker("gone"), 4);
+    Breakers.fail(registry.breaker("gone too"), 4);
+
+    time.advance(3_600 * Breakers.SECOND);
+
+    assertThat(registry.breaker("new")).isNotSameAs(registry.breaker("new too"));
+  }
 }
