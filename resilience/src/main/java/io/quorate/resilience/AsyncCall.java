@@ -218,7 +218,7 @@ final class AsyncCall<T, R> extends CallResult<R> {
     }
     long nowNanos = p.clock.getAsLong();
     long remainingNanos = bounded ? endNanos - nowNanos : Long.MAX_VALUE;
-    long longestNanos = Math.max(0, Math.min(p.patienceNanos, remainingNanos));
+    long longestNanos = p.longestWaitNanos(remainingNanos);
     PermitWait wait = PermitWait.begin(p.limiter, longestNanos, p.clock, p.timer);
     if (wait.isDone()) {
       return admitted(wait);

@@ -78,6 +78,9 @@ final class Pipeline {
   /** The quickest answer so far, as far as answers are timed. */
   private volatile long quickestNanos = Long.MAX_VALUE;
 
+  /** The mean latency of recent answers, if calls wait for permits. Racy: a rough value. */
+  private volatile long usualNanos;
+
   Pipeline(Guard.Builder parts) {
     name = parts.name;
     clock = parts.clock;
@@ -92,6 +95,9 @@ final class Pipeline {
     budget =
         retry == null || parts.budget != null ? parts.budget : RetryBudget.defaults(nowNanos);
     hedge = parts.hedge;
+    if (hedge != null && retry != null && !retry.idempotent()) {
+      log.warn("hedges send calls twice even with Retry.ifNotSent; remove hedge guard={}", name);
+    }
     hedgeBudget = hedge == null ? null : RetryBudget.of(hedge.ratio(), 0, 10, nowNanos);
     latencies = hedge == null ? null : new Latencies(hedge.quantile(), Hedge.MIN_SAMPLES);
     context = parts.context;
@@ -345,6 +351,15 @@ final class Pipeline {
     }
   }
 
+  /**
+   * The longest wait for a permit. It leaves time for the attempt: under overload every call waits
+   * for as long as it may, so all permits would go to calls that are about to time out.
+   */
+  long longestWaitNanos(long remainingNanos) {
+    long reservedNanos = Math.min(2 * usualNanos, remainingNanos / 4 * 3);
+    return Math.max(0, Math.min(patienceNanos, remainingNanos - reservedNanos));
+  }
+
   /** The time after which an attempt is hedged. */
   long hedgeDelayNanos() {
     return Math.max(
@@ -356,6 +371,10 @@ final class Pipeline {
   void attempted(Outcome outcome, long latencyNanos, Throwable thrown) {
     if (outcome == Outcome.SUCCESS && latencyNanos < quickestNanos) {
       quickestNanos = latencyNanos;
+    }
+    if (outcome == Outcome.SUCCESS && patienceNanos > 0) {
+      long usual = usualNanos;
+      usualNanos = usual == 0 ? latencyNanos : usual + (latencyNanos - usual) / 32;
     }
     if (outcome == Outcome.SUCCESS && latencies != null) {
       latencies.record(latencyNanos);

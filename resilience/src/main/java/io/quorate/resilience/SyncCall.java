@@ -163,7 +163,7 @@ final class SyncCall {
     if (p.breaker != null && p.breaker.isRefusing()) {
       throw p.refused(p.breaker.refusal(), number);
     }
-    long longestNanos = Math.min(p.patienceNanos, remainingNanos);
+    long longestNanos = p.longestWaitNanos(remainingNanos);
     PermitWait wait = PermitWait.begin(p.limiter, longestNanos, p.clock, p.timer);
     try {
       p.timer.await(wait);

@@ -279,4 +279,25 @@ class PermitWaitTest {
     assertThat(bulkhead.queue().isOccupied()).isFalse();
     assertThat(bulkhead.acquire(Duration.ofHours(1))).isPositive();
   }
+
+  @Test
+  void under_overload_permits_go_to_calls_that_have_time_left_for_an_answer() {
+    Guard guard = guard(Bulkhead.of("db", 10), 100).deadline(Duration.ofMillis(100)).build();
+    List<CompletableFuture<String>> calls = new ArrayList<>();
+    for (int i = 0; i < 4_000; i++) {
+      long latencyNanos = (10 + i * 7 % 21) * MILLI;
+      calls.add(
+          guard.callAsync(
+              attempt -> {
+                CompletableFuture<String> answer = new CompletableFuture<>();
+                time.schedule(latencyNanos, () -> answer.complete("row"));
+                return answer;
+              }));
+      time.advance(MILLI);
+    }
+
+    assertThat(calls.stream().filter(call -> !call.isCompletedExceptionally()).count())
+        .as("answers, of the 2,000 that the callee can give")
+        .isGreaterThan(1_900);
+  }
 }
