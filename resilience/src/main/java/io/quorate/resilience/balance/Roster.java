@@ -156,7 +156,7 @@ final class Roster<T> {
     outdated = false;
     publishedNanos = nowNanos;
     List<Fleet.Entry<T>> entries = new ArrayList<>();
-    double[] shares = subset.shares(members.values().stream().map(m -> m.replica).toList());
+    double[] shares = shares();
     int at = 0;
     for (Member<T> member : members.values()) {
       double weight = member.replica.weight() * shares[at++];
@@ -167,6 +167,32 @@ final class Roster<T> {
       boolean panicking = fleet.panicking;
       notices.add(listener -> listener.onPanic(panicking));
     }
+  }
+
+  /** The shares of the subset; of a wider one if that is needed and enough to find replicas. */
+  private double[] shares() {
+    List<Replica<T>> replicas = members.values().stream().map(m -> m.replica).toList();
+    double[] usual = subset.shares(replicas);
+    double[] shares = usual;
+    for (int size = subset.minReplicas(); !isHalfUsable(shares); size *= 2) {
+      if (size >= replicas.size()) {
+        return usual;
+      }
+      shares = new Subset(subset.clientIndex(), subset.clientCount(), 2 * size).shares(replicas);
+    }
+    return shares;
+  }
+
+  private boolean isHalfUsable(double[] shares) {
+    int surplus = 0;
+    int at = 0;
+    for (Member<T> member : members.values()) {
+      if (shares[at++] * member.replica.weight() > 0) {
+        // On probation it has not recovered yet, and the subset must not change with each try.
+        surplus += isIn(member) && !member.onProbation ? 1 : -1;
+      }
+    }
+    return surplus >= 0;
   }
 
   private double ramp(Member<T> member, long nowNanos) {

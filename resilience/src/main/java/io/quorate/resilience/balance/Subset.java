@@ -10,7 +10,8 @@ import java.util.stream.IntStream;
  * The part of the replicas that one of many clients calls, so that connections do not grow with
  * clients times replicas. Clients and replicas lie evenly on the same ring; each client calls what
  * lies in its arc, the replicas at the ends in part. All arcs together cover the ring equally
- * often: every replica gets the same load, whatever the numbers.
+ * often: every replica gets the same load, whatever the numbers. While most of a client's replicas
+ * are unavailable, its arc doubles until half of the replicas in it are available.
  *
  * <p>The ring is sorted by the text of the targets, so the order in which a registry names them does
  * not matter. Targets that are equal by identity, such as client objects, stay in the given order,

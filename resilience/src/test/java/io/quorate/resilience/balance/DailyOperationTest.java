@@ -735,4 +735,16 @@ class DailyOperationTest {
 
     assertThat(rejected).isLessThan(3_600);
   }
+
+  @Test
+  void a_subset_widens_while_its_replicas_are_dead_or_drained() throws Exception {
+    LoadBalancer<String> balancer = balancer().subset(new Subset(0, 3, 3)).build(replicas("r", 9));
+
+    assertThat(failures(balancer, "r[123]", 600)).isLessThan(50);
+    failures(balancer, "none", 1_200);
+    assertThat(failures(balancer, "r[4-9]", 100)).as("calls outside the subset").isZero();
+
+    List.of("r1", "r2", "r3").forEach(replica -> balancer.drain(replica).join());
+    assertThat(failures(balancer, "none", 100)).isZero();
+  }
 }
