@@ -78,7 +78,7 @@ final class Pipeline {
   /** The quickest answer so far, as far as answers are timed. */
   private volatile long quickestNanos = Long.MAX_VALUE;
 
-  /** The mean latency of recent answers, if calls wait for permits. Racy: a rough value. */
+  /** The usual latency of answers, if calls wait for permits. Racy: a rough value. */
   private volatile long usualNanos;
 
   Pipeline(Guard.Builder parts) {
@@ -374,7 +374,8 @@ final class Pipeline {
     }
     if (outcome == Outcome.SUCCESS && patienceNanos > 0) {
       long usual = usualNanos;
-      usualNanos = usual == 0 ? latencyNanos : usual + (latencyNanos - usual) / 32;
+      // Bounded, so that a rare long call does not shorten the wait of quick ones.
+      usualNanos = usual + (Math.min(latencyNanos, 4 * usual + 1_000_000) - usual) / 32;
     }
     if (outcome == Outcome.SUCCESS && latencies != null) {
       latencies.record(latencyNanos);

@@ -300,4 +300,19 @@ class PermitWaitTest {
         .as("answers, of the 2,000 that the callee can give")
         .isGreaterThan(1_900);
   }
+
+  @Test
+  void one_long_call_does_not_shorten_the_wait_of_quick_ones() {
+    Guard guard = guard(bulkhead, 5_000).build();
+    begin(guard, 0);
+    time.advance(60 * SECOND);
+    works.get(0).complete("report");
+    begin(guard, 1);
+
+    CompletableFuture<String> quick =
+        begin(guard.within(Deadline.after(Duration.ofSeconds(1), time)), 2);
+    time.advance(900 * MILLI);
+
+    assertThat(quick).isNotDone();
+  }
 }
