@@ -64,8 +64,7 @@ final class Fleet<T> {
         available == 0
             ? members > 0 && options.panicShare() > 0
             : available < options.panicShare() * used.size();
-    List<Entry<T>> picked =
-        panicking ? callable : callable.stream().filter(Entry::available).toList();
+    List<Entry<T>> picked = callable.stream().filter(this::isPicked).toList();
     trials =
         callable.stream()
             .map(Entry::member)
@@ -93,6 +92,12 @@ final class Fleet<T> {
       double weight = weightOf(local);
       bounds = bounds(weight / Math.max(weight, capacity(entries, localZone)), options);
     }
+  }
+
+  /** Panic doubts checks and ejections, but not both at once while any member is available. */
+  private boolean isPicked(Entry<T> entry) {
+    boolean isDead = !entry.member.healthy && entry.member.ejected;
+    return entry.available() || panicking && (!isDead || available == 0);
   }
 
   /** The local zone first, with all that it can carry; the rest by weight to the others. */

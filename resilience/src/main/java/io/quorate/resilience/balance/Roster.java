@@ -494,7 +494,9 @@ final class Roster<T> {
       return;
     }
     long ejected = members.values().stream().filter(m -> m.ejected).count();
-    if (ejected + 1 > ejection.maxEjectedShare() * members.size()) {
+    // An unhealthy member is called only in panic mode: its ejection costs no capacity.
+    boolean isConfirmed = !member.healthy && fleet.available > 0 && ejection.maxEjectedShare() > 0;
+    if (!isConfirmed && ejected + 1 > ejection.maxEjectedShare() * members.size()) {
       return;
     }
     update(member, nowNanos, () -> member.ejected = true);

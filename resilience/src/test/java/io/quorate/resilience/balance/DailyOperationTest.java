@@ -747,4 +747,13 @@ class DailyOperationTest {
     List.of("r1", "r2", "r3").forEach(replica -> balancer.drain(replica).join());
     assertThat(failures(balancer, "none", 100)).isZero();
   }
+
+  @Test
+  void panic_mode_leaves_out_replicas_that_fail_both_checks_and_calls() throws Exception {
+    LoadBalancer<String> balancer = balancer().policy(Policy.roundRobin()).build(replicas("r", 3));
+    balancer.setHealthy("r1", false);
+    balancer.setHealthy("r2", false);
+
+    assertThat(failures(balancer, "r[12]", 600)).isLessThan(40);
+  }
 }
