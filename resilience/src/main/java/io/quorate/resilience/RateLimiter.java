@@ -73,7 +73,8 @@ public final class RateLimiter implements Limiter, Measured {
      * permits}.
      */
     long aheadNanos(int permits) {
-      return costNanos(Math.max(0, burst - permits));
+      // Single permits pay no fraction, so fractions would add to their burst.
+      return permits == 1 ? intervalNanos * (burst - 1L) : costNanos(Math.max(0, burst - permits));
     }
 
     /** The time that {@code permits} take at this rate; bounded, so that sums do not overflow. */
@@ -296,7 +297,7 @@ public final class RateLimiter implements Limiter, Measured {
       long due = dueNanos.get();
       long aheadNanos = due - nowNanos;
       if (aheadNanos > mostNanos) {
-        long farthestNanos = now.aheadNanos(1) + now.costNanos(highestCost);
+        long farthestNanos = now.costNanos(now.burst - 1) + now.costNanos(highestCost);
         if (aheadNanos <= farthestNanos) {
           return 0;
         }

@@ -212,4 +212,16 @@ class RateLimiterTest {
 
     assertThat(cheap).isCompletedWithValue(1L);
   }
+
+  @Test
+  void a_burst_is_exact_at_a_high_rate_whatever_the_calls_cost() {
+    for (int cost : new int[] {1, 100}) {
+      RateLimiter rows = RateLimiter.of("rows", 300_000_000, Duration.ofSeconds(1), 3_000, time);
+      for (int taken = 0; taken < 3_000; taken += cost) {
+        rows.acquire(cost);
+      }
+
+      assertThatThrownBy(() -> rows.acquire(cost)).isInstanceOf(RejectedException.class);
+    }
+  }
 }
