@@ -559,7 +559,7 @@ public final class Guard implements Measured {
 
     /**
      * Lets calls wait for a permit of the limits, each at most {@code longest}, in the order of
-     * arrival; without this they are refused at once. The wait ends twice the usual latency before
+     * arrival; without this they are refused at once. The wait ends three usual latencies before
      * the call's deadline, but may always use a quarter of the remaining time. It is over before a
      * target is picked and the attempt's time begins. At most 10,000 calls wait for one limit. Own
      * limiters and a {@link Throttle} are asked once.

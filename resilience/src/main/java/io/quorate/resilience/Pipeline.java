@@ -78,7 +78,7 @@ final class Pipeline {
   /** The quickest answer so far, as far as answers are timed. */
   private volatile long quickestNanos = Long.MAX_VALUE;
 
-  /** The usual latency of answers, if calls wait for permits. Racy: a rough value. */
+  /** The usual time until an answer or time-out, if calls wait for permits. Racy: a rough value. */
   private volatile long usualNanos;
 
   Pipeline(Guard.Builder parts) {
@@ -356,7 +356,7 @@ final class Pipeline {
    * for as long as it may, so all permits would go to calls that are about to time out.
    */
   long longestWaitNanos(long remainingNanos) {
-    long reservedNanos = Math.min(2 * usualNanos, remainingNanos / 4 * 3);
+    long reservedNanos = Math.min(3 * usualNanos, remainingNanos / 4 * 3);
     return Math.max(0, Math.min(patienceNanos, remainingNanos - reservedNanos));
   }
 
@@ -372,7 +372,7 @@ final class Pipeline {
     if (outcome == Outcome.SUCCESS && latencyNanos < quickestNanos) {
       quickestNanos = latencyNanos;
     }
-    if (outcome == Outcome.SUCCESS && patienceNanos > 0) {
+    if (patienceNanos > 0 && (outcome == Outcome.SUCCESS || thrown instanceof TimedOutException)) {
       long usual = usualNanos;
       // Bounded, so that a rare long call does not shorten the wait of quick ones.
       usualNanos = usual + (Math.min(latencyNanos, 4 * usual + 1_000_000) - usual) / 32;

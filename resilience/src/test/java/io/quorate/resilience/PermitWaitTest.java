@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
@@ -283,9 +284,10 @@ class PermitWaitTest {
   @Test
   void under_overload_permits_go_to_calls_that_have_time_left_for_an_answer() {
     Guard guard = guard(Bulkhead.of("db", 10), 100).deadline(Duration.ofMillis(100)).build();
+    SplittableRandom random = new SplittableRandom(1);
     List<CompletableFuture<String>> calls = new ArrayList<>();
     for (int i = 0; i < 4_000; i++) {
-      long latencyNanos = (10 + i * 7 % 21) * MILLI;
+      long latencyNanos = (long) (20 * MILLI * random.nextExponential());
       calls.add(
           guard.callAsync(
               attempt -> {
@@ -298,7 +300,7 @@ class PermitWaitTest {
 
     assertThat(calls.stream().filter(call -> !call.isCompletedExceptionally()).count())
         .as("answers, of the 2,000 that the callee can give")
-        .isGreaterThan(1_900);
+        .isGreaterThan(1_700);
   }
 
   @Test
