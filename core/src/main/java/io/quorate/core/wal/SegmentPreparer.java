@@ -1,6 +1,7 @@
 package io.quorate.core.wal;
 
 import io.quorate.core.storage.StorageException;
+import io.quorate.core.storage.StorageException.Problem;
 import java.util.ArrayDeque;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
@@ -122,6 +123,10 @@ final class SegmentPreparer {
         return;
       }
     } catch (StorageException e) {
+      if (e.problem() == Problem.MISSING && !shared.world.storage().exists(directory())) {
+        // The whole log is gone, so waiting for room would report the wrong cause for ever.
+        throw e;
+      }
       waitForRoom(e);
       return;
     }
