@@ -36,9 +36,17 @@ final class StoreItem<K, V> implements AgreedValue<V> {
 
   @Override
   public CompletableFuture<Boolean> compareAndSet(long version, V next) {
-    CompletableFuture<Optional<Long>> written =
-        version == 0 ? store.putIfAbsent(key, next) : store.compareAndSet(key, version, next);
-    return written.thenApply(Optional::isPresent);
+    if (version == 0) {
+      return store.putIfAbsent(key, next).thenApply(Optional::isPresent);
+    }
+    // The new value may add the nodes that relieve the full ones.
+    return store
+        .transaction()
+        .evenIfFull()
+        .ifVersion(key, version)
+        .put(key, next)
+        .commit()
+        .thenApply(Transaction.Outcome::held);
   }
 
   @Override

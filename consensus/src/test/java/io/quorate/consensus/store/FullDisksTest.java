@@ -103,6 +103,17 @@ class FullDisksTest {
   }
 
   @Test
+  void an_agreed_placement_can_be_changed_while_all_disks_are_full() {
+    ConsistentStore<String, byte[]> store = nodes.get(0).service();
+    long version = await(store.put("placement", new byte[10]));
+    nodes.forEach(node -> node.disk().freeBytes(0));
+    assertThat(fill(store, 500_000)).hasMessageContaining("the disk is full");
+
+    assertThat(await(store.item("placement").compareAndSet(version, new byte[20]))).isTrue();
+    assertThat(await(store.item("placement").compareAndSet(version, new byte[30]))).isFalse();
+  }
+
+  @Test
   void deletions_go_on_while_most_disks_are_full_but_not_that_of_the_leader() {
     await(nodes.get(0).service().put("old", new byte[10]));
     nodes.get(0).disk().freeBytes(0);
