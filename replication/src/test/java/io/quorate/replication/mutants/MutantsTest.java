@@ -84,7 +84,7 @@ class MutantsTest {
             "quorum.QuorumStoreTest#"
                 + "p15_a_wiped_replica_answers_no_quorum_before_it_has_caught_up"),
         new Bug("what is read need not be durable", "local/LogStructuredStore",
-            "return entry == null ? lastSequence() : entry.sequence;",
+            "return entry == null ? forgottenSequence : entry.sequence;",
             "return 0;",
             "quorum.QuorumStoreTest#what_a_read_returned_survives_the_crash_of_every_node"),
         new Bug("a timed out write is called refused", "quorum/core/CoordinatorCore",
@@ -93,7 +93,7 @@ class MutantsTest {
         new Bug("duplicate answers count twice", "quorum/core/Quota",
             "    return count >= needed;", "    return count + 1 >= needed;", QUORUM),
         new Bug("tombstones are forgotten by age", "replica/CellTable",
-            "    if (dead && isHeldByAll(key, heldByAll)) {", "    if (dead) {",
+            "    if (isHeldByAll(key, heldByAll)) {", "    if (dead.isPresent()) {",
             "eventual.EventualStoreTest#"
                 + "p19_no_tombstone_is_forgotten_while_a_member_is_down_and_nothing_comes_back"),
         new Bug("a wiped node gives its versions again", "clock/Incarnation",
