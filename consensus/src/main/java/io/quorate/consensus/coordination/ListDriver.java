@@ -276,12 +276,15 @@ final class ListDriver {
       this.nodes = wanted.nodes();
     }
 
-    /** Returns whether a user's component may be waiting for a node that is no longer listed. */
+    /** Returns whether a user's component works on a change that has been undone in part. */
     boolean isObsolete(Stored now) {
       String name = current;
+      SortedSet<NodeId> listed = now.get(LIST).nodes();
+      boolean returned =
+          before.nodes().stream().anyMatch(node -> listed.contains(node) && !nodes.contains(node));
       return name != null
           && !(chosen.get(name) instanceof GroupMembers)
-          && !now.get(LIST).nodes().containsAll(wanted.nodes());
+          && (returned || !listed.containsAll(wanted.nodes()));
     }
 
     /** Names a component that takes long, unless the reason of its last failure is stored. */

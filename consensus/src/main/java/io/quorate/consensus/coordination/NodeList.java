@@ -68,8 +68,8 @@ public final class NodeList implements AutoCloseable {
   public interface Component {
     /**
      * Makes the component use exactly {@code nodes}. May be called again, after a failure or on
-     * another process, and must then continue or do nothing. If a node is removed while an earlier
-     * call is incomplete, the next call does not wait for the earlier one.
+     * another process, and must then continue or do nothing. If a node is removed, or a removal is
+     * undone, while an earlier call is incomplete, the next call does not wait for the earlier one.
      *
      * @return completes when the component has changed
      */

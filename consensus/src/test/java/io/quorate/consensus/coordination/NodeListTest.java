@@ -164,6 +164,21 @@ class NodeListTest {
   }
 
   @Test
+  void a_removal_that_a_component_cannot_finish_is_undone_by_adding_the_node() {
+    start(3);
+    await(list(0).add(ids.get(0), LIMIT));
+    firstComponent =
+        now -> now.size() < 3 ? new CompletableFuture<>() : CompletableFuture.completedFuture(null);
+    int leaving = (leader() + 1) % 3;
+    assertThatThrownBy(() -> await(list(leader()).remove(ids.get(leaving), Duration.ofSeconds(9))))
+        .hasMessageContaining("has not finished");
+
+    await(list(leader()).add(ids.get(leaving), LIMIT));
+
+    assertThat(calls.get(calls.size() - 1)).hasSize(3);
+  }
+
+  @Test
   void a_list_in_an_existing_store_changes_the_group_of_that_store() {
     List<ConsistentStore<String, String>> stores = new ArrayList<>();
     List<NodeList> lists = new ArrayList<>();
