@@ -85,7 +85,8 @@ final class ArchivedCheckpoints {
       try {
         job = Retention.jobOf(info(id));
       } catch (FileNotFoundException | NoSuchFileException | StorageException e) {
-        job = UNREADABLE;
+        // Not remembered: the next download may be intact.
+        return UNREADABLE;
       }
       jobs.put(id, job);
     }

@@ -6,11 +6,13 @@ import io.quorate.core.callback.Failures;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.calls.Disk;
 import java.io.IOException;
+import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -43,7 +45,11 @@ final class Archiver {
   private final Disk disk;
   private final Busy busy;
   private final Consumer<CheckpointId> heardOf;
-  private final CompletableFuture<Void> known = new CompletableFuture<>();
+
+  /** Saves that wait for the first list, in their order, which becomes the order of their ids. */
+  private final Queue<CompletableFuture<Void>> waitingSaves = new ArrayDeque<>();
+
+  private boolean savesMayBegin;
 
   /** The newest checkpoint of each job, until the archive has it. */
   private final NavigableMap<String, Upload> waiting = new TreeMap<>();
@@ -88,7 +94,7 @@ final class Archiver {
     this.busy = busy;
     this.heardOf = heardOf;
     // Saves do not wait longer for an archive that hangs.
-    loop.schedule(PATIENCE_NANOS, () -> known.complete(null));
+    loop.schedule(PATIENCE_NANOS, this::releaseSaves);
     begin(0);
   }
 
@@ -108,7 +114,7 @@ final class Archiver {
                 log.warn("checkpoint archive does not answer", Failures.cause(failure));
                 loop.schedule(pauseNanos(attempts), () -> begin(attempts + 1));
               }
-              known.complete(null);
+              releaseSaves();
             });
   }
 
@@ -159,7 +165,19 @@ final class Archiver {
 
   /** Completes once the archive was listed, or has failed to answer. */
   CompletableFuture<Void> known() {
+    if (savesMayBegin) {
+      return CompletableFuture.completedFuture(null);
+    }
+    CompletableFuture<Void> known = new CompletableFuture<>();
+    waitingSaves.add(known);
     return known;
+  }
+
+  private void releaseSaves() {
+    savesMayBegin = true;
+    while (!waitingSaves.isEmpty()) {
+      waitingSaves.remove().complete(null);
+    }
   }
 
   /**
@@ -172,7 +190,11 @@ final class Archiver {
 
   /** Uploads a checkpoint that is complete on this node. */
   void saved(CheckpointInfo info, SaveProgress progress) {
-    waiting.put(Retention.jobOf(info), new Upload(info, progress));
+    // Concurrent saves may end in any order.
+    waiting.merge(
+        Retention.jobOf(info),
+        new Upload(info, progress),
+        (before, now) -> now.info.id().compareTo(before.info.id()) > 0 ? now : before);
     next();
   }
 

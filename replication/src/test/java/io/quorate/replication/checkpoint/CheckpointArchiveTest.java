@@ -425,4 +425,43 @@ class CheckpointArchiveTest {
       assertThat(archive.downloads).isZero();
     }
   }
+
+  @Test
+  void an_earlier_save_that_ends_last_does_not_replace_a_later_one_that_waits_for_its_upload() {
+    try (Simulation simulation = Simulation.seeded(19)) {
+      archive.isDown = true;
+      CheckpointStore store = node(simulation, "trainer").service();
+      Map<String, ShardSource> many = new TreeMap<>();
+      for (int i = 0; i < 50; i++) {
+        many.put("w" + i, ShardSource.of(new byte[1]));
+      }
+      var earlier = store.save(1, Map.of(), many, SaveProgress.NONE);
+      var later = store.save(2, Map.of(), Map.of("w", many.get("w0")), SaveProgress.NONE);
+      CheckpointInfo newest = simulation.await(later, PATIENCE);
+      assertThat(earlier).isNotDone();
+      assertThat(simulation.await(earlier, PATIENCE).id()).isLessThan(newest.id());
+      archive.isDown = false;
+      simulation.run(Duration.ofMinutes(1));
+
+      assertThat(archive.objects).containsKey(newest.id() + "/manifest");
+    }
+  }
+
+  @Test
+  void an_old_checkpoint_is_deleted_even_if_its_manifest_was_unreadable_once() {
+    try (Simulation simulation = Simulation.seeded(20)) {
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      String manifest = save(simulation, trainer, 1).id() + "/manifest";
+      simulation.runUntil(() -> archive.objects.containsKey(manifest), PATIENCE);
+      byte[] intact = archive.objects.put(manifest, new byte[] {1, 2, 3});
+      simulation.run(Duration.ofMinutes(1));
+      archive.objects.put(manifest, intact);
+
+      for (int step = 2; step <= 4; step++) {
+        save(simulation, trainer, step);
+        simulation.run(Duration.ofSeconds(1));
+      }
+      assertThat(archive.objects).doesNotContainKey(manifest);
+    }
+  }
 }
