@@ -2,15 +2,18 @@ package io.quorate.redis;
 
 import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.SetArgs;
+import io.lettuce.core.api.StatefulConnection;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.cluster.api.StatefulRedisClusterConnection;
 import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
+import io.lettuce.core.codec.RedisCodec;
 import io.quorate.resilience.SecondLevel;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
@@ -38,7 +41,9 @@ public final class RedisLevel<V> implements SecondLevel<String, V> {
           + "return {value, redis.call('PTTL', KEYS[1])}";
 
   private static final long NANOS_PER_MILLI = 1_000_000;
+  private static final char MAX_ASCII = 127;
 
+  private final StatefulConnection<String, byte[]> connection;
   private final RedisClusterAsyncCommands<String, byte[]> redis;
   private final String prefix;
   private final Function<? super V, byte[]> encode;
@@ -56,7 +61,7 @@ public final class RedisLevel<V> implements SecondLevel<String, V> {
       String prefix,
       Function<? super V, byte[]> encode,
       Function<byte[], ? extends V> decode) {
-    this(connection.async(), prefix, encode, decode);
+    this(connection, connection.async(), prefix, encode, decode);
   }
 
   /**
@@ -68,14 +73,16 @@ public final class RedisLevel<V> implements SecondLevel<String, V> {
       String prefix,
       Function<? super V, byte[]> encode,
       Function<byte[], ? extends V> decode) {
-    this(connection.async(), prefix, encode, decode);
+    this(connection, connection.async(), prefix, encode, decode);
   }
 
   private RedisLevel(
+      StatefulConnection<String, byte[]> connection,
       RedisClusterAsyncCommands<String, byte[]> redis,
       String prefix,
       Function<? super V, byte[]> encode,
       Function<byte[], ? extends V> decode) {
+    this.connection = connection;
     this.redis = redis;
     this.prefix = Objects.requireNonNull(prefix, "prefix");
     this.encode = Objects.requireNonNull(encode, "encode");
@@ -94,6 +101,9 @@ public final class RedisLevel<V> implements SecondLevel<String, V> {
 
   @Override
   public CompletionStage<Optional<Held<V>>> get(String key) {
+    if (!isEncodable(key)) {
+      return CompletableFuture.completedFuture(Optional.empty());
+    }
     return redis
         .<List<Object>>eval(GET, ScriptOutputType.MULTI, prefix + key)
         .thenApply(found -> held((byte[]) found.get(0), (Long) found.get(1)));
@@ -101,6 +111,9 @@ public final class RedisLevel<V> implements SecondLevel<String, V> {
 
   @Override
   public CompletionStage<?> put(String key, V value, Duration timeToLive) {
+    if (!isEncodable(key)) {
+      return CompletableFuture.completedFuture(null);
+    }
     long millis = (timeToLive.toNanos() + NANOS_PER_MILLI - 1) / NANOS_PER_MILLI;
     // The client would store null as an empty value.
     byte[] bytes = Objects.requireNonNull(encode.apply(value), "encode returned null");
@@ -109,7 +122,21 @@ public final class RedisLevel<V> implements SecondLevel<String, V> {
 
   @Override
   public CompletionStage<?> invalidate(String key) {
-    return redis.unlink(prefix + key);
+    return isEncodable(key) ? redis.unlink(prefix + key) : CompletableFuture.completedFuture(null);
+  }
+
+  /**
+   * The client's codec writes "?" for a character that its charset lacks, and for half of a
+   * surrogate pair. Such a key would get the value of another one, so it is not shared.
+   */
+  private boolean isEncodable(String key) {
+    for (int i = 0; i < key.length(); i++) {
+      if (key.charAt(i) > MAX_ASCII) {
+        RedisCodec<String, byte[]> codec = connection.getCodec();
+        return key.equals(codec.decodeKey(codec.encodeKey(key)));
+      }
+    }
+    return true;
   }
 
   /** A key without an expiry was not written here, so its age is unknown. */

@@ -143,4 +143,19 @@ class RedisFaultTest {
           .hasMessage("encode returned null");
     }
   }
+
+  @Test
+  void a_key_that_has_no_form_in_utf_8_does_not_share_the_value_of_another() throws Exception {
+    try (RedisServer server = RedisServer.start()) {
+      RedisLevel<String> level = RedisLevel.ofText(server.connect(), "test:");
+      String cutEmoji = "a\ud83d";
+      level.put("a?", "right", Duration.ofHours(1));
+      level.put(cutEmoji, "wrong", Duration.ofHours(1));
+      level.invalidate(cutEmoji);
+
+      assertThat(level.get(cutEmoji).toCompletableFuture().get()).isEmpty();
+      assertThat(level.get("a?").toCompletableFuture().get().orElseThrow().value())
+          .isEqualTo("right");
+    }
+  }
 }
