@@ -88,7 +88,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
    */
   public CompletableFuture<R> submit(C command) {
     Reply<R> reply = new Reply<>(host.environment());
-    driver.submit(command, reply::settle);
+    driver.callers().submit(command, reply::settle);
     return reply;
   }
 
@@ -102,7 +102,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
     Objects.requireNonNull(query, "query");
     Reply<T> reply = new Reply<>(host.environment());
     Reader<M, T> reader = new Reader<>(reply, machine, query, Objects.requireNonNull(mode, "mode"));
-    driver.read(reader);
+    driver.callers().read(reader);
     return reply;
   }
 

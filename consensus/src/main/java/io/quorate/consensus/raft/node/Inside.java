@@ -65,25 +65,30 @@ public final class Inside<C, R> implements Replica<C, R> {
   @Override
   public CompletableFuture<R> submit(C command, long withinNanos) {
     CompletableFuture<R> future = new CompletableFuture<>();
-    driver.submit(
-        command,
-        withinNanos,
-        (result, failure) -> {
-          if (failure == null) {
-            future.complete(result);
-          } else {
-            future.completeExceptionally(failure);
-          }
-        });
+    driver
+        .callers()
+        .submit(
+            command,
+            withinNanos,
+            (result, failure) -> {
+              if (failure == null) {
+                future.complete(result);
+              } else {
+                future.completeExceptionally(failure);
+              }
+            });
     return future;
   }
 
   @Override
   public <T> CompletableFuture<T> submit(C command, Function<? super R, ? extends T> answer) {
     Reply<T> reply = new Reply<>(environment);
-    driver.submit(
-        command,
-        (result, failure) -> reply.settle(failure == null ? answer.apply(result) : null, failure));
+    driver
+        .callers()
+        .submit(
+            command,
+            (result, failure) ->
+                reply.settle(failure == null ? answer.apply(result) : null, failure));
     return reply;
   }
 

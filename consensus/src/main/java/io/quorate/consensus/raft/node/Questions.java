@@ -81,13 +81,16 @@ public final class Questions {
     byte[] question = in.bytes(in.remaining());
     Environment environment = driver.environment();
     Reply<RaftClient.Answer> reply = new Reply<>(environment);
-    driver.read(
-        new Reader<StateMachine<C, R>, RaftClient.Answer>(
-            reply,
-            driver.machine(),
-            machine ->
-                new RaftClient.Answer(driver.applier().appliedIndex(), machine.answer(question)),
-            mode));
+    driver
+        .callers()
+        .read(
+            new Reader<StateMachine<C, R>, RaftClient.Answer>(
+                reply,
+                driver.machine(),
+                machine ->
+                    new RaftClient.Answer(
+                        driver.applier().appliedIndex(), machine.answer(question)),
+                mode));
     reply.whenComplete((answer, error) -> respond(request, answer, error));
   }
 

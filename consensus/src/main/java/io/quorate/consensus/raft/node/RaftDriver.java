@@ -3,7 +3,6 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.RaftStoppedException;
-import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.raft.StateMachine;
 import io.quorate.consensus.raft.core.Effect;
@@ -20,14 +19,12 @@ import io.quorate.consensus.raft.core.RaftCore;
 import io.quorate.consensus.raft.core.SnapshotMark;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
-import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.storage.CorruptionException;
-import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -46,7 +43,7 @@ import org.slf4j.LoggerFactory;
  * without being durable; only a restart reads again what really survived. A state machine that
  * cannot go on stops nothing but itself: the log and the vote of its node count as before.
  */
-public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>, ReadQueue.Asker {
+public final class RaftDriver<C, R> implements Journal.Durable {
   private static final Logger log = LoggerFactory.getLogger(RaftDriver.class);
 
   public final CompletableFuture<Void> started = new CompletableFuture<>();
@@ -57,8 +54,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   private final Applier<C, R> applier;
   private final JournalKeeper journal;
   private final Snapshots<C, R> snapshots;
-  private final Client<C, R> client;
-  private final ReadQueue reads;
+  private final Callers<C, R> callers;
   private final StatusBoard<C, R> board;
   private final Sender sender;
   private final Pending pending;
@@ -71,10 +67,8 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   private final Proposals<C, R> proposals;
   private final LeaderCalls calls;
   private final Rest rest;
-  private final Freshness freshness;
   private final TimeEntries timeEntries = new TimeEntries();
   private RaftCore core;
-  private Optional<NodeId> lastLeader = Optional.empty();
   private boolean stopped;
   private final BooleanSupplier tick = this::tick;
 
@@ -101,8 +95,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
             this::applierStopped);
     this.journal = new JournalKeeper();
     this.snapshots = new Snapshots<>(this, host, group.name(), applier, journal);
-    this.client = new Client<>(this, loop, group.commands(), group.isOwn(), options);
-    this.reads = new ReadQueue(loop, this, options.operationTimeout());
+    this.callers = new Callers<>(this, host, group);
     this.pending = new Pending(environment, loop);
     this.contacts =
         new Contacts(environment.self(), group.name(), 4 * options.electionTimeout().toNanos());
@@ -110,7 +103,6 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     this.calls = new LeaderCalls(this, contacts, options.electionTimeout().toNanos());
     this.sender = new Sender(host, group.id(), contacts);
     this.rest = new Rest(this, host);
-    this.freshness = new Freshness(host);
     this.relay = new Relay<>(this, host, group);
     this.memory = host.memory().open();
     this.fullDisks = new FullDisks(this);
@@ -157,18 +149,14 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     return loop;
   }
 
-  /** Submits a command of this node, see {@link Client#submit}. Any thread. */
-  public void submit(C command, Operation.Answer<? super R> answer) {
-    client.submit(command, proposals.frees(command), answer);
+  /** The commands and reads of this node. */
+  public Callers<C, R> callers() {
+    return callers;
   }
 
-  /** As above, for a caller that waits for up to {@code withinNanos}. */
-  void submit(C command, long withinNanos, Operation.Answer<? super R> answer) {
-    client.submit(command, proposals.frees(command), withinNanos, answer);
-  }
-
-  ReadQueue reads() {
-    return reads;
+  /** Null until this node has recovered its state. */
+  RaftCore core() {
+    return core;
   }
 
   /** Receives the commands of other nodes. */
@@ -216,22 +204,6 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     return group.machine();
   }
 
-  /** Serves {@code reader} at once if that is possible, else when it is. Any thread. */
-  public void read(Reader<?, ?> reader) {
-    OperationException why = failure();
-    if (why != null) {
-      reader.abort(why.getMessage(), why);
-    } else if (!(mayServeHere(reader) && applier.tryServe(reader))) {
-      reads.add(reader);
-    }
-  }
-
-  private boolean mayServeHere(Reader<?, ?> reader) {
-    return reader.usesLease()
-        ? board.mayRead(nowNanos())
-        : reader.mode instanceof Read.AtLeast atLeast && atLeast.index() <= applier.appliedIndex();
-  }
-
   /** The reason why the group or its state machine has stopped here; null if both run. */
   public OperationException failure() {
     OperationException end = failure;
@@ -243,8 +215,8 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     return !isRunning() ? OptionalLong.empty() : core.confirmedNanos(nowNanos());
   }
 
-  @Override
-  public String whyNoLeader() {
+  /** The reason why no leader answers, for a caller that has waited for one. */
+  String whyNoLeader() {
     if (core == null) {
       return "this node is still reading its files";
     }
@@ -267,33 +239,16 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     return why + trouble();
   }
 
-  @Override
-  public String trouble() {
+  /** A problem of this node, to append to an error; empty if there is none. */
+  String trouble() {
     return eligibility.obstacle().isEmpty() ? "" : "; here " + eligibility.obstacle();
   }
 
-  @Override
   public long nowNanos() {
     return host.environment().clock().monotonicNanos();
   }
 
-  @Override
-  public MemoryBudget budget() {
-    return MemoryBudget.of(host.environment());
-  }
-
-  @Override
-  public boolean freesMemory() {
-    return !group.readAnywhere();
-  }
-
-  @Override
-  public long firstSequence() {
-    return SessionNumbers.first(host.environment());
-  }
-
-  @Override
-  public Optional<NodeId> leader() {
+  Optional<NodeId> leader() {
     return core == null ? Optional.empty() : core.leader();
   }
 
@@ -315,44 +270,6 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     return core.view();
   }
 
-  @Override
-  public void send(NodeId leader, List<Proposal> batch, List<? extends Completion<R>> completions) {
-    if (leader.equals(host.environment().self())) {
-      proposals.propose(batch, completions);
-    } else {
-      relay.send(leader, batch, completions);
-    }
-  }
-
-  @Override
-  public void ask(long id, boolean lease) {
-    if (core == null) {
-      reads.failed(id);
-    } else {
-      step(new Input.Read(id, lease, nowNanos()));
-    }
-  }
-
-  @Override
-  public void serve(long index, Applier.Query readers) {
-    applier.read(index, readers);
-  }
-
-  @Override
-  public boolean leadsInDoubt() {
-    return isRunning() && freshness.isInDoubt(core, nowNanos());
-  }
-
-  @Override
-  public long heardIndex() {
-    return freshness.index(core);
-  }
-
-  @Override
-  public boolean heardWithin(Duration bound) {
-    return core != null && freshness.isWithin(core, bound.toNanos(), nowNanos());
-  }
-
   void received(NodeId from, ByteReader in) {
     if (!isRunning()) {
       return;
@@ -372,7 +289,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     }
     step(new Input.Receive(new Member(from, birth), message, nowNanos()));
     if (message instanceof Message.Append append && from.equals(core.leader().orElse(null))) {
-      freshness.heard(append.commitIndex(), nowNanos);
+      callers.freshness().heard(append.commitIndex(), nowNanos);
     } else if (message instanceof Message.AppendReply && core.mayRest()) {
       restAtOnce();
     }
@@ -492,8 +409,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     stopped = true;
     failure = why;
     proposals.close(why);
-    client.close(why);
-    reads.close(why);
+    callers.close(why);
     pending.close(why);
     applier.close(why);
     group.end(host);
@@ -532,8 +448,8 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     core.log().configuration().members().forEach(environment().transport()::reserveConnection);
   }
 
-  @Override
-  public void awake() {
+  /** Has {@link #tick} called until the group is idle. */
+  void awake() {
     if (!stopped && !ticking) {
       ticking = true;
       host.ticker().add(tick);
@@ -541,7 +457,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   }
 
   /** Returns whether this node is not a member, so that it may wait for ever. */
-  private boolean isStranger() {
+  boolean isStranger() {
     return core != null && (contacts.isStranger(core.log().configuration()) || removal.isCertain());
   }
 
@@ -555,14 +471,14 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   /** A node that this group relied on while it rested has fallen silent, or was restarted. */
   void leaderSilent() {
     if (isRunning()) {
-      freshness.restEnds(core, nowNanos());
+      callers.freshness().restEnds(core, nowNanos());
     }
     step(new Input.Wake(true, nowNanos()));
   }
 
   /** Does the work that is due; returns false if there will be none until {@link #awake}. */
   boolean tick() {
-    boolean idle = client.isIdle() && reads.isIdle();
+    boolean idle = callers.isIdle();
     if (stopped || idle && (core == null || core.resting())) {
       ticking = false;
       return false;
@@ -574,8 +490,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   }
 
   private void work() {
-    client.expire();
-    reads.expire(() -> leader().isPresent() ? "" : whyNoLeader(), this::isStranger);
+    callers.expire();
     if (core == null) {
       return;
     }
@@ -583,10 +498,9 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     checkEligibility();
     removal.look(core.leader(), core.log().configuration());
     step(new Input.Tick(nowNanos()));
-    client.retry();
-    reads.retry();
+    callers.retry();
     if (leads()) {
-      confirmedNanos().ifPresent(freshness::contactAt);
+      confirmedNanos().ifPresent(callers.freshness()::contactAt);
       eligibility.handOverIfDue(core.log().configuration());
     }
     if (core.role() == Role.LEADER) {
@@ -657,8 +571,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
   /** Returns whether this leader would send only heartbeats. */
   private boolean hasNoWork() {
     return group.mayRest()
-        && client.isIdle()
-        && reads.isIdle()
+        && callers.isIdle()
         && proposals.isIdle()
         && calls.isIdle()
         && nextEntryMillis() - core.logTimeMillis() > options.electionTimeout().toMillis()
@@ -708,9 +621,9 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     } else if (effect instanceof Effect.Refused e) {
       proposals.refused("refused: " + e.reason() + trouble());
     } else if (effect instanceof Effect.ReadReady e) {
-      reads.ready(e.id(), e.index());
+      callers.reads().ready(e.id(), e.index());
     } else if (effect instanceof Effect.ReadFailed e) {
-      reads.failed(e.id());
+      callers.reads().failed(e.id());
     } else if (effect instanceof Effect.Became e) {
       became(e);
     } else if (effect instanceof Effect.Reconfigured e) {
@@ -756,17 +669,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, Client.Routes<R>
     } else {
       proposals.leadershipLost();
     }
-    if (now.leader().isPresent() && !now.leader().equals(lastLeader)) {
-      lastLeader = now.leader();
-      // Not within this step: what is tried again may step the core.
-      loop.execute(
-          () -> {
-            if (!stopped) {
-              client.leaderChanged();
-              reads.retry();
-            }
-          });
-    }
+    callers.follow(now.leader());
   }
 
   void transmit(NodeId to, Message message) {
