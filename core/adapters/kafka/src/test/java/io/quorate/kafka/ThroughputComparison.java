@@ -1,37 +1,31 @@
 package io.quorate.kafka;
 
-import com.sun.management.OperatingSystemMXBean;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.Subscription;
+import io.quorate.servers.Comparison;
 import java.io.File;
-import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
-import java.util.function.ToDoubleFunction;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 
 /**
  * Compares the messages per second through the bus and through the bare clients, in turns against
- * one broker. Prints one line for publishing and one for reading, for each size of messages.
+ * one broker. Prints figures for publishing and reading, for each size of messages.
  */
 public final class ThroughputComparison {
-  private static final int ROUNDS = Integer.getInteger("rounds", 25);
-  private static final int WARM_UP = 8;
   private static final int ROUND_BYTES = 32 << 20;
 
   /**
@@ -57,30 +51,9 @@ public final class ThroughputComparison {
     KafkaBusOptions options = KafkaBusOptions.of("t").withName("of-" + bytes);
     this.bus = KafkaBus.open(node, clients, options.withTimeout(Duration.ofMinutes(2)));
     this.payload = new byte[bytes];
-    this.topic = "of-" + bytes;
+    this.topic = bytes + "-bytes";
     this.messages = ROUND_BYTES / bytes;
     this.pending = PENDING_BYTES / bytes;
-  }
-
-  private interface Round {
-    void run() throws Exception;
-  }
-
-  /**
-   * The speed of one round.
-   *
-   * @param cpuMicros processor time of this process for each message, without the broker
-   */
-  private record Speed(double perSecond, double cpuMicros) {
-    static Speed of(int messages, Round round) throws Exception {
-      OperatingSystemMXBean process =
-          (OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
-      long cpu = process.getProcessCpuTime();
-      long start = System.nanoTime();
-      round.run();
-      double seconds = (System.nanoTime() - start) / 1e9;
-      return new Speed(messages / seconds, (process.getProcessCpuTime() - cpu) / 1e3 / messages);
-    }
   }
 
   private void publishBare() throws Exception {
@@ -127,56 +100,16 @@ public final class ThroughputComparison {
     subscription.unsubscribe().join();
   }
 
-  private static double median(List<Speed> rounds, ToDoubleFunction<Speed> value) {
-    return median(rounds.stream().map(value::applyAsDouble).toList());
-  }
-
-  private static double median(List<Double> values) {
-    return values.stream().sorted().skip(values.size() / 2).findFirst().orElseThrow();
-  }
-
-  /** The order alternates, since the speed of the machine changes from round to round. */
-  private void compare(String what, int messages, Round bare, Round ours) throws Exception {
-    List<Speed> bares = new ArrayList<>();
-    List<Speed> buses = new ArrayList<>();
-    for (int round = 0; round < WARM_UP + ROUNDS; round++) {
-      Speed first = Speed.of(messages, round % 2 == 0 ? bare : ours);
-      Speed second = Speed.of(messages, round % 2 == 0 ? ours : bare);
-      if (round >= WARM_UP) {
-        bares.add(round % 2 == 0 ? first : second);
-        buses.add(round % 2 == 0 ? second : first);
-      }
-    }
-    List<Double> ratios = new ArrayList<>();
-    List<Double> cpuRatios = new ArrayList<>();
-    for (int i = 0; i < ROUNDS; i++) {
-      ratios.add(buses.get(i).perSecond / bares.get(i).perSecond);
-      cpuRatios.add(buses.get(i).cpuMicros / bares.get(i).cpuMicros);
-    }
-    System.out.printf(
-        Locale.ROOT,
-        "%,6d bytes  %-8s bare %,8.0f/s %5.1f us CPU  bus %,8.0f/s %5.1f us CPU"
-            + "  bus/bare %.2f, CPU %.2f (median of %d pairs)%n",
-        payload.length,
-        what,
-        median(bares, Speed::perSecond),
-        median(bares, Speed::cpuMicros),
-        median(buses, Speed::perSecond),
-        median(buses, Speed::cpuMicros),
-        median(ratios),
-        median(cpuRatios),
-        ROUNDS);
-  }
-
   private void run() throws Exception {
     bus.create(topic, KafkaBus.topicOptions()).join();
-    compare("publish", messages, this::publishBare, this::publishByBus);
+    new Comparison(server.process, messages)
+        .print("publish " + topic, this::publishBare, this::publishByBus);
     int[] groups = new int[1];
-    compare(
-        "read",
-        messages * READ_ROUNDS,
-        () -> readBare("t.bare" + groups[0]++),
-        () -> readByBus("bus" + groups[0]++));
+    new Comparison(server.process, messages * READ_ROUNDS)
+        .print(
+            "read " + topic,
+            () -> readBare("t.bare" + groups[0]++),
+            () -> readByBus("bus" + groups[0]++));
     bus.close();
     clients.producer().close();
     clients.admin().close();

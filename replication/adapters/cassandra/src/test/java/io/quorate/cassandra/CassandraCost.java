@@ -5,11 +5,11 @@ import com.datastax.oss.driver.api.core.cql.PreparedStatement;
 import com.datastax.oss.driver.api.core.cql.SimpleStatement;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.servers.Comparison;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.Arrays;
-import java.util.Locale;
+import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Semaphore;
 import java.util.function.IntFunction;
@@ -22,8 +22,6 @@ import org.junit.jupiter.api.io.TempDir;
  * -Dsurefire.failIfNoSpecifiedTests=false}.
  */
 class CassandraCost {
-  private static final int ROUNDS = 25;
-  private static final int WARM_UP = 8;
   private static final int OPERATIONS = 5_000;
   private static final int IN_FLIGHT = 128;
 
@@ -32,8 +30,6 @@ class CassandraCost {
     try (CassandraServer server = CassandraServer.start(directory)) {
       PreparedStatement insert =
           prepare(server, "INSERT INTO " + CassandraServer.TABLE + " (key, cell) VALUES (?, ?)");
-      PreparedStatement select =
-          prepare(server, "SELECT cell FROM " + CassandraServer.TABLE + " WHERE key = ?");
       CassandraKeyValue<String, byte[]> store =
           new CassandraKeyValue<>(
               server.session(),
@@ -43,14 +39,31 @@ class CassandraCost {
               NodeId.of("cost"));
       byte[] value = new byte[100];
 
-      compare(
+      Comparison comparison = new Comparison(server.process(), OPERATIONS);
+      comparison.print(
           "puts",
-          i -> server.session().executeAsync(insert.bind(key("bare", i), ByteBuffer.wrap(value))),
-          i -> store.put("adapter-" + i, value));
-      compare(
-          "gets",
-          i -> server.session().executeAsync(select.bind(key("bare", i))),
-          i -> store.get("adapter-" + i));
+          turn(
+              i ->
+                  server
+                      .session()
+                      .executeAsync(insert.bind(key("bare", i), ByteBuffer.wrap(value)))),
+          turn(i -> store.put("adapter-" + i, value)));
+      // A read reports the time to live, and needs the timestamp to order the next write.
+      for (String columns : List.of("cell, TTL(cell), WRITETIME(cell)", "cell")) {
+        PreparedStatement select =
+            prepare(
+                server, "SELECT " + columns + " FROM " + CassandraServer.TABLE + " WHERE key = ?");
+        // Both sides read the same rows.
+        comparison.print(
+            "gets, bare selects " + columns,
+            turn(
+                i ->
+                    server
+                        .session()
+                        .executeAsync(select.bind(key("adapter", i)))
+                        .thenApply(rows -> rows.one().getByteBuffer(0))),
+            turn(i -> store.get("adapter-" + i)));
+      }
     }
   }
 
@@ -66,34 +79,14 @@ class CassandraCost {
     return ByteBuffer.wrap((kind + "-" + i).getBytes(StandardCharsets.UTF_8));
   }
 
-  private static void compare(
-      String what, IntFunction<CompletionStage<?>> bare, IntFunction<CompletionStage<?>> adapter)
-      throws InterruptedException {
-    double[] ratios = new double[ROUNDS];
-    for (int round = 0; round < WARM_UP; round++) {
-      perSecond(bare);
-      perSecond(adapter);
-    }
-    for (int round = 0; round < ROUNDS; round++) {
-      // The order alternates between rounds.
-      double first = perSecond(round % 2 == 0 ? bare : adapter);
-      double second = perSecond(round % 2 == 0 ? adapter : bare);
-      ratios[round] = round % 2 == 0 ? second / first : first / second;
-    }
-    Arrays.sort(ratios);
-    System.out.printf(
-        Locale.ROOT, "%s: adapter/bare, median of %d: %.3f%n", what, ROUNDS, ratios[ROUNDS / 2]);
-  }
-
-  private static double perSecond(IntFunction<CompletionStage<?>> operation)
-      throws InterruptedException {
-    Semaphore room = new Semaphore(IN_FLIGHT);
-    long begun = System.nanoTime();
-    for (int i = 0; i < OPERATIONS; i++) {
-      room.acquire();
-      operation.apply(i).whenComplete((done, failure) -> room.release());
-    }
-    room.acquire(IN_FLIGHT);
-    return OPERATIONS * 1e9 / (System.nanoTime() - begun);
+  private static Comparison.Turn turn(IntFunction<CompletionStage<?>> operation) {
+    return () -> {
+      Semaphore room = new Semaphore(IN_FLIGHT);
+      for (int i = 0; i < OPERATIONS; i++) {
+        room.acquire();
+        operation.apply(i).whenComplete((done, failure) -> room.release());
+      }
+      room.acquire(IN_FLIGHT);
+    };
   }
 }

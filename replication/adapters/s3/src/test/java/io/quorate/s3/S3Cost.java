@@ -4,10 +4,9 @@ import io.quorate.core.NodeId;
 import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.ShardInfo;
 import io.quorate.replication.checkpoint.ShardSource;
+import io.quorate.servers.Comparison;
 import java.io.OutputStream;
 import java.nio.file.Path;
-import java.util.Arrays;
-import java.util.Locale;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -18,7 +17,6 @@ import software.amazon.awssdk.core.sync.RequestBody;
  * replication/adapters/s3 -am test -Dtest=S3Cost -Dsurefire.failIfNoSpecifiedTests=false}.
  */
 class S3Cost {
-  private static final int ROUNDS = 9;
   private static final int SHARD_BYTES = 32 << 20;
   private static final int SHARDS = 4;
 
@@ -34,6 +32,7 @@ class S3Cost {
     try (S3Server server = S3Server.start(directory)) {
       S3Archive archive = new S3Archive(server.client(), S3Server.BUCKET, "cost");
       compare(
+          server,
           "writes",
           i ->
               server
@@ -47,6 +46,7 @@ class S3Cost {
             archive.writeShard(id(i), info, ShardSource.of(bytes));
           });
       compare(
+          server,
           "reads",
           i ->
               server
@@ -61,27 +61,14 @@ class S3Cost {
     return new CheckpointId(i + 1, NodeId.of("cost"));
   }
 
-  private static void compare(String what, Work bare, Work adapter) throws Exception {
-    double[] ratios = new double[ROUNDS];
-    bytesPerSecond(bare);
-    bytesPerSecond(adapter);
-    for (int round = 0; round < ROUNDS; round++) {
-      // The order alternates between rounds.
-      boolean bareFirst = round % 2 == 0;
-      double first = bytesPerSecond(bareFirst ? bare : adapter);
-      double second = bytesPerSecond(bareFirst ? adapter : bare);
-      ratios[round] = bareFirst ? second / first : first / second;
-    }
-    Arrays.sort(ratios);
-    System.out.printf(
-        Locale.ROOT, "%s: adapter/bare, median of %d: %.3f%n", what, ROUNDS, ratios[ROUNDS / 2]);
+  private static void compare(S3Server server, String name, Work bare, Work adapter)
+      throws Exception {
+    new Comparison(server.process(), SHARDS).print(name, () -> turn(bare), () -> turn(adapter));
   }
 
-  private static double bytesPerSecond(Work work) throws Exception {
-    long begun = System.nanoTime();
+  private static void turn(Work work) throws Exception {
     for (int i = 0; i < SHARDS; i++) {
       work.run(i);
     }
-    return (double) SHARDS * SHARD_BYTES * 1e9 / (System.nanoTime() - begun);
   }
 }

@@ -45,6 +45,10 @@ final class RedisServer implements AutoCloseable {
             settings));
   }
 
+  TestServer process() {
+    return process;
+  }
+
   String address() {
     return "redis://127.0.0.1:" + process.port();
   }
