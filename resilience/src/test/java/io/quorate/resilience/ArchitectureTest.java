@@ -81,6 +81,8 @@ class ArchitectureTest {
                           && !type.getPackageName().startsWith("java")
                           && !type.getPackageName().startsWith("jdk.jfr")
                           && !type.getPackageName().startsWith("org.slf4j")
+                          // An annotation for Kotlin's compiler, which the JVM never loads.
+                          && !type.getPackageName().equals("kotlin.internal")
                           && !type.getPackageName().isEmpty()));
 
   /** Breaks every rule. */
