@@ -2,6 +2,7 @@ package io.quorate.partitioning;
 
 import java.util.HashMap;
 import java.util.Map;
+import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
@@ -30,7 +31,7 @@ public final class BoundedLoad<N> {
   private final double factor;
   private final PaddedCounter total = new PaddedCounter();
   /** Counters of the members, and of former members with requests in flight. Guarded by total. */
-  private final Map<String, PaddedCounter> known = new TreeMap<>();
+  private final SortedMap<String, PaddedCounter> known = new TreeMap<>();
   private volatile Seating<N> seating;
 
   /**

@@ -173,18 +173,20 @@ final class Calls<T> {
         member.failures.incrementAndGet();
         member.latency.penalize(latencyNanos, penaltyNanos, tick);
       }
-      case IGNORED -> {
-        member.ignored.incrementAndGet();
-        if (latencyNanos >= SENT_NANOS) {
-          member.fruitless.incrementAndGet();
-        }
-        member.latency.abandon(latencyNanos, tick);
-      }
+      case IGNORED -> learnIgnored(member, latencyNanos, tick);
       default -> throw new AssertionError("unhandled outcome " + outcome);
     }
     if (member.latency.word() != before) {
       member.costsAnew();
     }
+  }
+
+  private static void learnIgnored(Member<?> member, long latencyNanos, int tick) {
+    member.ignored.incrementAndGet();
+    if (latencyNanos >= SENT_NANOS) {
+      member.fruitless.incrementAndGet();
+    }
+    member.latency.abandon(latencyNanos, tick);
   }
 
   private void judge(Member<T> member, Outcome outcome, long startNanos, long nowNanos) {

@@ -3,8 +3,8 @@ package io.quorate.resilience.balance;
 import io.quorate.resilience.balance.LoadBalancer.Listener;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -315,7 +315,7 @@ final class Roster<T> {
     change(
         nowNanos -> {
           if (releasedAtClose == null) {
-            releasedAtClose = new HashSet<>(members.keySet());
+            releasedAtClose = new LinkedHashSet<>(members.keySet());
             List.copyOf(members.keySet()).forEach(this::drop);
           }
         });

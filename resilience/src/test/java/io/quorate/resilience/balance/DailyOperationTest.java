@@ -634,9 +634,18 @@ class DailyOperationTest {
     List<Replica<String>> zoned =
         IntStream.range(0, 12).mapToObj(i -> Replica.of("r" + i).withZone("z" + i / 4)).toList();
     LoadBalancer<String> balancer = balancer().policy(Policy.roundRobin()).zone("z0").build(zoned);
+    List<Replica<String>> local = zoned.subList(0, 4);
+    local.forEach(replica -> balancer.drain(replica.target()).join());
     failures(balancer, "none", 1_500);
-    failures(balancer, "r.*", 3_000);
-    failures(balancer, "none", 30_000);
+    // Most requests fail for a while, and the local zone returns only afterwards.
+    for (int i = 0; i < 1_000; i++) {
+      long token = balancer.pick(0, Tried.none(), time.getAsLong());
+      boolean fails = i / 8 % 5 > 0;
+      balancer.done(token, fails ? Outcome.FAILURE : Outcome.SUCCESS, time.getAsLong());
+      time.runFor(100 * MILLI);
+    }
+    local.forEach(replica -> balancer.undrain(replica.target()));
+    failures(balancer, "none", 6_000);
 
     assertThat(failures(balancer, "r0", 600)).isLessThan(15);
   }
