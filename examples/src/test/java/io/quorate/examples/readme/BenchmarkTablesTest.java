@@ -64,7 +64,9 @@ class BenchmarkTablesTest {
         .allSatisfy(
             table -> {
               String main = table.group(2).replaceAll(".*[.]", "");
-              assertThat(main.equals("jmh") || classes.contains(main + ".java")).as(main).isTrue();
+              assertThat(main.matches("jmh|tables") || classes.contains(main + ".java"))
+                  .as(main)
+                  .isTrue();
             });
   }
 }
