@@ -81,7 +81,7 @@ final class Handed implements Delivery {
                 + partition()
                 + " of "
                 + topic()
-                + " is already settled or was redelivered"));
+                + " is already settled or was redelivered, or its subscription has ended"));
   }
 
   @Override
