@@ -21,8 +21,10 @@ import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
@@ -259,8 +261,11 @@ class CoordinationCampaignTest {
   }
 
   private static final class Locking implements Work {
+    private static final Duration LIMIT = Duration.ofSeconds(30);
+
     private final Simulation simulation;
     private final Holders holders = new Holders(1);
+    private final Set<Process> processes = new LinkedHashSet<>();
 
     Locking(Simulation simulation) {
       this.simulation = simulation;
@@ -268,6 +273,7 @@ class CoordinationCampaignTest {
 
     @Override
     public CompletableFuture<?> act(Process process, Coordination shared) {
+      processes.add(process);
       DistributedLock lock = shared.lock("job", Duration.ofSeconds(1));
       return lock.acquire(Duration.ofSeconds(5))
           .thenCompose(
@@ -295,6 +301,30 @@ class CoordinationCampaignTest {
     @Override
     public void check() {
       holders.check();
+    }
+
+    /** All processes request a lock in turn while it is held, and must get it in that order. */
+    @Override
+    public void atEnd() {
+      List<Process> alive = processes.stream().filter(Process::isAlive).toList();
+      DistributedLock.Held first = simulation.await(request(alive.get(0)), LIMIT).orElseThrow();
+      List<Process> served = new ArrayList<>();
+      for (Process process : alive) {
+        request(process)
+            .thenAccept(
+                held -> {
+                  served.add(process);
+                  held.orElseThrow().close();
+                });
+        simulation.run(Duration.ofMillis(500));
+      }
+      first.close();
+      simulation.runUntil(() -> served.size() == alive.size(), LIMIT);
+      assertThat(served).as("order of the grants").hasSize(5).isEqualTo(alive);
+    }
+
+    private static CompletableFuture<Optional<DistributedLock.Held>> request(Process process) {
+      return process.node().service().lock("line", LIMIT).acquire(LIMIT);
     }
   }
 }

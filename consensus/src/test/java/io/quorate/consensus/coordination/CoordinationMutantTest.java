@@ -41,6 +41,14 @@ class CoordinationMutantTest {
             "token after"),
         new Bug(
             mutant(
+                "the latest request is served first",
+                "store.Lines",
+                "left.sinceNanos - right.sinceNanos;",
+                "right.sinceNanos - left.sinceNanos;"),
+            "a_lock_has_one_holder_at_a_time_and_every_process_gets_it_after_the_storm",
+            "order of the grants"),
+        new Bug(
+            mutant(
                 "permits are taken without a condition",
                 "store.SharedSemaphore",
                 "Keeping.write(access, absent, changes)",
