@@ -45,6 +45,7 @@ import org.apache.kafka.clients.admin.NewPartitions;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.consumer.Consumer;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.consumer.OffsetCommitCallback;
@@ -697,6 +698,16 @@ class KafkaOperationsTest {
           all.put("bootstrap.servers", "127.0.0.1:" + server.process.port());
           return new KafkaConsumer<>(
               all, new ByteArrayDeserializer(), new ByteArrayDeserializer()) {
+            private boolean endsAtNextPoll;
+
+            @Override
+            public ConsumerRecords<byte[], byte[]> poll(Duration timeout) {
+              if (endsAtNextPoll) {
+                refusals.set(0);
+              }
+              return super.poll(timeout);
+            }
+
             @Override
             public void commitAsync(
                 Map<TopicPartition, OffsetAndMetadata> offsets, OffsetCommitCallback callback) {
@@ -711,7 +722,7 @@ class KafkaOperationsTest {
             public void commitSync(
                 Map<TopicPartition, OffsetAndMetadata> offsets, Duration timeout) {
               if (refusals.get() > 0) {
-                refusals.set(0);
+                endsAtNextPoll = true;
                 throw new RebalanceInProgressException();
               }
               super.commitSync(offsets, timeout);
