@@ -4,6 +4,8 @@ import com.sun.management.ThreadMXBean;
 import java.lang.management.ManagementFactory;
 import java.util.Arrays;
 import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
 
 /**
  * Compares an adapter with the bare client against one server. They take turns, in alternating
@@ -78,7 +80,7 @@ public final class Comparison {
 
   /** Returns the duration of the turn in nanoseconds. */
   private double measure(Turn turn, Cost cost) throws Exception {
-    cost.bytes -= allocatedBytes();
+    Map<Long, Long> allocated = allocatedBytes();
     cost.serverNanos -= cpuNanos(server);
     cost.clientNanos -= cpuNanos(ProcessHandle.current());
     long beganNanos = System.nanoTime();
@@ -87,7 +89,7 @@ public final class Comparison {
     cost.nanos += nanos;
     cost.clientNanos += cpuNanos(ProcessHandle.current());
     cost.serverNanos += cpuNanos(server);
-    cost.bytes += allocatedBytes();
+    allocatedBytes().forEach((id, bytes) -> cost.bytes += bytes - allocated.getOrDefault(id, 0L));
     return nanos;
   }
 
@@ -95,9 +97,14 @@ public final class Comparison {
     return process.info().totalCpuDuration().orElseThrow().toNanos();
   }
 
-  /** Counts live threads only, so the figure is too low if a thread ends during a turn. */
-  private static long allocatedBytes() {
+  /** Returns the bytes by thread. A thread that ends during a turn is not counted. */
+  private static Map<Long, Long> allocatedBytes() {
     ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
-    return Arrays.stream(threads.getThreadAllocatedBytes(threads.getAllThreadIds())).sum();
+    Map<Long, Long> bytes = new TreeMap<>();
+    for (long id : threads.getAllThreadIds()) {
+      bytes.put(id, threads.getThreadAllocatedBytes(id));
+    }
+    bytes.values().removeIf(unknown -> unknown < 0);
+    return bytes;
   }
 }
