@@ -182,7 +182,7 @@ class CoordinationTest {
   @Test
   void a_caller_of_many_permits_that_stops_waiting_delays_no_caller_behind_it() {
     await(guest.ready());
-    await(guest.semaphore("gpus", 4).tryAcquire(2)).orElseThrow();
+    assertThat(await(guest.semaphore("gpus", 4).tryAcquire(2))).isPresent();
     List<Coordination> callers = new ArrayList<>(List.of(guest));
     members.forEach(member -> callers.add(member.service()));
     for (Coordination caller : callers) {
@@ -199,7 +199,7 @@ class CoordinationTest {
   @Test
   void a_killed_caller_of_many_permits_delays_no_caller_behind_it() {
     await(guest.ready());
-    await(guest.semaphore("gpus", 4).tryAcquire(2)).orElseThrow();
+    assertThat(await(guest.semaphore("gpus", 4).tryAcquire(2))).isPresent();
     for (NodeId member : MEMBERS) {
       SimNode<Coordination> caller =
           simulation.node(
