@@ -6,6 +6,7 @@ import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -66,6 +67,32 @@ final class ArchivedCheckpoints {
     return info;
   }
 
+  /**
+   * Reads back a manifest that was just written: some servers and proxies confirm an upload that
+   * they have altered or discarded.
+   *
+   * @throws IOException if the manifest is missing or differs
+   */
+  void requireStored(CheckpointInfo info, byte[] manifest) throws IOException {
+    byte[] stored;
+    try {
+      stored = archive.readManifest(info.id());
+    } catch (FileNotFoundException | NoSuchFileException e) {
+      throw new IOException(
+          "the archive confirmed the manifest but does not have it; check its endpoint and proxy",
+          e);
+    } catch (IOException e) {
+      // The upload was confirmed. The deletion of old checkpoints reads again and reports this.
+      return;
+    }
+    if (!Arrays.equals(manifest, stored)) {
+      throw new IOException(
+          "the archive has altered the manifest; check that the server supports the encoding and"
+              + " checksums of the client");
+    }
+    jobs.put(info.id(), Retention.jobOf(info));
+  }
+
   static StorageException damaged(String problem) {
     return new StorageException(StorageException.Problem.DAMAGED, problem);
   }
@@ -95,7 +122,7 @@ final class ArchivedCheckpoints {
 
   /**
    * Deletes all but the newest {@code keepLast} checkpoints of {@code job}, and continues deletions
-   * that have failed before. A checkpoint that cannot be deleted does not keep others.
+   * that have failed before. A checkpoint that cannot be read or deleted does not keep others.
    *
    * @param isPinned selects older checkpoints that stay
    * @throws IOException the first failure
@@ -103,15 +130,24 @@ final class ArchivedCheckpoints {
   void deleteOld(String job, Predicate<CheckpointId> isPinned) throws IOException {
     List<CheckpointId> ids = newestFirst();
     jobs.keySet().retainAll(ids);
+    List<IOException> failures = new ArrayList<>();
     int kept = 0;
     for (CheckpointId id : ids) {
-      if (jobOf(id).equals(job) && ++kept > keepLast && !isPinned.test(id)) {
-        deletions.putIfAbsent(id, 0);
+      try {
+        if (jobOf(id).equals(job) && ++kept > keepLast) {
+          deletions.putIfAbsent(id, 0);
+        }
+      } catch (IOException e) {
+        failures.add(e);
+        if (failures.size() == MAX_FAILURES) {
+          break;
+        }
       }
     }
+    // A checkpoint may have been pinned since its deletion failed.
+    deletions.keySet().removeIf(id -> isPinned.test(id) && ids.contains(id));
     List<CheckpointId> leastTriedFirst = new ArrayList<>(deletions.keySet());
     leastTriedFirst.sort(Comparator.comparing(deletions::get));
-    List<IOException> failures = new ArrayList<>();
     for (CheckpointId id : leastTriedFirst) {
       deletions.merge(id, 1, Integer::sum);
       try {
@@ -119,7 +155,7 @@ final class ArchivedCheckpoints {
         deletions.remove(id);
       } catch (IOException e) {
         failures.add(e);
-        if (failures.size() == MAX_FAILURES) {
+        if (failures.size() >= MAX_FAILURES) {
           break;
         }
       }

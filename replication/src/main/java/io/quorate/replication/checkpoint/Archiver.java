@@ -109,7 +109,7 @@ final class Archiver {
               if (failure == null) {
                 isListed = true;
                 ids.stream().findFirst().ifPresent(heardOf);
-                catchUp(ids);
+                catchUp(ids, attempts);
               } else {
                 log.warn("checkpoint archive does not answer", Failures.cause(failure));
                 loop.schedule(pauseNanos(attempts), () -> begin(attempts + 1));
@@ -123,12 +123,15 @@ final class Archiver {
   }
 
   /** Uploads checkpoints that the previous process has saved but not archived. */
-  private void catchUp(List<CheckpointId> ids) {
+  private void catchUp(List<CheckpointId> ids, int attempts) {
     disk.call(executor, () -> missingOf(ids))
         .whenComplete(
             (missing, failure) -> {
               if (failure != null) {
-                log.warn("checkpoints of earlier runs are not archived", Failures.cause(failure));
+                log.warn(
+                    "checkpoints of earlier runs not archived, will retry",
+                    Failures.cause(failure));
+                loop.schedule(pauseNanos(attempts), () -> begin(attempts + 1));
                 return;
               }
               missing.forEach(
@@ -245,15 +248,24 @@ final class Archiver {
       archive.writeShard(id, shard, out -> files.copy(id, shard, out));
     }
     byte[] manifest = ManifestCodec.INSTANCE.encode(info);
-    if (archive.writeManifest(id, manifest) || Arrays.equals(manifest, archive.readManifest(id))) {
+    if (archive.writeManifest(id, manifest)) {
+      archived.requireStored(info, manifest);
+      return true;
+    }
+    if (Arrays.equals(manifest, archive.readManifest(id))) {
       return true;
     }
     // Saved by another node of this name, or by this one before it lost its disk.
     log.error("archive has a different checkpoint with this id id={}", id);
-    archived.newestFirst().stream()
-        .findFirst()
-        .ifPresent(newest -> loop.execute(() -> heardOf.accept(newest)));
+    listAndReport();
     return false;
+  }
+
+  /** Lists the archive, newest first. Later saves get larger ids, even than damaged checkpoints. */
+  private List<CheckpointId> listAndReport() throws IOException {
+    List<CheckpointId> ids = archived.newestFirst();
+    ids.stream().findFirst().ifPresent(newest -> loop.execute(() -> heardOf.accept(newest)));
+    return ids;
   }
 
   /** Runs after the checkpoint was reported: the right to delete may be missing. */
@@ -319,7 +331,7 @@ final class Archiver {
     while (true) {
       // Listed before each attempt: a trainer may have replaced the checkpoint that was being read.
       Optional<CheckpointId> newest =
-          archived.newestFirst().stream()
+          listAndReport().stream()
               .filter(id -> !tried.contains(id))
               .findFirst()
               .filter(id -> local.isEmpty() || id.compareTo(local.get().id()) > 0);
@@ -372,7 +384,7 @@ final class Archiver {
       files.commit(info);
     } catch (IOException | RuntimeException | Error e) {
       // Releases the lock, for which other stores may wait.
-      files.delete(id);
+      files.abandonDownload(id);
       throw e;
     }
     return info;

@@ -100,21 +100,48 @@ final class CheckpointFiles {
    */
   boolean prepareDownload(CheckpointInfo info) {
     CheckpointId id = info.id();
-    prepare(id);
-    if (isCommitted(id) && judge(id).isGood() && info(id).equals(info)) {
-      locks.release(path(id));
-      return false;
-    }
-    // The lock file is always there.
-    if (storage.list(path(id)).size() > 1) {
-      boolean wasPinned = pinned(id);
-      delete(id);
-      prepare(id);
-      if (wasPinned) {
-        pin(id);
+    space.run(
+        () -> {
+          storage.createDirectories(path(id));
+          locks.takeBeyondClose(path(id));
+        });
+    boolean isNeeded = false;
+    try {
+      if (!(isCommitted(id) && judge(id).isGood() && info(id).equals(info))) {
+        deleteContents(id);
+        isNeeded = true;
+      }
+      return isNeeded;
+    } finally {
+      if (!isNeeded) {
+        locks.release(path(id));
       }
     }
-    return true;
+  }
+
+  /** Deletes a failed download and releases its lock. A pin stays for the next attempt. */
+  void abandonDownload(CheckpointId id) {
+    try {
+      if (pinned(id)) {
+        deleteContents(id);
+      } else {
+        delete(id);
+      }
+    } finally {
+      locks.release(path(id));
+    }
+  }
+
+  /** Deletes the manifest, then all other files except the pin and the lock. */
+  private void deleteContents(CheckpointId id) {
+    String at = path(id);
+    storage.delete(at + "/" + MANIFEST);
+    storage.syncDirectory(at);
+    for (String name : storage.list(at)) {
+      if (!name.equals(PIN) && !name.equals(SaveLocks.FILE)) {
+        storage.delete(at + "/" + name);
+      }
+    }
   }
 
   /** Writes and forces one shard. */
@@ -350,7 +377,8 @@ final class CheckpointFiles {
   }
 
   private boolean isUnfinished(CheckpointId id) {
-    return !isCommitted(id) && !storage.exists(path(id) + "/" + BAD);
+    // A pin without a manifest remains from a failed repair, and protects the archived copy.
+    return !isCommitted(id) && !storage.exists(path(id) + "/" + BAD) && !pinned(id);
   }
 
   /** Lets others sweep what was not finished here, except what {@code writing} are still. */

@@ -334,7 +334,10 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     return onDisk(
         () -> {
           requireWritable();
-          files.info(id);
+          if (!files.pinned(id)) {
+            // Fails for an unknown id. After a failed repair, only the pin is left.
+            files.info(id);
+          }
           files.unpin(id);
           return null;
         });

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -17,10 +18,13 @@ import org.slf4j.LoggerFactory;
  */
 final class SaveLocks {
   private static final Logger log = LoggerFactory.getLogger(SaveLocks.class);
-  private static final String FILE = "saving";
+  static final String FILE = "saving";
 
   private final Storage storage;
   private final Map<String, Storage.Lock> held = new TreeMap<>();
+
+  /** The keys of {@link #held} that {@link #close} does not release. */
+  private final Set<String> beyondClose = new TreeSet<>();
 
   SaveLocks(Storage storage) {
     this.storage = storage;
@@ -35,6 +39,12 @@ final class SaveLocks {
     if (!held.containsKey(directory)) {
       held.put(directory, storage.lock(directory + "/" + FILE));
     }
+  }
+
+  /** As {@link #take}, for a writer that continues after {@link #close} and then releases. */
+  synchronized void takeBeyondClose(String directory) {
+    take(directory);
+    beyondClose.add(directory);
   }
 
   /**
@@ -57,6 +67,7 @@ final class SaveLocks {
 
   /** Releases the lock of a checkpoint that is complete or deleted. */
   synchronized void release(String directory) {
+    beyondClose.remove(directory);
     Storage.Lock lock = held.remove(directory);
     if (lock != null) {
       storage.delete(directory + "/" + FILE);
@@ -64,10 +75,10 @@ final class SaveLocks {
     }
   }
 
-  /** Releases all locks except those of {@code except}. */
+  /** Releases all locks except those of {@code except} and of {@link #takeBeyondClose}. */
   synchronized void close(Set<String> except) {
     for (String directory : List.copyOf(held.keySet())) {
-      if (!except.contains(directory)) {
+      if (!except.contains(directory) && !beyondClose.contains(directory)) {
         held.remove(directory).close();
       }
     }

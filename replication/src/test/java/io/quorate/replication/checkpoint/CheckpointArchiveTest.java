@@ -7,11 +7,13 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
+import io.quorate.core.storage.StorageException;
 import java.io.ByteArrayOutputStream;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Nested;
@@ -462,6 +464,142 @@ class CheckpointArchiveTest {
         simulation.run(Duration.ofSeconds(1));
       }
       assertThat(archive.objects).doesNotContainKey(manifest);
+    }
+  }
+
+  @Test
+  void a_checkpoint_is_not_reported_as_archived_if_the_server_alters_or_discards_it() {
+    try (Simulation simulation = Simulation.seeded(21)) {
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      List<Long> archived = new ArrayList<>();
+      SaveProgress progress =
+          new SaveProgress() {
+            @Override
+            public void archived(CheckpointInfo info) {
+              archived.add(info.step());
+            }
+          };
+      archive.storedManifest = manifest -> new byte[] {1, 2, 3};
+      save(simulation, trainer, 1, progress);
+      simulation.run(Duration.ofSeconds(5));
+      archive.storedManifest = manifest -> null;
+      save(simulation, trainer, 2, progress);
+      simulation.run(Duration.ofSeconds(5));
+      assertThat(archived).isEmpty();
+
+      archive.storedManifest = manifest -> manifest;
+      simulation.run(Duration.ofMinutes(1));
+      assertThat(archived).containsExactly(2L);
+    }
+  }
+
+  @Test
+  void a_manifest_that_cannot_be_read_does_not_prevent_the_deletion_of_other_checkpoints() {
+    try (Simulation simulation = Simulation.seeded(22)) {
+      archive.forbiddenId = "000000000001";
+      archiveSteps(simulation, 7);
+
+      assertThat(manifests()).isEqualTo(4);
+    }
+  }
+
+  @Test
+  void a_checkpoint_that_is_pinned_after_a_failed_deletion_stays_in_the_archive() {
+    try (Simulation simulation = Simulation.seeded(23)) {
+      archive.keepsManifests = true;
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      CheckpointId best = save(simulation, trainer, 1).id();
+      for (int step = 2; step <= 4; step++) {
+        simulation.run(Duration.ofSeconds(1));
+        save(simulation, trainer, step);
+      }
+      simulation.run(Duration.ofSeconds(1));
+      simulation.await(trainer.service().pin(best), PATIENCE);
+      archive.keepsManifests = false;
+      save(simulation, trainer, 5);
+      simulation.run(Duration.ofSeconds(1));
+
+      assertThat(archive.objects).containsKey(best + "/manifest");
+    }
+  }
+
+  @Test
+  void a_pin_survives_a_failed_repair_and_a_restart() {
+    try (Simulation simulation = Simulation.seeded(24)) {
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      CheckpointId best = save(simulation, trainer, 1).id();
+      simulation.await(trainer.service().pin(best), PATIENCE);
+      simulation.run(Duration.ofSeconds(1));
+      filesOf(trainer).writeChunk(best, "w", 0, new byte[] {99});
+      archive.beforeRead = () -> archive.isDown = true;
+      assertThatThrownBy(() -> simulation.await(trainer.service().latest(), PATIENCE))
+          .hasMessageContaining("the archive is down");
+      trainer.kill();
+      archive.isDown = false;
+      trainer.restart();
+
+      assertThat(simulation.await(trainer.service().latest(), PATIENCE)).isPresent();
+      assertThat(filesOf(trainer).pinned(best)).isTrue();
+
+      filesOf(trainer).abandonDownload(best);
+      simulation.await(trainer.service().unpin(best), PATIENCE);
+      assertThat(filesOf(trainer).pinned(best)).isFalse();
+    }
+  }
+
+  private static CheckpointFiles filesOf(SimNode<CheckpointStore> node) {
+    return new CheckpointFiles(node.environment().storage(), "checkpoints");
+  }
+
+  @Test
+  void a_download_keeps_its_lock_after_the_store_is_closed_until_it_ends() {
+    try (Simulation simulation = Simulation.seeded(25)) {
+      CheckpointInfo saved = archiveSteps(simulation, 1).get(0);
+      SimNode<CheckpointStore> evaluator = node(simulation, "evaluator");
+      CheckpointFiles closing = filesOf(evaluator);
+      closing.prepareDownload(saved);
+      closing.close(Set.of());
+
+      assertThatThrownBy(() -> filesOf(evaluator).prepareDownload(saved))
+          .isInstanceOf(StorageException.class);
+      closing.delete(saved.id());
+      assertThat(filesOf(evaluator).prepareDownload(saved)).isTrue();
+    }
+  }
+
+  @Test
+  void a_checkpoint_of_an_earlier_run_is_archived_even_if_a_read_fails_at_the_start() {
+    try (Simulation simulation = Simulation.seeded(26)) {
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      Map<String, ShardSource> shards = Map.of("w", ShardSource.of(new byte[1]));
+      archive.refusedId = "000000000001";
+      for (String job : List.of("first", "second")) {
+        simulation.await(
+            trainer.service().save(1, Map.of("job", job), shards, SaveProgress.NONE), PATIENCE);
+      }
+      simulation.run(Duration.ofMinutes(1));
+      trainer.kill();
+      archive.refusedId = "none";
+      archive.forbiddenId = "000000000002";
+      trainer.restart();
+      simulation.run(Duration.ofSeconds(5));
+      archive.forbiddenId = "none";
+      simulation.run(Duration.ofMinutes(1));
+
+      assertThat(manifests()).isEqualTo(2);
+    }
+  }
+
+  @Test
+  void a_save_after_latest_has_a_larger_id_than_a_damaged_checkpoint_in_the_archive() {
+    try (Simulation simulation = Simulation.seeded(27)) {
+      SimNode<CheckpointStore> standby = node(simulation, "standby");
+      simulation.run(Duration.ofSeconds(1));
+      CheckpointId damaged = archiveSteps(simulation, 2).get(1).id();
+      archive.objects.keySet().removeIf(name -> name.startsWith(damaged + "/w"));
+      simulation.await(standby.service().latest(), PATIENCE);
+
+      assertThat(save(simulation, standby, 2).id().sequence()).isGreaterThan(damaged.sequence());
     }
   }
 }

@@ -8,12 +8,16 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.UnaryOperator;
 
 /** An archive in memory that can simulate failures. */
 final class MemoryArchive implements CheckpointArchive {
   final Map<String, byte[]> objects = new TreeMap<>();
   boolean isDown;
   boolean refusesDeletions;
+
+  /** If true, deletions fail before the manifest is deleted. */
+  boolean keepsManifests;
 
   /** Shards of checkpoints whose id begins like this are refused. */
   String refusedId = "none";
@@ -26,6 +30,12 @@ final class MemoryArchive implements CheckpointArchive {
 
   /** The number of next shard downloads that arrive damaged. */
   int damagedDownloads;
+
+  /** Manifests of checkpoints whose id begins like this cannot be read. */
+  String forbiddenId = "none";
+
+  /** Applied to each manifest before it is stored; {@code null} discards the manifest. */
+  UnaryOperator<byte[]> storedManifest = UnaryOperator.identity();
 
   /** Runs before the next shard is read. */
   Runnable beforeRead = () -> {};
@@ -76,11 +86,15 @@ final class MemoryArchive implements CheckpointArchive {
   @Override
   public boolean writeManifest(CheckpointId id, byte[] manifest) throws IOException {
     call();
-    return objects.putIfAbsent(id + "/manifest", manifest) == null;
+    byte[] stored = storedManifest.apply(manifest);
+    return stored == null || objects.putIfAbsent(id + "/manifest", stored) == null;
   }
 
   @Override
   public byte[] readManifest(CheckpointId id) throws IOException {
+    if (id.toString().startsWith(forbiddenId)) {
+      throw new IOException("no right to read " + id);
+    }
     return object(id + "/manifest");
   }
 
@@ -101,6 +115,9 @@ final class MemoryArchive implements CheckpointArchive {
   @Override
   public void delete(CheckpointId id) throws IOException {
     call();
+    if (keepsManifests) {
+      throw new IOException("no right to delete");
+    }
     objects.remove(id + "/manifest");
     if (refusesDeletions) {
       throw new IOException("no right to delete");
