@@ -12,9 +12,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The checkpoints in an archive, by job. All methods block and belong to one thread at a time. */
 final class ArchivedCheckpoints {
+  private static final Logger log = LoggerFactory.getLogger(ArchivedCheckpoints.class);
+
   /** Each failure may take as long as the archive's time-out, and uploads wait meanwhile. */
   private static final int MAX_FAILURES = 3;
 
@@ -121,13 +125,15 @@ final class ArchivedCheckpoints {
   }
 
   /**
-   * Deletes all but the newest {@code keepLast} checkpoints of {@code job}, and continues deletions
-   * that have failed before. A checkpoint that cannot be read or deleted does not keep others.
+   * Deletes all but the newest {@code keepLast} checkpoints of the job of {@code uploaded}, and
+   * continues deletions that have failed before. A checkpoint that cannot be read or deleted does
+   * not keep others.
    *
    * @param isPinned selects older checkpoints that stay
    * @throws IOException the first failure
    */
-  void deleteOld(String job, Predicate<CheckpointId> isPinned) throws IOException {
+  void deleteOld(CheckpointInfo uploaded, Predicate<CheckpointId> isPinned) throws IOException {
+    String job = Retention.jobOf(uploaded);
     List<CheckpointId> ids = newestFirst();
     jobs.keySet().retainAll(ids);
     List<IOException> failures = new ArrayList<>();
@@ -146,6 +152,13 @@ final class ArchivedCheckpoints {
     }
     // A checkpoint may have been pinned since its deletion failed.
     deletions.keySet().removeIf(id -> isPinned.test(id) && ids.contains(id));
+    if (deletions.containsKey(uploaded.id())) {
+      log.warn(
+          "deleting a checkpoint right after its upload because the archive has newer ones; check"
+              + " whether another node saves the same job id={} newest={}",
+          uploaded.id(),
+          ids.stream().findFirst().orElse(uploaded.id()));
+    }
     List<CheckpointId> leastTriedFirst = new ArrayList<>(deletions.keySet());
     leastTriedFirst.sort(Comparator.comparing(deletions::get));
     for (CheckpointId id : leastTriedFirst) {

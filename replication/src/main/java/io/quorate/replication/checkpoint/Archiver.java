@@ -7,7 +7,6 @@ import io.quorate.core.storage.StorageException;
 import io.quorate.replication.calls.Disk;
 import java.io.IOException;
 import java.util.ArrayDeque;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -226,7 +225,7 @@ final class Archiver {
               waiting.remove(job, upload);
               if (done) {
                 upload.progress.archived(upload.info);
-                deleteOld(job);
+                deleteOld(upload.info);
               }
               proceed();
             });
@@ -252,8 +251,14 @@ final class Archiver {
       archived.requireStored(info, manifest);
       return true;
     }
-    if (Arrays.equals(manifest, archive.readManifest(id))) {
-      return true;
+    try {
+      if (archived.info(id).equals(info)) {
+        return true;
+      }
+    } catch (StorageException e) {
+      // The manifest may be this one, damaged in transit, so the upload is retried.
+      listAndReport();
+      throw e;
     }
     // Saved by another node of this name, or by this one before it lost its disk.
     log.error("archive has a different checkpoint with this id id={}", id);
@@ -269,12 +274,12 @@ final class Archiver {
   }
 
   /** Runs after the checkpoint was reported: the right to delete may be missing. */
-  private void deleteOld(String job) {
+  private void deleteOld(CheckpointInfo uploaded) {
     disk.call(
             executor,
             () -> {
               try {
-                archived.deleteOld(job, files::pinned);
+                archived.deleteOld(uploaded, files::pinned);
               } finally {
                 archive.deleteUnfinished();
               }
@@ -361,7 +366,8 @@ final class Archiver {
     }
     if (local.isEmpty() && !damaged.isEmpty()) {
       throw new IOException(
-          "all its checkpoints are damaged; delete them in the archive to start without one: "
+          "all its checkpoints are damaged; if no proxy alters the downloads, delete them in the"
+              + " archive to start without one: "
               + damaged);
     }
     return local;

@@ -602,4 +602,28 @@ class CheckpointArchiveTest {
       assertThat(save(simulation, standby, 2).id().sequence()).isGreaterThan(damaged.sequence());
     }
   }
+
+  @Test
+  void a_manifest_that_is_damaged_in_transit_is_not_taken_for_that_of_another_writer() {
+    try (Simulation simulation = Simulation.seeded(28)) {
+      CompletableFuture<CheckpointInfo> archived = new CompletableFuture<>();
+      archive.damagedManifests = 3;
+      // A repeated upload must not depend on the right to list either.
+      archive.refusesLists = true;
+      CheckpointInfo saved =
+          save(
+              simulation,
+              node(simulation, "trainer"),
+              1,
+              new SaveProgress() {
+                @Override
+                public void archived(CheckpointInfo info) {
+                  archived.complete(info);
+                }
+              });
+      simulation.run(Duration.ofMinutes(1));
+
+      assertThat(archived).isCompletedWithValue(saved);
+    }
+  }
 }

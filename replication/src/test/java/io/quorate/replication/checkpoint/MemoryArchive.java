@@ -15,6 +15,7 @@ final class MemoryArchive implements CheckpointArchive {
   final Map<String, byte[]> objects = new TreeMap<>();
   boolean isDown;
   boolean refusesDeletions;
+  boolean refusesLists;
 
   /** If true, deletions fail before the manifest is deleted. */
   boolean keepsManifests;
@@ -30,6 +31,9 @@ final class MemoryArchive implements CheckpointArchive {
 
   /** The number of next shard downloads that arrive damaged. */
   int damagedDownloads;
+
+  /** The number of next manifest downloads that arrive damaged. */
+  int damagedManifests;
 
   /** Manifests of checkpoints whose id begins like this cannot be read. */
   String forbiddenId = "none";
@@ -62,6 +66,9 @@ final class MemoryArchive implements CheckpointArchive {
   @Override
   public List<CheckpointId> list() throws IOException {
     call();
+    if (refusesLists) {
+      throw new IOException("no right to list");
+    }
     List<CheckpointId> ids = new ArrayList<>();
     for (String name : objects.keySet()) {
       if (name.endsWith("/manifest")) {
@@ -95,7 +102,12 @@ final class MemoryArchive implements CheckpointArchive {
     if (id.toString().startsWith(forbiddenId)) {
       throw new IOException("no right to read " + id);
     }
-    return object(id + "/manifest");
+    byte[] manifest = object(id + "/manifest");
+    if (damagedManifests > 0) {
+      damagedManifests--;
+      return new byte[] {1, 2, 3};
+    }
+    return manifest;
   }
 
   @Override
