@@ -43,9 +43,8 @@ final class ArchivedCheckpoints {
   }
 
   List<CheckpointId> newestFirst() throws IOException {
-    List<CheckpointId> ids = new ArrayList<>(archive.list());
-    ids.sort(Comparator.reverseOrder());
-    return ids;
+    // Some servers list a key twice. The second entry would be deleted as an old checkpoint.
+    return archive.list().stream().distinct().sorted(Comparator.reverseOrder()).toList();
   }
 
   /**

@@ -626,4 +626,14 @@ class CheckpointArchiveTest {
       assertThat(archived).isCompletedWithValue(saved);
     }
   }
+
+  @Test
+  void a_checkpoint_that_is_listed_twice_counts_once() {
+    try (Simulation simulation = Simulation.seeded(29)) {
+      archive.listsTwice = true;
+      archiveSteps(simulation, 4);
+
+      assertThat(manifests()).isEqualTo(3);
+    }
+  }
 }

@@ -16,6 +16,7 @@ final class MemoryArchive implements CheckpointArchive {
   boolean isDown;
   boolean refusesDeletions;
   boolean refusesLists;
+  boolean listsTwice;
 
   /** If true, deletions fail before the manifest is deleted. */
   boolean keepsManifests;
@@ -74,6 +75,9 @@ final class MemoryArchive implements CheckpointArchive {
       if (name.endsWith("/manifest")) {
         ids.add(CheckpointId.parse(name.substring(0, name.indexOf('/'))));
       }
+    }
+    if (listsTwice) {
+      ids.addAll(List.copyOf(ids));
     }
     return ids;
   }

@@ -17,6 +17,8 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -139,30 +141,37 @@ public final class S3Archive implements CheckpointArchive {
     return pages(prefix, list -> {}).stream()
         .flatMap(page -> page.contents().stream())
         .map(S3Object::key)
+        // A server that ignores the prefix must not cause the deletion of other objects.
+        .filter(key -> key.startsWith(prefix))
         .toList();
   }
 
   private List<ListObjectsV2Response> pages(
       String prefix, Consumer<ListObjectsV2Request.Builder> settings) throws IOException {
+    Set<String> tokens = new TreeSet<>();
     return call(
         "list " + prefix,
         () ->
             client
                 .listObjectsV2Paginator(list -> settings.accept(list.bucket(bucket).prefix(prefix)))
                 .stream()
-                .map(S3Archive::requireListing)
+                .map(page -> requireListing(page, tokens))
                 .toList());
   }
 
   /** The client reads any page with status 200 as an empty list, and training would start over. */
-  private static ListObjectsV2Response requireListing(ListObjectsV2Response page) {
+  private static ListObjectsV2Response requireListing(
+      ListObjectsV2Response page, Set<String> tokens) {
     if (page.name() == null && page.isTruncated() == null && !page.hasContents()) {
       throw SdkClientException.create(
           "the answer is not a list of objects; check the client's endpoint and proxy");
     }
-    if (Boolean.TRUE.equals(page.isTruncated()) && page.nextContinuationToken() == null) {
+    String token = page.nextContinuationToken();
+    boolean isLast = token == null || token.isEmpty();
+    // The client would follow a repeated token for ever.
+    if (isLast ? Boolean.TRUE.equals(page.isTruncated()) : !tokens.add(token)) {
       throw SdkClientException.create(
-          "the list is incomplete and has no continuation token; the server must support"
+          "the list is incomplete and has no new continuation token; the server must support"
               + " ListObjectsV2");
     }
     return page;
@@ -363,22 +372,36 @@ public final class S3Archive implements CheckpointArchive {
             pages(shards, list -> list.delimiter("/")).stream()
                 .flatMap(page -> page.commonPrefixes().stream())
                 .map(CommonPrefix::prefix)
+                .filter(prefix -> prefix.startsWith(shards) && !prefix.equals(shards))
                 .map(prefix -> prefix.substring(shards.length(), prefix.length() - 1)));
     unfinished.removeAll(list());
     for (CheckpointId id : unfinished) {
-      if (isAbandoned(id)) {
+      if (isAbandoned(id) && !hasManifest(id)) {
         deleteShards(id);
       }
     }
   }
 
+  /** Asks for the manifest itself, because some servers omit keys from lists. */
+  private boolean hasManifest(CheckpointId id) throws IOException {
+    try {
+      readManifest(id);
+      return true;
+    } catch (FileNotFoundException e) {
+      return false;
+    }
+  }
+
   private boolean isAbandoned(CheckpointId id) throws IOException {
-    return pages(shards + id + "/", list -> {}).stream()
-        .allMatch(
-            page -> {
-              Instant limit = serverTime(page).minus(ABANDONED);
-              return page.contents().stream()
-                  .allMatch(piece -> piece.lastModified().isBefore(limit));
-            });
+    List<ListObjectsV2Response> pages = pages(shards + id + "/", list -> {});
+    // An empty list does not tell the age of pieces that the next list may show.
+    return pages.stream().anyMatch(page -> !page.contents().isEmpty())
+        && pages.stream()
+            .allMatch(
+                page -> {
+                  Instant limit = serverTime(page).minus(ABANDONED);
+                  return page.contents().stream()
+                      .allMatch(piece -> piece.lastModified().isBefore(limit));
+                });
   }
 }

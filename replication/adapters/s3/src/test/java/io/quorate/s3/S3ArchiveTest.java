@@ -27,6 +27,7 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
@@ -45,6 +46,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.awscore.exception.AwsServiceException;
+import software.amazon.awssdk.core.SdkRequest;
 import software.amazon.awssdk.core.SdkResponse;
 import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.core.interceptor.Context;
@@ -53,6 +55,7 @@ import software.amazon.awssdk.core.interceptor.ExecutionInterceptor;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.http.SdkHttpResponse;
 import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.ListObjectsV2Request;
 import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 import software.amazon.awssdk.services.s3.model.S3Object;
@@ -526,18 +529,109 @@ class S3ArchiveTest {
 
   @Test
   void a_list_that_cannot_be_continued_is_not_taken_for_complete() {
+    refusesTruncatedList(null);
+    refusesTruncatedList("");
+    refusesTruncatedList("repeated");
+  }
+
+  private static void refusesTruncatedList(String token) {
     ExecutionInterceptor truncating =
         new ExecutionInterceptor() {
+          @Override
+          public SdkRequest modifyRequest(
+              Context.ModifyRequest context, ExecutionAttributes attributes) {
+            return ((ListObjectsV2Request) context.request())
+                .toBuilder().continuationToken(null).build();
+          }
+
           @Override
           public SdkResponse modifyResponse(
               Context.ModifyResponse context, ExecutionAttributes attributes) {
             return ((ListObjectsV2Response) context.response())
-                .toBuilder().isTruncated(true).build();
+                .toBuilder().isTruncated(true).nextContinuationToken(token).build();
           }
         };
     try (S3Client client = server.connect(truncating)) {
       assertThatThrownBy(new S3Archive(client, S3Server.BUCKET, "truncated")::list)
           .hasMessageContaining("ListObjectsV2");
     }
+  }
+
+  @Test
+  void keys_that_a_server_lists_outside_the_prefix_are_neither_read_nor_deleted() throws Exception {
+    ExecutionInterceptor wide =
+        new ExecutionInterceptor() {
+          @Override
+          public SdkRequest modifyRequest(
+              Context.ModifyRequest context, ExecutionAttributes attributes) {
+            return context.request() instanceof ListObjectsV2Request list
+                ? list.toBuilder().prefix("wide/").build()
+                : context.request();
+          }
+        };
+    server.client().putObject(put -> put.bucket(S3Server.BUCKET).key("wide/a/b"), CONTROL);
+    try (S3Client client = server.connect(wide)) {
+      CheckpointArchive archive = new S3Archive(client, S3Server.BUCKET, "wide");
+      archive.delete(new CheckpointId(1, NodeId.of("n")));
+      archive.deleteUnfinished();
+
+      assertThat(archive.list()).isEmpty();
+    }
+    assertThat(keysBelow("wide/")).containsExactly("wide/a/b");
+  }
+
+  @Test
+  void old_shards_stay_if_a_list_omits_their_manifest() throws Exception {
+    CheckpointId id = new CheckpointId(1, NodeId.of("n"));
+    writeShard(archive("omitted"), id);
+    archive("omitted").writeManifest(id, new byte[1]);
+    ExecutionInterceptor omitting =
+        new ExecutionInterceptor() {
+          @Override
+          public SdkResponse modifyResponse(
+              Context.ModifyResponse context, ExecutionAttributes attributes) {
+            if (!(context.response() instanceof ListObjectsV2Response page)) {
+              return context.response();
+            }
+            List<S3Object> oldShards =
+                page.contents().stream()
+                    .filter(object -> object.key().contains("/shards/"))
+                    .map(object -> object.toBuilder().lastModified(Instant.EPOCH).build())
+                    .toList();
+            return page.toBuilder().contents(oldShards).build();
+          }
+        };
+    try (S3Client client = server.connect(omitting)) {
+      new S3Archive(client, S3Server.BUCKET, "omitted").deleteUnfinished();
+    }
+
+    assertThat(keysBelow("omitted/shards/")).hasSize(1);
+  }
+
+  @Test
+  void shards_of_a_running_upload_stay_if_a_list_omits_them_once() throws Exception {
+    writeShard(archive("running"), new CheckpointId(1, NodeId.of("n")));
+    ExecutionInterceptor lagging =
+        new ExecutionInterceptor() {
+          private boolean hasOmitted;
+
+          @Override
+          public SdkResponse modifyResponse(
+              Context.ModifyResponse context, ExecutionAttributes attributes) {
+            if (!hasOmitted
+                && context.response() instanceof ListObjectsV2Response page
+                && !page.contents().isEmpty()
+                && page.prefix().endsWith("-n/")) {
+              hasOmitted = true;
+              return page.toBuilder().contents(List.of()).build();
+            }
+            return context.response();
+          }
+        };
+    try (S3Client client = server.connect(lagging)) {
+      new S3Archive(client, S3Server.BUCKET, "running").deleteUnfinished();
+    }
+
+    assertThat(keysBelow("running/shards/")).hasSize(1);
   }
 }
