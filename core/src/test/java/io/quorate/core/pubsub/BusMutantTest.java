@@ -74,8 +74,8 @@ class BusMutantTest {
           bug(
               "a deleted topic keeps the credits of its messages",
               "broker.BrokerSubscription",
-              "        begun.remove(tag);\n        giveCredit();\n",
-              "        begun.remove(tag);\n"),
+              "begun.remove(tag);\n            giveCredit();\n",
+              "begun.remove(tag);\n"),
           bug(
               "what is in hand does not count as lag",
               "broker.Cursor",
