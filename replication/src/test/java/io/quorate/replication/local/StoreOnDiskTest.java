@@ -278,7 +278,7 @@ class StoreOnDiskTest extends LocalStoreConformance {
                                       }));
                     }
                   });
-          machine.simulation.run(Duration.ofNanos(1 + random.nextInt(100_000)));
+          machine.simulation.run(Duration.ofNanos(1 + random.nextInt(30_000)));
         }
         machine.simulation.run(SECOND);
 
