@@ -64,7 +64,6 @@ final class LogStructuredStore implements LocalStore {
   /** The sequence of the last {@link #forget}; no other write can make a key absent. */
   private long forgottenSequence;
 
-
   /** The first failure to read the index. */
   private Optional<StorageException> indexFailure = Optional.empty();
 

@@ -11,8 +11,8 @@ import java.util.concurrent.Executor;
  *
  * <p>Oldest first keeps the order of the log: when a segment goes, nothing older is left that a
  * forgotten key's record in it would have to silence. Runs when more than half of the log is garbage,
- * so each byte is copied about once on average. On a nearly full disk it passes over the log for much less
- * garbage, since nothing else can make room. State belongs to the loop.
+ * so each byte is copied about once on average. On a nearly full disk, half a segment of new
+ * garbage starts a pass over the log, since nothing else can make room. State belongs to the loop.
  */
 final class Merge {
   private static final int CHUNK_BYTES = 32 << 10;

@@ -77,7 +77,6 @@ final class AscendingMap<V> {
 
   /** Visits the present entries in the order of their keys; {@code visitor} may change the map. */
   void forEach(BiConsumer<Long, ? super V> visitor) {
-
     for (long key : Arrays.copyOfRange(keys, first, end)) {
       V value = get(key);
       if (value != null) {
