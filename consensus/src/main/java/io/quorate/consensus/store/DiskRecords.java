@@ -25,9 +25,6 @@ import java.util.OptionalLong;
  * writes need not read the former record.
  */
 final class DiskRecords implements Records {
-  static final ValueFormat<Record> RECORDS =
-      new ValueFormat<>(Record.CODEC, new Record(new byte[0], 0, 0), Record::heapBytes);
-
   private static final byte[] DELETED = {};
   private static final byte[] PRESENT = {};
   private static final ValueFormat<byte[]> EXPIRIES =
@@ -56,7 +53,7 @@ final class DiskRecords implements Records {
 
   DiskRecords(RunFolder folder) {
     this.folder = folder;
-    this.records = new LsmTree<>(folder, RECORDS);
+    this.records = new LsmTree<>(folder, Record.FORMAT);
     this.expiries = new LsmTree<>(folder, EXPIRIES);
   }
 
@@ -182,7 +179,7 @@ final class DiskRecords implements Records {
     close();
     if (format == StoreSnapshot.RECORDS) {
       folder.restore(List.of());
-      records = new LsmTree<>(folder, RECORDS);
+      records = new LsmTree<>(folder, Record.FORMAT);
       expiries = new LsmTree<>(folder, EXPIRIES);
       nextExpiryMillis = Long.MAX_VALUE;
       StoreSnapshot.readRecords(
@@ -196,7 +193,7 @@ final class DiskRecords implements Records {
     } else if (format == StoreSnapshot.FILES) {
       StoreSnapshot.Files files = StoreSnapshot.readFiles(in);
       folder.restore(files.all());
-      records = LsmTree.open(folder, RECORDS, files.records());
+      records = LsmTree.open(folder, Record.FORMAT, files.records());
       expiries = LsmTree.open(folder, EXPIRIES, files.expiries());
       nextExpiryMillis = 0;
       firstExpired(0);

@@ -21,7 +21,10 @@ final class HeapRecords implements Records {
   /** The folder from which the last snapshot was restored, if that consisted of files. */
   private Optional<RunFolder> source = Optional.empty();
 
-  private ByteTree<Record> records = new ByteTree<>(Record::heapBytes);
+  /** The records of the last snapshot. */
+  private Optional<View> captured = Optional.empty();
+
+  private ByteTree<Record> records = new ByteTree<>(Record.FORMAT);
   private final Expiries expiries = new Expiries();
 
   HeapRecords(Optional<RunFolder> folder) {
@@ -79,22 +82,33 @@ final class HeapRecords implements Records {
       }
 
       @Override
-      public void close() {}
+      public void close() {
+        frozen.release();
+      }
     };
   }
 
   @Override
   public Frozen snapshot(long index) {
-    View frozen = freeze();
+    // Snapshots are taken one at a time, so the last one is over even if it was never written.
+    captured.ifPresent(View::close);
+    View view = freeze();
+    captured = Optional.of(view);
+    Frozen frozen =
+        out -> {
+          try (view) {
+            StoreSnapshot.write(out, index, view);
+          }
+        };
     if (source.isEmpty()) {
-      return out -> StoreSnapshot.write(out, index, frozen);
+      return frozen;
     }
     RunFolder former = source.get();
     long snapshot = former.beginSnapshot(List.of());
     return new OwnFrozen() {
       @Override
       public void writeTo(OutputStream out) throws IOException {
-        StoreSnapshot.write(out, index, frozen);
+        frozen.writeTo(out);
       }
 
       @Override
@@ -111,7 +125,7 @@ final class HeapRecords implements Records {
 
   @Override
   public void restore(int format, DataInputStream in) throws IOException {
-    records = new ByteTree<>(Record::heapBytes);
+    records = new ByteTree<>(Record.FORMAT);
     expiries.clear();
     source = Optional.empty();
     ByteTree<Record>.Appender appender = records.new Appender();
@@ -139,7 +153,7 @@ final class HeapRecords implements Records {
   private static void copy(
       RunFolder folder, StoreSnapshot.Files files, ByteTree.Visitor<Record> target) {
     folder.restore(files.all());
-    try (LsmTree<Record> stored = LsmTree.open(folder, DiskRecords.RECORDS, files.records())) {
+    try (LsmTree<Record> stored = LsmTree.open(folder, Record.FORMAT, files.records())) {
       stored.visit(StoreMachine.lowest(), null, target);
     }
     files.all().forEach(folder::unused);

@@ -19,6 +19,9 @@ final class RecentChanges {
   /** The number of changes that are skipped at a time because they do not concern a watcher. */
   private static final int PAGE_LOOKS = 4_096;
 
+  /** The limit is read only now and then, since it depends on counters that many threads write. */
+  private static final int CHANGES_PER_LIMIT = 32;
+
   private final LongSupplier maxBytes;
   private final KeyIndex<Watcher> watchers = new KeyIndex<>();
   private final Set<Watcher> all = new LinkedHashSet<>();
@@ -27,6 +30,8 @@ final class RecentChanges {
 
   /** Everything from this index on is in {@link #ring}. */
   private long completeFrom = 1;
+
+  private long limitBytes;
 
   /** The progress of a watcher: from {@code position} on it wants what is at or behind an index. */
   private record Place(long position, long fromIndex) {}
@@ -63,8 +68,10 @@ final class RecentChanges {
     synchronized (this) {
       long position = ring.end();
       ring.add(change);
-      long most = maxBytes.getAsLong();
-      while (ring.bytes() + OVERHEAD_BYTES * (ring.end() - ring.first()) > most) {
+      if (position % CHANGES_PER_LIMIT == 0 || limitBytes == 0) {
+        limitBytes = maxBytes.getAsLong();
+      }
+      while (ring.bytes() + OVERHEAD_BYTES * (ring.end() - ring.first()) > limitBytes) {
         completeFrom = ring.index(ring.first()) + 1;
         ring.removeFirst();
       }

@@ -3,6 +3,7 @@ package io.quorate.consensus.store;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.lsm.ValueFormat;
 
 /**
  * A value of a store with its properties.
@@ -26,6 +27,9 @@ record Record(byte[] value, long version, long expiryMillis) {
           return new Record(in.block(), in.varint(), in.varint());
         }
       };
+
+  static final ValueFormat<Record> FORMAT =
+      new ValueFormat<>(CODEC, new Record(new byte[0], 0, 0), Record::heapBytes);
 
   long heapBytes() {
     return OBJECT_BYTES + (long) value.length;

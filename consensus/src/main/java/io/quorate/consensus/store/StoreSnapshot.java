@@ -49,13 +49,18 @@ final class StoreSnapshot {
   static void write(OutputStream out, long index, Records.View records) throws IOException {
     DataOutputStream data = begin(out, RECORDS, index);
     // In the order of the keys: equal states have equal bytes.
+    ByteWriter block = new ByteWriter();
     List<IOException> failed = new ArrayList<>();
     records.visit(
         StoreMachine.lowest(),
         null,
         (key, record) -> {
+          block.int8(1).int32(key.length).bytes(key);
+          block.int32(record.value().length).bytes(record.value());
+          block.int64(record.version()).int64(record.expiryMillis());
           try {
-            write(data, key, record);
+            data.write(block.array(), 0, block.size());
+            block.clear();
           } catch (IOException e) {
             failed.add(e);
           }
@@ -65,16 +70,6 @@ final class StoreSnapshot {
       throw failed.get(0);
     }
     data.writeByte(0);
-  }
-
-  private static void write(DataOutputStream out, byte[] key, Record record) throws IOException {
-    out.writeByte(1);
-    out.writeInt(key.length);
-    out.write(key);
-    out.writeInt(record.value().length);
-    out.write(record.value());
-    out.writeLong(record.version());
-    out.writeLong(record.expiryMillis());
   }
 
   /** Reads the records of format {@link #RECORDS}. */

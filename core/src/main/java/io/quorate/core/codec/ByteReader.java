@@ -145,7 +145,9 @@ public final class ByteReader {
    */
   public int count(int minElementBytes, String what) {
     long count = varint();
-    return atMost(remaining() / Math.max(1, minElementBytes), count, "count of " + what);
+    int max = remaining() / Math.max(1, minElementBytes);
+    // The name is built only for the error, since this runs for every command.
+    return count <= max ? (int) count : atMost(max, count, "count of " + what);
   }
 
   /** A copy of the next {@code length} bytes. */

@@ -47,7 +47,7 @@ public final class LsmTree<V> implements AutoCloseable {
   public LsmTree(RunFolder folder, ValueFormat<V> format) {
     this.folder = folder;
     this.format = format;
-    this.memory = new ByteTree<>(format.heapBytes());
+    this.memory = new ByteTree<>(format);
   }
 
   /**
@@ -215,7 +215,7 @@ public final class LsmTree<V> implements AutoCloseable {
    * @param to null for no end
    */
   public View<V> freeze(byte[] from, byte[] to) {
-    ByteTree<V> recent = new ByteTree<>(format.heapBytes());
+    ByteTree<V> recent = new ByteTree<>(format);
     ByteTree.Visitor<V> copy =
         (key, value) -> {
           recent.put(key, value);
@@ -266,6 +266,7 @@ public final class LsmTree<V> implements AutoCloseable {
     public void close() {
       if (open) {
         open = false;
+        memory.release();
         runs.forEach(SortedRun::release);
       }
     }
@@ -277,7 +278,7 @@ public final class LsmTree<V> implements AutoCloseable {
       List<ByteTree<V>> all = new ArrayList<>(full);
       all.add(0, memory);
       full = List.copyOf(all);
-      memory = new ByteTree<>(format.heapBytes());
+      memory = new ByteTree<>(format);
     }
     return new Flush();
   }

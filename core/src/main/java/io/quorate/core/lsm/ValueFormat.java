@@ -5,9 +5,9 @@ import java.util.Objects;
 import java.util.function.ToLongFunction;
 
 /**
- * Describes the values of an {@link LsmTree}.
+ * Describes the values of an {@link LsmTree} or a {@link ByteTree}.
  *
- * @param codec writes values to files
+ * @param codec writes values, for files and for memory
  * @param deleted marks deleted keys; recognized by identity and never written
  * @param heapBytes the memory that a value takes, headers included
  */

@@ -1,7 +1,9 @@
 package io.quorate.core.lsm;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
+import io.quorate.core.codec.Codec;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -15,13 +17,17 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class ByteTreeTest {
   private static final byte[] LOWEST = {};
+  private static final ValueFormat<Long> NUMBERS =
+      new ValueFormat<>(Codec.LONG, Long.MIN_VALUE, value -> 8);
+  private static final ValueFormat<byte[]> ARRAYS =
+      new ValueFormat<>(Codec.BYTES, new byte[0], value -> 16 + value.length);
 
   @ParameterizedTest
   @ValueSource(ints = {60, 500, 20_000})
   void behaves_like_a_sorted_map_and_never_changes_what_was_frozen(int differentKeys) {
     SplittableRandom random = new SplittableRandom(7);
     TreeMap<Integer, Long> model = new TreeMap<>();
-    ByteTree<Long> map = new ByteTree<>(value -> 8);
+    ByteTree<Long> map = new ByteTree<>(NUMBERS);
     ByteTree<Long> frozen = map.freeze();
     List<Long> frozenVersions = List.of();
     for (int i = 1; i <= 60_000; i++) {
@@ -55,13 +61,59 @@ class ByteTreeTest {
     assertThat(map.heapBytes()).isZero();
   }
 
+  @Test
+  void values_of_changing_sizes_are_overwritten_only_while_no_frozen_copy_is_open() {
+    SplittableRandom random = new SplittableRandom(5);
+    TreeMap<Integer, byte[]> model = new TreeMap<>();
+    ByteTree<byte[]> map = new ByteTree<>(ARRAYS);
+    List<Copy> copies = new ArrayList<>();
+    int[] sizes = {0, 3, 90, 100, 110, 1_000, 5_000};
+    for (int i = 0; i < 30_000; i++) {
+      int key = random.nextInt(300);
+      byte[] value = new byte[sizes[random.nextInt(sizes.length)]];
+      random.nextBytes(value);
+      model.put(key, random.nextInt(20) == 0 ? ARRAYS.deleted() : value);
+      map.put(bytes(key), model.get(key));
+
+      assertThat(map.get(bytes(key))).isEqualTo(model.get(key));
+      assertThat(map.get(bytes(key)) == ARRAYS.deleted()).isEqualTo(model.get(key) != value);
+      if (random.nextInt(400) == 0) {
+        copies.add(new Copy(map.freeze(), List.copyOf(model.values())));
+      } else if (!copies.isEmpty() && random.nextInt(200) == 0) {
+        copies.remove(random.nextInt(copies.size())).checkAndRelease();
+      }
+    }
+    model.keySet().forEach(key -> map.remove(bytes(key)));
+    assertThat(map.heapBytes()).isZero();
+  }
+
+  private record Copy(ByteTree<byte[]> frozen, List<byte[]> values) {
+    void checkAndRelease() {
+      List<byte[]> found = new ArrayList<>();
+      frozen.visit(LOWEST, null, (key, value) -> found.add(value));
+      assertThat(Arrays.deepEquals(found.toArray(), values.toArray())).isTrue();
+      frozen.release();
+      // A second call must not count for another copy.
+      frozen.release();
+    }
+  }
+
+  @Test
+  void a_frozen_copy_refuses_changes_and_after_its_release_reads_too() {
+    ByteTree<Long> frozen = new ByteTree<>(NUMBERS).freeze();
+
+    assertThatIllegalStateException().isThrownBy(() -> frozen.put(LOWEST, 1L));
+    frozen.release();
+    assertThatIllegalStateException().isThrownBy(() -> frozen.get(LOWEST));
+  }
+
   /** As text, 1000 is less than 362: later keys are less than the first key of an inner node. */
   @Test
   void numbers_written_as_text_can_be_found_wherever_they_begin() {
     for (int seed = 0; seed < 40; seed++) {
       SplittableRandom random = new SplittableRandom(seed);
       int[] next = random.ints(3, 0, 1_500).toArray();
-      ByteTree<Long> map = new ByteTree<>(value -> 8);
+      ByteTree<Long> map = new ByteTree<>(NUMBERS);
       List<byte[]> keys = new ArrayList<>();
       for (long i = 1; i <= 12_000; i++) {
         int writer = random.nextInt(3);
@@ -76,7 +128,7 @@ class ByteTreeTest {
 
   @Test
   void what_was_appended_in_order_can_be_found_changed_and_removed() {
-    ByteTree<Long> map = new ByteTree<>(value -> 8);
+    ByteTree<Long> map = new ByteTree<>(NUMBERS);
     ByteTree<Long>.Appender appender = map.new Appender();
     List<Long> versions = new ArrayList<>();
     for (int i = 1; i <= 20_000; i++) {
@@ -100,7 +152,7 @@ class ByteTreeTest {
     SplittableRandom random = new SplittableRandom(3);
     Comparator<byte[]> order = Arrays::compareUnsigned;
     TreeMap<byte[], Long> model = new TreeMap<>(order);
-    ByteTree<Long> map = new ByteTree<>(value -> 8);
+    ByteTree<Long> map = new ByteTree<>(NUMBERS);
     for (int i = 0; i < 5_000; i++) {
       // Few different bytes: many keys are beginnings of others, some end with zeros.
       byte[] key = new byte[random.nextInt(12)];
@@ -124,7 +176,7 @@ class ByteTreeTest {
     SplittableRandom random = new SplittableRandom(beginnings);
     Comparator<byte[]> order = Arrays::compareUnsigned;
     TreeMap<byte[], Long> model = new TreeMap<>(order);
-    ByteTree<Long> map = new ByteTree<>(value -> 8);
+    ByteTree<Long> map = new ByteTree<>(NUMBERS);
     for (int i = 1; i <= 40_000; i++) {
       String beginning = "users/of/region-" + random.nextInt(beginnings) + "/";
       byte[] key = (beginning + random.nextInt(9_000)).getBytes(StandardCharsets.US_ASCII);
@@ -153,7 +205,7 @@ class ByteTreeTest {
   @ParameterizedTest
   @ValueSource(ints = {100, 10_000})
   void visits_exactly_the_range_and_stops_when_told(int count) {
-    ByteTree<Long> map = new ByteTree<>(value -> 8);
+    ByteTree<Long> map = new ByteTree<>(NUMBERS);
     for (int i = 0; i < count; i++) {
       map.put(bytes(i), (long) i);
     }
