@@ -1,6 +1,7 @@
 package io.quorate.consensus.replica;
 
 import io.quorate.consensus.raft.StateMachine;
+import io.quorate.core.codec.ByteReader;
 import io.quorate.core.lsm.RunFile;
 import java.util.List;
 import java.util.Optional;
@@ -72,4 +73,10 @@ public interface OwnMachine<C, R> extends StateMachine<C, R> {
   default boolean mayRest() {
     return true;
   }
+
+  /**
+   * Announces encoded commands that will probably be applied next, so that their data can be loaded
+   * together. May change the list, but not the state. Must not throw if a command is malformed.
+   */
+  default void expect(List<ByteReader> commands) {}
 }

@@ -29,12 +29,10 @@ final class ChangeRing {
     return bytes;
   }
 
-  void add(Happening change) {
+  void add(long index, byte[] key, byte[] value, boolean expired) {
     if (end - first == columns.size) {
       grow();
     }
-    byte[] key = change.key();
-    byte[] value = change.value();
     int length = key.length + (value == null ? 0 : value.length);
     int from = pages.reserve(end, length, bytes);
     System.arraycopy(key, 0, pages.last(), from, key.length);
@@ -42,12 +40,11 @@ final class ChangeRing {
       System.arraycopy(value, 0, pages.last(), from + key.length, value.length);
     }
     int slot = slot(end++);
-    columns.indexes[slot] = change.index();
+    columns.indexes[slot] = index;
     columns.arrays[slot] = pages.last();
     columns.from[slot] = from;
     columns.keyLengths[slot] = key.length;
-    columns.valueLengths[slot] =
-        value != null ? value.length : change.expired() ? EXPIRED : DELETED;
+    columns.valueLengths[slot] = value != null ? value.length : expired ? EXPIRED : DELETED;
     bytes += length;
   }
 

@@ -63,6 +63,11 @@ final class DiskRecords implements Records {
   }
 
   @Override
+  public void prefetch(List<ByteReader> keys) {
+    records.prefetch(keys);
+  }
+
+  @Override
   public void put(byte[] key, Record record) {
     records.put(key, record);
     if (record.expiryMillis() != 0) {

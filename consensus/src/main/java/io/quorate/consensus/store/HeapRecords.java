@@ -2,6 +2,7 @@ package io.quorate.consensus.store;
 
 import io.quorate.consensus.raft.Frozen;
 import io.quorate.consensus.replica.OwnFrozen;
+import io.quorate.core.codec.ByteReader;
 import io.quorate.core.lsm.ByteTree;
 import io.quorate.core.lsm.LsmTree;
 import io.quorate.core.lsm.RunFile;
@@ -34,6 +35,11 @@ final class HeapRecords implements Records {
   @Override
   public Record get(byte[] key) {
     return records.get(key);
+  }
+
+  @Override
+  public void prefetch(List<ByteReader> keys) {
+    records.prefetch(keys);
   }
 
   @Override

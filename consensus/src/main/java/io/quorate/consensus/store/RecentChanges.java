@@ -63,11 +63,12 @@ final class RecentChanges {
     this.maxBytes = maxBytes;
   }
 
-  void add(Happening change) {
+  /** Adds the fields of a {@link Happening}. */
+  void add(long index, byte[] key, byte[] value, boolean expired) {
     List<Watcher> woken;
     synchronized (this) {
       long position = ring.end();
-      ring.add(change);
+      ring.add(index, key, value, expired);
       if (position % CHANGES_PER_LIMIT == 0 || limitBytes == 0) {
         limitBytes = maxBytes.getAsLong();
       }
@@ -78,19 +79,19 @@ final class RecentChanges {
       if (all.isEmpty()) {
         return;
       }
-      woken = wake(change, position);
+      woken = wake(index, key, position);
     }
     woken.forEach(watcher -> watcher.waking.run());
   }
 
-  private List<Watcher> wake(Happening change, long position) {
+  private List<Watcher> wake(long index, byte[] key, long position) {
     List<Watcher> woken = new ArrayList<>();
     watchers.forEach(
-        change.key(),
+        key,
         watcher -> {
           if (watcher.idle) {
             watcher.idle = false;
-            watcher.place = new Place(position, Math.max(watcher.place.fromIndex, change.index()));
+            watcher.place = new Place(position, Math.max(watcher.place.fromIndex, index));
             woken.add(watcher);
           }
         });

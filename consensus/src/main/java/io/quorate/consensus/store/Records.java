@@ -1,9 +1,11 @@
 package io.quorate.consensus.store;
 
 import io.quorate.consensus.raft.Frozen;
+import io.quorate.core.codec.ByteReader;
 import io.quorate.core.lsm.ByteTree;
 import java.io.DataInputStream;
 import java.io.IOException;
+import java.util.List;
 import java.util.OptionalLong;
 
 /**
@@ -13,6 +15,9 @@ import java.util.OptionalLong;
 interface Records {
   /** Returns the record of {@code key}, or null. */
   Record get(byte[] key);
+
+  /** Prepares for the use of {@code keys}, see {@link ByteTree#prefetch}. */
+  void prefetch(List<ByteReader> keys);
 
   void put(byte[] key, Record record);
 

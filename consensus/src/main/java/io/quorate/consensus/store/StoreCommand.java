@@ -78,6 +78,17 @@ record StoreCommand(
     this(conditions, changes, otherwise, logId, false);
   }
 
+  /** Returns the key of the first condition or change of an encoded command, without a copy. */
+  static ByteReader firstKey(ByteReader command) {
+    command.expectVersion(VERSION, "store command");
+    if (command.varint() == 0 && command.varint() == 0) {
+      return new ByteReader(StoreMachine.lowest());
+    }
+    command.int8();
+    int length = command.varint(command.remaining(), "key");
+    return new ByteReader(command.array(), command.skip(length), length);
+  }
+
   /** Returns the encoded {@code command}, or one that does not hold if it is for another log. */
   static byte[] forLog(byte[] command, long logId) {
     // Most commands need no decoding: they end with an empty list, and the varint never with 0.
@@ -102,7 +113,7 @@ record StoreCommand(
         return false;
       }
     }
-    return otherwise.stream().allMatch(change -> change.value() == null);
+    return otherwise.isEmpty() || otherwise.stream().allMatch(change -> change.value() == null);
   }
 
   /**

@@ -5,6 +5,8 @@ import io.quorate.consensus.raft.Frozen;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.consensus.replica.Replica;
 import io.quorate.core.MemoryBudget;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.MalformedException;
 import io.quorate.core.lsm.RunFile;
 import io.quorate.core.lsm.RunFolder;
 import java.io.DataInputStream;
@@ -138,6 +140,17 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
   }
 
   @Override
+  public void expect(List<ByteReader> commands) {
+    try {
+      commands.replaceAll(StoreCommand::firstKey);
+    } catch (MalformedException e) {
+      // Applying that command reports it.
+      return;
+    }
+    records.prefetch(commands);
+  }
+
+  @Override
   public StoreResult apply(Applied at, StoreCommand command) {
     index = at.index();
     logId = at.logId();
@@ -231,7 +244,7 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
       lines.changed(change.key(), true);
     }
     records.put(change.key(), new Record(change.value(), at.index(), expiry));
-    recent.add(new Happening(at.index(), change.key(), change.value(), false));
+    recent.add(at.index(), change.key(), change.value(), false);
   }
 
   /** Returns false if {@code key} has no value. */
@@ -245,7 +258,7 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
     if (!lines.isEmpty()) {
       lines.changed(key, false);
     }
-    recent.add(new Happening(at, key, null, expired));
+    recent.add(at, key, null, expired);
     return true;
   }
 

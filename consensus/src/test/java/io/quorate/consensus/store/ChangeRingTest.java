@@ -20,7 +20,7 @@ class ChangeRingTest {
       boolean deleted = random.nextInt(4) == 0;
       byte[] value = deleted ? null : bytes(random, random.nextInt(500));
       Happening change = new Happening(step, key, value, deleted && random.nextBoolean());
-      ring.add(change);
+      ring.add(step, key, value, change.expired());
       expected.addLast(change);
       if (step % 5_000 == 0) {
         ring.clear();

@@ -107,7 +107,7 @@ class RecentChangesTest {
   }
 
   private void put(String key) {
-    recent.add(new Happening(++index, bytes(key), bytes("v"), false));
+    recent.add(++index, bytes(key), bytes("v"), false);
   }
 
   private static byte[] bytes(String text) {

@@ -223,6 +223,9 @@ public final class InFlight<O extends InFlight.Operation> {
 
   /** Begins the submitted operations now. */
   public void drain() {
+    if (submitted.get() == null && closed == null) {
+      return;
+    }
     List<O> arrived = new ArrayList<>();
     for (Operation next = submitted.getAndSet(null); next != null; next = next.older) {
       arrived.add(cast(next));

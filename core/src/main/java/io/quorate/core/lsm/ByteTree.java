@@ -1,6 +1,9 @@
 package io.quorate.core.lsm;
 
+import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
@@ -37,6 +40,10 @@ public final class ByteTree<V> {
   private long size;
   private long bytes;
 
+  /** The assignment keeps the compiler from removing the loads of {@link #prefetch}. */
+  @SuppressWarnings("unused")
+  private long touched;
+
   /** Receives entries in the order of their keys. */
   public interface Visitor<V> {
     /** Returns whether to continue. */
@@ -64,6 +71,38 @@ public final class ByteTree<V> {
     TreeNode leaf = leafOf(key);
     int at = leaf.search(key);
     return at < 0 ? null : value(leaf, at);
+  }
+
+  /**
+   * Loads the entries of {@code keys} into the processor's cache. One lookup waits for memory
+   * several times in a row; here each step is taken for all keys, so that their waits overlap.
+   */
+  public void prefetch(List<ByteReader> keys) {
+    if (root().leaf) {
+      return;
+    }
+    TreeNode[] nodes = new TreeNode[keys.size()];
+    int[] places = new int[nodes.length];
+    Arrays.fill(nodes, root);
+    long sum = 0;
+    while (nodes.length > 0) {
+      for (int i = 0; i < nodes.length; i++) {
+        places[i] = nodes[i].guess(keys.get(i));
+      }
+      if (nodes[0].leaf) {
+        break;
+      }
+      for (int i = 0; i < nodes.length; i++) {
+        nodes[i] = nodes[i].child(places[i]);
+      }
+      for (TreeNode node : nodes) {
+        sum += node.touch();
+      }
+    }
+    for (int i = 0; i < nodes.length; i++) {
+      sum += Cells.touch(nodes[i].cells[places[i]]);
+    }
+    touched = sum;
   }
 
   public void put(byte[] key, V value) {

@@ -25,6 +25,9 @@ final class Cells {
   private static final int VALUE_LENGTH = 4;
   private static final int NO_VALUE = -1;
 
+  /** Four cache lines; the processor fetches later ones by itself. */
+  private static final int TOUCHED_BYTES = 256;
+
   /** A cell is reused if at most this part of it remains unused. */
   private static final int UNUSED_PART = 4;
 
@@ -69,6 +72,12 @@ final class Cells {
   /** Compares the key of {@code cell} with {@code key}. */
   static int compare(byte[] cell, byte[] key) {
     return Arrays.compareUnsigned(cell, KEY, keyEnd(cell), key, 0, key.length);
+  }
+
+  /** Loads the start of {@code cell} into the processor's cache; the result has no meaning. */
+  static int touch(byte[] cell) {
+    int last = Math.min(cell.length, TOUCHED_BYTES) - 1;
+    return cell[last / 3] + cell[2 * last / 3] + cell[last];
   }
 
   static boolean hasValue(byte[] cell) {

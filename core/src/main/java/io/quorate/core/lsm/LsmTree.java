@@ -1,5 +1,6 @@
 package io.quorate.core.lsm;
 
+import io.quorate.core.codec.ByteReader;
 import io.quorate.core.storage.StorageException;
 import java.util.ArrayList;
 import java.util.List;
@@ -122,6 +123,11 @@ public final class LsmTree<V> implements AutoCloseable {
    */
   public long flushes() {
     return flushes;
+  }
+
+  /** Prepares for changes of {@code keys}, see {@link ByteTree#prefetch}. */
+  public void prefetch(List<ByteReader> keys) {
+    memory.prefetch(keys);
   }
 
   public void put(byte[] key, V value) {

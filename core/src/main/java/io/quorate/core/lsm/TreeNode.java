@@ -1,5 +1,6 @@
 package io.quorate.core.lsm;
 
+import io.quorate.core.codec.ByteReader;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
@@ -16,6 +17,9 @@ import java.util.Arrays;
  */
 final class TreeNode {
   static final int MAX_ITEMS = 64;
+
+  /** The number of prefixes in a cache line. */
+  private static final int LINE_ITEMS = 8;
 
   private static final VarHandle LONGS =
       MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
@@ -67,18 +71,46 @@ final class TreeNode {
       return order < 0 ? -1 : -1 - count;
     }
     long prefix = prefix(key, common, key.length);
-    // Counting has no branches to mispredict, and its loads do not wait for each other.
-    int first = leaf ? 0 : 1;
-    int low = first;
-    int end = count;
-    for (int i = first; i < end; i++) {
-      low += prefixes[i] < prefix ? 1 : 0;
-    }
+    int low = firstFrom(prefix);
     int high = low;
-    while (high < end && prefixes[high] == prefix) {
+    while (high < count && prefixes[high] == prefix) {
       high++;
     }
     return search(key, low, high);
+  }
+
+  /**
+   * The first place whose prefix is not less than {@code prefix}. Counts instead of halving: there
+   * are no branches to mispredict, and the loads do not wait for each other.
+   */
+  private int firstFrom(long prefix) {
+    int line = 0;
+    for (int i = LINE_ITEMS; i < count; i += LINE_ITEMS) {
+      line += prefixes[i] < prefix ? LINE_ITEMS : 0;
+    }
+    int from = leaf ? line : Math.max(1, line);
+    int end = Math.min(count, line + LINE_ITEMS);
+    int place = from;
+    for (int i = from; i < end; i++) {
+      place += prefixes[i] < prefix ? 1 : 0;
+    }
+    return place;
+  }
+
+  /** As {@link #floor}, but reads no cell, and so may be wrong. The node must not be empty. */
+  int guess(ByteReader key) {
+    long prefix = prefix(key.array(), key.position() + common, key.position() + key.remaining());
+    int place = firstFrom(prefix);
+    return place < count && prefixes[place] == prefix ? place : Math.max(0, place - 1);
+  }
+
+  /** Loads the prefixes into the processor's cache; the result has no meaning. */
+  long touch() {
+    long sum = 0;
+    for (int i = 0; i < count; i += LINE_ITEMS) {
+      sum += prefixes[i];
+    }
+    return sum + cells.length + items.length;
   }
 
   /** Searches among keys with equal prefixes. */

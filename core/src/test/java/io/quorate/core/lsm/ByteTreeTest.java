@@ -3,6 +3,7 @@ package io.quorate.core.lsm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
+import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.Codec;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -191,6 +192,7 @@ class ByteTreeTest {
         model.put(key, (long) i);
         map.put(key, (long) i);
       }
+      map.prefetch(List.of(new ByteReader(key), new ByteReader(LOWEST)));
       Long found = map.get(key);
       assertThat(found).isEqualTo(model.get(key));
     }

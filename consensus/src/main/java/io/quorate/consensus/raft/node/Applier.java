@@ -37,6 +37,9 @@ public final class Applier<C, R> {
   private static final int ENTRIES_PER_LOOK = 32;
   private static final int ENTRIES_PER_SLICE = 4_096;
 
+  /** Announcing fewer entries to the state machine would gain nothing. */
+  private static final int FEW_ENTRIES = 4;
+
   /** A frozen state and its position in the log. */
   record Capture(long index, long timeMillis, byte[] sessions, Frozen frozen) {}
 
@@ -412,6 +415,9 @@ public final class Applier<C, R> {
         throw new IllegalStateException("entry " + (firstIndex + from) + " after " + appliedIndex);
       }
       while (next < entries.size()) {
+        if ((next - from) % ENTRIES_PER_LOOK == 0 && entries.size() - next >= FEW_ENTRIES) {
+          commands.expect(entries.subList(next, Math.min(entries.size(), next + ENTRIES_PER_LOOK)));
+        }
         commands.apply(firstIndex + next, entries.get(next), completion(next));
         next++;
         appliedIndex = firstIndex + next - 1;

@@ -251,11 +251,15 @@ public final class Client<C, R> {
 
   /** Fails what has waited too long. */
   public void expire() {
+    List<Operation<R>> overdue = operations.takeLate(routes.nowNanos());
+    if (overdue.isEmpty()) {
+      return;
+    }
     String limit = shortened ? " in time" : " within " + options.operationTimeout();
     // Many fail at a time, and an exception takes more memory than a command: they share it.
     OperationException shared = null;
     Operation<R> before = null;
-    for (Operation<R> late : operations.takeLate(routes.nowNanos())) {
+    for (Operation<R> late : overdue) {
       if (before == null
           || before.mayHaveTakenEffect() != late.mayHaveTakenEffect()
           || before.refusal != late.refusal) {

@@ -14,7 +14,9 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.storage.StorageException;
 import java.io.IOException;
 import java.io.InputStream;
+import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.List;
 import java.util.OptionalLong;
 import java.util.Set;
 import org.slf4j.Logger;
@@ -79,6 +81,19 @@ public final class Commands<C, R> {
 
   OptionalLong nextDeadlineMillis() {
     return machine.nextDeadlineMillis();
+  }
+
+  /** Announces the entries that will be applied next, see {@link OwnMachine#expect}. */
+  void expect(List<Entry> entries) {
+    if (machine instanceof OwnMachine<C, R> ownMachine) {
+      List<ByteReader> next = new ArrayList<>(entries.size());
+      for (Entry entry : entries) {
+        if (entry.kind == Entry.COMMAND) {
+          next.add(entry.payloadReader());
+        }
+      }
+      ownMachine.expect(next);
+    }
   }
 
   /** Applies {@code entry} and notifies {@code waiting}, which may be null. */

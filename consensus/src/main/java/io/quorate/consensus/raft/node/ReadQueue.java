@@ -101,6 +101,9 @@ public final class ReadQueue {
 
   /** Asks again for those whom nobody could answer. */
   void retry() {
+    if (again.isEmpty()) {
+      return;
+    }
     List<Batch> retried = again;
     again = new ArrayList<>();
     retried.forEach(this::ask);
