@@ -1,5 +1,6 @@
 package io.quorate.benchmarks;
 
+import io.quorate.consensus.bench.Load;
 import io.quorate.consensus.bench.Peer;
 import io.quorate.consensus.bench.TopicPeer;
 import io.quorate.replication.peers.Candidate;
@@ -48,6 +49,13 @@ record SpeedRow(What what, int valueBytes, int depth) {
   public String toString() {
     String size = valueBytes < 1024 ? valueBytes + " B" : valueBytes / 1024 + " KiB";
     return what.words + ", " + size + " | " + depth;
+  }
+
+  /** Gives every key a value of this row's size, for the reads that follow. */
+  void fill(Peer peer) throws InterruptedException {
+    byte[] value = value();
+    int[] next = new int[1];
+    Load.runWhile(256, () -> next[0] < KEYS, slot -> peer.put(RAFT_KEYS[next[0]++], value));
   }
 
   /** Returns the operation on a Raft group. */

@@ -103,8 +103,9 @@ public final class SpeedTable {
         range(2));
     System.out.println(
         "| | in flight | Quorate: per s; p50; p99; CPU; allocation | best peer: the same | ratio"
-            + " | ratio with the second driver | CPU; allocation, relative to the release |");
-    System.out.println("| --- | --- | --- | --- | --- | --- | --- |");
+            + " | ratio with the second driver | ratio to the other peers"
+            + " | CPU; allocation, relative to the release |");
+    System.out.println("| --- | --- | --- | --- | --- | --- | --- | --- |");
     subject.rows().forEach(row -> print(row.toString()));
   }
 
@@ -116,11 +117,16 @@ public final class SpeedTable {
             .filter(peer -> outcomes.containsKey(new Cell(row, peer)))
             .max(Comparator.comparingDouble(peer -> median(row, peer).perSecond()))
             .orElseThrow();
+    List<String> others =
+        subject.peers.stream()
+            .filter(peer -> !peer.equals(best) && outcomes.containsKey(new Cell(row, peer)))
+            .map(peer -> peer + " " + ratio(ours.perSecond(), median(row, peer).perSecond()))
+            .toList();
     Optional<Double> bestCrossCheck =
         subject.peers.stream().flatMap(peer -> crossCheck(row, peer).stream()).max(Double::compare);
     System.out.printf(
         Locale.ROOT,
-        "| %s | %s | %s %s | %s | %s | %s; %s |%n",
+        "| %s | %s | %s %s | %s | %s | %s | %s; %s |%n",
         row,
         ours,
         best,
@@ -129,6 +135,7 @@ public final class SpeedTable {
         bestCrossCheck
             .map(peer -> ratio(crossCheck(row, subject.ours).orElseThrow(), peer))
             .orElse("-"),
+        String.join(", ", others),
         ratio(ours.cpu(), released.cpu()),
         ratio(ours.bytes(), released.bytes()));
   }

@@ -9,10 +9,13 @@ import io.quorate.replication.peers.Candidate;
 import io.quorate.replication.peers.Comparison;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
+import java.lang.management.CompilationMXBean;
+import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
@@ -32,11 +35,18 @@ final class SpeedTurn {
 
   private static final double MORE_SECONDS = 4;
 
+  /** The part of a measurement's time in which the compiler may work. */
+  private static final double MAX_COMPILING = 0.25;
+
+  /** The limit for all rows of one turn together. */
+  private static final int MAX_REPETITIONS = 8;
+
   /** A strong reference keeps the logger's level; the products log much to it. */
   private static final Logger PEERS = Logger.getLogger("");
 
   private final double seconds;
   private final Set<SpeedRow.What> warm = EnumSet.noneOf(SpeedRow.What.class);
+  private int repetitionsLeft;
 
   private SpeedTurn(double seconds) {
     this.seconds = seconds;
@@ -59,6 +69,7 @@ final class SpeedTurn {
           Load.loadAverage(),
           Disk.fsyncMicros(directory),
           RoundTrip.medianMicros());
+      turn.repetitionsLeft = MAX_REPETITIONS;
       switch (subject) {
         case RAFT -> turn.raft(product, directory);
         case STORE -> turn.store(product, directory);
@@ -75,6 +86,9 @@ final class SpeedTurn {
       // MicroRaft stores nothing here, so its writes are not comparable.
       boolean keepsNothing = product.startsWith("microraft");
       for (SpeedRow row : Subject.RAFT.rows()) {
+        if (row.what() == SpeedRow.What.READ && row.depth() == 1) {
+          row.fill(peer);
+        }
         if (!keepsNothing || row.what() != SpeedRow.What.PUT) {
           measure(row, row.on(peer));
         }
@@ -95,17 +109,41 @@ final class SpeedTurn {
       for (SpeedRow row : Subject.TOPICS.rows()) {
         if (row.what() == SpeedRow.What.PUBLISH) {
           warmUp(row, row.on(topic));
-          awaitSubscribers(topic);
-          long before = topic.delivered();
-          long begin = System.nanoTime();
-          Outcome outcome = ClosedLoop.run(row.depth(), seconds, row.on(topic));
-          double each = (double) (topic.delivered() - before) / TopicPeer.SUBSCRIBERS;
-          print(row, outcome.encode());
+          List<Outcome> both = compiled(() -> publishedAndReceived(row, topic));
+          print(row, both.get(0).encode());
           print(
               new SpeedRow(SpeedRow.What.DELIVER, row.valueBytes(), row.depth()),
-              outcome.withPerSecond(each * 1e9 / (System.nanoTime() - begin)).encode());
+              both.get(1).encode());
         }
       }
+    }
+  }
+
+  private List<Outcome> publishedAndReceived(SpeedRow row, TopicPeer topic)
+      throws InterruptedException {
+    awaitSubscribers(topic);
+    long before = topic.delivered();
+    long begin = System.nanoTime();
+    Outcome outcome = ClosedLoop.run(row.depth(), seconds, row.on(topic));
+    double each = (double) (topic.delivered() - before) / TopicPeer.SUBSCRIBERS;
+    return List.of(outcome, outcome.withPerSecond(each * 1e9 / (System.nanoTime() - begin)));
+  }
+
+  private interface Measurement<T> {
+    T take() throws InterruptedException;
+  }
+
+  /** Repeats a measurement while the JIT compiler is busy, since it takes a whole core. */
+  private <T> T compiled(Measurement<T> measurement) throws InterruptedException {
+    CompilationMXBean compiler = ManagementFactory.getCompilationMXBean();
+    while (true) {
+      long beforeMillis = compiler.getTotalCompilationTime();
+      T result = measurement.take();
+      double busy = (compiler.getTotalCompilationTime() - beforeMillis) / 1e3 / seconds;
+      if (busy < MAX_COMPILING || repetitionsLeft == 0) {
+        return result;
+      }
+      repetitionsLeft--;
     }
   }
 
@@ -130,7 +168,7 @@ final class SpeedTurn {
       throws InterruptedException {
     try {
       warmUp(row, operation);
-      Outcome outcome = ClosedLoop.run(row.depth(), seconds, operation);
+      Outcome outcome = compiled(() -> ClosedLoop.run(row.depth(), seconds, operation));
       Load.Outcome second =
           Load.run(row.depth(), seconds, slot -> operation.apply(slot).toCompletableFuture());
       print(row, outcome.encode() + ";" + second.perSecond());
