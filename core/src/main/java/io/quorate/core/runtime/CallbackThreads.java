@@ -2,6 +2,7 @@ package io.quorate.core.runtime;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
+import io.quorate.core.callback.Wakeup;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -28,6 +29,7 @@ final class CallbackThreads implements Executor {
 
   private final ElasticThreads ordinary;
   private final ElasticThreads urgent;
+  private final Source[] sources;
   private final Metrics.Counter failures;
 
   /** Callbacks that were running at the last check, by thread. Owned by the watchdog's thread. */
@@ -38,20 +40,44 @@ final class CallbackThreads implements Executor {
   /** A callback that has run for {@code looks} checks. */
   private record Seen(long task, int looks) {}
 
-  /** {@code timers} schedules the checks for blocked callbacks. */
-  CallbackThreads(String threadPrefix, EventLoop timers, Metrics metrics) {
+  /** Wakes a thread for the callbacks of {@code loop}. */
+  private record Source(EventLoop loop, Wakeup attending) {}
+
+  /** The first of {@code loops} schedules the checks for blocked callbacks. */
+  CallbackThreads(String threadPrefix, List<? extends EventLoop> loops, Metrics metrics) {
+    EventLoop timers = loops.get(0);
     metrics.describe("callback_failures_total", "Application callbacks that threw an exception.");
     metrics.describe("callbacks_blocked", "Application callbacks that have blocked for 10 s.");
     this.failures = metrics.counter("callback_failures_total");
     this.ordinary = new ElasticThreads(threadPrefix, 1, MAX_THREADS, timers, this::failed);
     this.urgent =
         new ElasticThreads(threadPrefix + "urgent-", 1, MAX_THREADS, timers, this::failed);
+    this.sources =
+        loops.stream()
+            .map(loop -> new Source(loop, new Wakeup(loop, ordinary::attend)))
+            .toArray(Source[]::new);
     metrics.gauge("callbacks_blocked", () -> blocked);
   }
 
   @Override
   public void execute(Runnable callback) {
-    ordinary.execute(callback);
+    ordinary.add(callback);
+    if (!attendsLater()) {
+      ordinary.attend();
+    }
+  }
+
+  /**
+   * On an event loop, wakes a thread after the present task. That task often completes many
+   * futures, and a thread would otherwise wake and sleep again for each of them.
+   */
+  private boolean attendsLater() {
+    for (Source source : sources) {
+      if (source.loop.inLoop()) {
+        return source.attending.wake();
+      }
+    }
+    return false;
   }
 
   /** Runs callbacks that must not wait for ordinary ones. */
@@ -98,6 +124,8 @@ final class CallbackThreads implements Executor {
    * are idle. If a callback calls this method, it waits only for the others.
    */
   void close() {
+    // A loop may have ended before it could wake a thread.
+    ordinary.attend();
     ordinary.close();
     urgent.close();
     if (!join(DRAIN_NANOS)) {

@@ -6,6 +6,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
@@ -104,15 +105,17 @@ final class ElasticThreads implements Executor {
 
   @Override
   public void execute(Runnable task) {
-    if (task == null) {
-      throw new NullPointerException("task");
-    }
-    waiting.add(task);
+    add(task);
     attend();
   }
 
+  /** Queues {@code task}, which may wait until the next call of {@link #attend}. */
+  void add(Runnable task) {
+    waiting.add(Objects.requireNonNull(task, "task"));
+  }
+
   /** Ensures that waiting tasks get a thread, now or at the next check. */
-  private void attend() {
+  void attend() {
     if (taking.get() < width) {
       summon();
     } else {

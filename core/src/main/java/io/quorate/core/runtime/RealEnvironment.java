@@ -104,16 +104,11 @@ public final class RealEnvironment implements Environment {
                 clock,
                 options.metrics(),
                 seeds));
-    EventLoop timers = network.eventLoops().get(0);
-    this.blocking = new BlockingExecutors(threadPrefix, closed::get, timers);
-    this.callbacks = new CallbackThreads(threadPrefix + "callback-", timers, options.metrics());
+    List<EventLoop> loops = network.eventLoops();
+    this.blocking = new BlockingExecutors(threadPrefix, closed::get, loops.get(0));
+    this.callbacks = new CallbackThreads(threadPrefix + "callback-", loops, options.metrics());
     this.watchdog =
-        new LoopWatchdog(
-            threadPrefix + "watchdog",
-            network.eventLoops(),
-            new Duties(),
-            clock,
-            options.metrics());
+        new LoopWatchdog(threadPrefix + "watchdog", loops, new Duties(), clock, options.metrics());
     options.transport().peers().ifPresent(peers -> PeerFinder.start(this, peers, storage));
     keeper.start(threadPrefix + "open");
   }

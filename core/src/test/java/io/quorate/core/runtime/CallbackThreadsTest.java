@@ -31,7 +31,8 @@ class CallbackThreadsTest {
 
   @Test
   void tasks_that_do_not_block_run_one_after_the_other_in_the_order_given() {
-    CallbackThreads callbacks = new CallbackThreads("callback-", new NoChecks(), Metrics.NONE);
+    CallbackThreads callbacks =
+        new CallbackThreads("callback-", List.of(new NoChecks()), Metrics.NONE);
     // Written by one task after another, without any lock.
     List<Integer> order = new ArrayList<>();
     CompletableFuture<List<Integer>> last = new CompletableFuture<>();
@@ -46,11 +47,38 @@ class CallbackThreadsTest {
     callbacks.close();
   }
 
+  @Test
+  void callbacks_of_a_loop_share_one_wake_up_and_run_at_close_if_the_loop_has_dropped_it() {
+    List<Runnable> dropped = new ArrayList<>();
+    EventLoop ending =
+        new NoChecks() {
+          @Override
+          public void execute(Runnable task) {
+            dropped.add(task);
+          }
+
+          @Override
+          public boolean inLoop() {
+            return true;
+          }
+        };
+    CallbackThreads callbacks = new CallbackThreads("callback-", List.of(ending), Metrics.NONE);
+    CompletableFuture<String> last = new CompletableFuture<>();
+
+    callbacks.execute(() -> {});
+    callbacks.execute(() -> last.complete("ran"));
+
+    assertThat(dropped).hasSize(1);
+    assertThat(last).isNotDone();
+    callbacks.close();
+    assertThat(last.join()).isEqualTo("ran");
+  }
+
   /**
    * Never runs the checks for blocked tasks: they would overtake a thread that a busy machine
    * suspends.
    */
-  private static final class NoChecks implements EventLoop {
+  private static class NoChecks implements EventLoop {
     @Override
     public void execute(Runnable task) {
       throw new AssertionError("not used by callbacks");
