@@ -21,6 +21,12 @@ final class Staging {
 
   /** Up to this an array is kept, however little is in it. */
   private static final int KEPT_BYTES = 1 << 18;
+  /** Sizes vary under load, and an array that was dropped would soon have to grow again. */
+  private static final int MAX_SMALL_BATCHES = 32;
+
+  /** A larger array is dropped at once, since the log may stay idle. */
+  private static final int MAX_UNUSED_BYTES = 2 << 20;
+
   private static final byte[] NO_PAYLOAD = {};
 
   /** Bytes of one batch that lie in one segment, from {@code position} on. */
@@ -42,6 +48,9 @@ final class Staging {
   private ByteWriter spare = new ByteWriter(INITIAL_BYTES);
   private List<Part> parts = new ArrayList<>();
   private Segment segment;
+
+  /** The number of consecutive batches whose array was much too large. */
+  private int smallBatches;
   /** Where the next record begins. */
   private long end;
   /** Where in the buffer, and in the log, the part that is gathering begins. */
@@ -128,11 +137,14 @@ final class Staging {
     return take(true);
   }
 
-  /** Gives an array back for reuse, unless it is much larger than what was in it. */
+  /** Gives an array back for reuse, unless it has been much too large for a while. */
   void recycle(Batch batch) {
     int used = batch.bytes().size();
-    boolean oversized = batch.bytes().array().length > Math.max(KEPT_BYTES, 4L * used);
-    spare = oversized ? new ByteWriter(INITIAL_BYTES) : batch.bytes();
+    int capacity = batch.bytes().array().length;
+    boolean oversized = capacity > Math.max(KEPT_BYTES, 4L * used);
+    smallBatches = oversized ? smallBatches + 1 : 0;
+    boolean drop = oversized && (capacity > MAX_UNUSED_BYTES || smallBatches > MAX_SMALL_BATCHES);
+    spare = drop ? new ByteWriter(INITIAL_BYTES) : batch.bytes();
     spare.clear();
   }
 
