@@ -111,7 +111,15 @@ final class SegmentCleaner {
 
   private boolean isWorthCopying() {
     Segments segments = shared.segments;
-    if (segments.count() <= TOLERATED_SEGMENTS || shared.isFull()) {
+    if (shared.isFull()) {
+      // A few records must not keep a whole file, but the last file is needed for deletions too.
+      long live = segments.oldest().liveBytes;
+      long room = segments.newest().end() - shared.end();
+      return segments.count() > 1
+          && live > 0
+          && live < Math.min(segments.oldest().bytes, room) / 4;
+    }
+    if (segments.count() <= TOLERATED_SEGMENTS) {
       return false;
     }
     long tolerated = (long) TOLERATED_SEGMENTS * shared.world.options().segmentBytes();

@@ -68,7 +68,8 @@ final class SegmentPreparer {
    */
   boolean take(Segment segment) {
     boolean fits = segment.bytes == shared.world.options().segmentBytes();
-    return fits && dead.size() < MAX_DEAD && dead.add(segment.number);
+    // The preparation that waits for room needs the space of this file.
+    return fits && !full && dead.size() < MAX_DEAD && dead.add(segment.number);
   }
 
   /** Room has been made: tries at once what it would have tried later. */
@@ -114,7 +115,8 @@ final class SegmentPreparer {
   }
 
   private void step() {
-    if (released || shared.failure().isPresent()) {
+    // Two retries may overlap, and the first one may have completed the segment.
+    if (released || preparation == null || shared.failure().isPresent()) {
       return;
     }
     try {
