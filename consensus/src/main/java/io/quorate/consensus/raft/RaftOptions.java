@@ -5,8 +5,9 @@ import java.time.Duration;
 import java.util.Objects;
 
 /**
- * Settings of all groups of one node. The election time-out must be the same on all nodes: while
- * it differs, as in a rolling change, {@link Read#LEASE} may return stale values.
+ * Settings of all groups of one node. The election time-out should be the same on all nodes, and may
+ * be changed node by node. {@link Read#LEASE} stays correct during that change, unless a member runs
+ * an earlier release, or a node returns with a lower time-out before its former one has passed.
  *
  * @param durable whether log and votes are on disk before they count; without it a group forgets
  *     everything when a majority of its nodes has stopped at one time, and a node that restarts

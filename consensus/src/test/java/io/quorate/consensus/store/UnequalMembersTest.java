@@ -7,6 +7,7 @@ import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.Read;
 import io.quorate.core.NodeId;
+import io.quorate.core.OperationException;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
@@ -95,6 +96,25 @@ class UnequalMembersTest {
     simulation.run(Duration.ofSeconds(11));
     assertThatThrownBy(() -> await(store.get("k", stale)))
         .hasStackTraceContaining("no leader heard within PT1M");
+  }
+
+  @Test
+  void a_leader_with_a_longer_election_timeout_returns_no_old_value_by_its_lease() {
+    options = options.withElectionTimeout(Duration.ofMillis(1_500));
+    follower.stop();
+    follower.restart();
+    ConsistentStore<String, String> patient = follower.service();
+    await(patient.ready());
+    await(leader.node().transferTo(follower.id()));
+    simulation.run(Duration.ofSeconds(1));
+    await(patient.put("k", "old"));
+    assertThat(patient.node().status().leader()).contains(follower.id());
+
+    simulation.network().isolate(follower.id());
+    await(leader.put("k", "new"));
+
+    assertThatThrownBy(() -> await(patient.get("k", Read.LEASE)))
+        .hasCauseInstanceOf(OperationException.class);
   }
 
   @Test

@@ -1,8 +1,7 @@
 package io.quorate.consensus.raft.core;
 
 /**
- * Options of a core. The election timeout must be the same on all nodes of a group, since leases
- * rest on it.
+ * Options of a core. Leases rest on the election timeout, so followers report theirs to the leader.
  *
  * @param electionTimeoutNanos silence after which a follower may campaign; at least 4 heartbeats
  * @param heartbeatNanos time between signs of life
@@ -40,6 +39,10 @@ public record CoreOptions(
 
   /** Shorter than the promise voters keep, by a quarter: room for drifting clocks. */
   long leaseNanos() {
+    return leaseNanos(electionTimeoutNanos);
+  }
+
+  static long leaseNanos(long electionTimeoutNanos) {
     return electionTimeoutNanos / 4 * 3;
   }
 }

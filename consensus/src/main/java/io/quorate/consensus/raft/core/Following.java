@@ -118,7 +118,11 @@ public final class Following {
   }
 
   private AppendReply accepted(Append request, long index) {
-    return new AppendReply(state.term, request.round(), true, index, 0);
+    return new AppendReply(state.term, request.round(), true, index, promiseMillis());
+  }
+
+  private long promiseMillis() {
+    return state.options.electionTimeoutNanos() / 1_000_000;
   }
 
   /** Where the leader may try next: behind this log, or before the whole term that conflicts. */

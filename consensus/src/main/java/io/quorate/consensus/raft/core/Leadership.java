@@ -12,6 +12,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
 
 /**
  * One term of leading: replicates the log, commits, confirms that it still leads, and gives up when
@@ -210,10 +211,22 @@ public final class Leadership {
     Progress peer = replication.heard(from);
     if (peer != null) {
       heard(peer, reply.round());
+      peer.leaseCutNanos = leaseCutNanos(reply);
       replication.answered(peer, reply);
       handover.progressed(peer);
       advance();
     }
+  }
+
+  /** A rejection names no election time-out, so it grants no lease. */
+  private long leaseCutNanos(AppendReply reply) {
+    if (!reply.success()) {
+      return state.options.leaseNanos();
+    }
+    long promisedNanos = TimeUnit.MILLISECONDS.toNanos(reply.hint());
+    return promisedNanos == 0
+        ? 0
+        : Math.max(0, state.options.leaseNanos() - CoreOptions.leaseNanos(promisedNanos));
   }
 
   void chunkReply(Member from, ChunkReply reply) {
@@ -338,7 +351,7 @@ public final class Leadership {
     if (!termCommitted() || handover.nominated()) {
       return null;
     }
-    long leftNanos = agreedAge(Replication::leaseAge) + state.options.leaseNanos();
+    long leftNanos = agreedAge(Replication::promiseAge) + state.options.leaseNanos();
     return leftNanos > 0 ? new Lease(state.nowNanos + leftNanos, state.commitIndex) : null;
   }
 

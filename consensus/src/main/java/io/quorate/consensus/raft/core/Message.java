@@ -34,7 +34,8 @@ public sealed interface Message {
    * @param round the request's, proof that this node followed after that round began
    * @param index if {@code success}: up to here the log is the leader's and durable, as far as the
    *     request proved; otherwise the request's {@code prevIndex}, which does not match
-   * @param hint without success: where the leader may try next
+   * @param hint without success: where the leader may try next. With success: the milliseconds for
+   *     which this node helps no other candidate; earlier releases send 0, and ignore it
    */
   record AppendReply(long term, long round, boolean success, long index, long hint)
       implements Message {}

@@ -31,6 +31,10 @@ public final class Progress {
   long ackedRound;
   boolean leased;
   long leaseFromNanos;
+
+  /** The time by which the peer's lease is shorter than the leader's own options allow; >= 0. */
+  long leaseCutNanos;
+
   SnapshotId snapshot;
   long chunkOffset;
   long chunkSentNanos;

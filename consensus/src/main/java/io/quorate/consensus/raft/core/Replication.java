@@ -136,6 +136,11 @@ public final class Replication {
     return peer.leased ? nowNanos - peer.leaseFromNanos : FOREVER;
   }
 
+  /** As {@link #leaseAge}, but older if the peer has a shorter election time-out. */
+  static long promiseAge(Progress peer, long nowNanos) {
+    return peer.leased ? leaseAge(peer, nowNanos) + peer.leaseCutNanos : FOREVER;
+  }
+
   void snapshotTaken(SnapshotId id) {
     latestSnapshot = id;
   }

@@ -46,7 +46,7 @@ class ReplicationTest {
 
     one.receive(B, new Append(1, 1, 1, 0, 2, List.of()));
 
-    assertThat(one.sent(AppendReply.class)).containsExactly(new AppendReply(1, 2, true, 1, 0));
+    assertThat(one.sent(AppendReply.class)).containsExactly(new AppendReply(1, 2, true, 1, 100));
   }
 
   @Test
@@ -186,7 +186,7 @@ class ReplicationTest {
         B, new Append(2, 8, 1, 9, 1, List.of(entry(1, "9"), entry(2, "10"), entry(2, "11"))));
 
     assertThat(one.core.log().lastIndex()).isEqualTo(11);
-    assertThat(one.sent(AppendReply.class)).containsExactly(new AppendReply(2, 1, true, 11, 0));
+    assertThat(one.sent(AppendReply.class)).containsExactly(new AppendReply(2, 1, true, 11, 100));
   }
 
   @Test
@@ -209,9 +209,9 @@ class ReplicationTest {
     one.receive(B, new Append(1, 0, 0, 0, 1, List.of(entry(1, "x"))));
 
     one.receive(B, new Append(1, 1, 1, 0, 2, List.of()));
-    assertThat(one.sent(AppendReply.class)).containsExactly(new AppendReply(1, 2, true, 0, 0));
+    assertThat(one.sent(AppendReply.class)).containsExactly(new AppendReply(1, 2, true, 0, 100));
     one.sync().receive(B, new Append(1, 1, 1, 0, 3, List.of()));
-    assertThat(one.sent(AppendReply.class)).containsExactly(new AppendReply(1, 3, true, 1, 0));
+    assertThat(one.sent(AppendReply.class)).containsExactly(new AppendReply(1, 3, true, 1, 100));
   }
 
   @Test
@@ -225,7 +225,7 @@ class ReplicationTest {
     one.step(new Input.Stored(first, one.nowNanos));
     one.receive(C, new Append(2, 3, 2, 0, 2, List.of()));
 
-    assertThat(one.sent(AppendReply.class)).containsExactly(new AppendReply(2, 2, true, 1, 0));
+    assertThat(one.sent(AppendReply.class)).containsExactly(new AppendReply(2, 2, true, 1, 100));
   }
 
   @Test
