@@ -50,10 +50,7 @@ final class LongRequests {
 
   /** Sends a request that has no effect on the store; it is refused if {@code member} hangs. */
   CompletableFuture<byte[]> request(NodeId member, byte[] payload, Duration timeout) {
-    CompletableFuture<byte[]> answer = new CompletableFuture<>();
-    if (add(member, answer)) {
-      probeLater(member);
-    }
+    CompletableFuture<byte[]> answer = monitor(member);
     CompletableFuture<byte[]> request = endpoint.request(member, payload, timeout);
     request.whenComplete(
         (bytes, error) -> {
@@ -63,12 +60,18 @@ final class LongRequests {
             answer.completeExceptionally(error);
           }
         });
-    answer.whenComplete(
-        (bytes, error) -> {
-          remove(member, answer);
-          request.cancel(false);
-        });
+    answer.whenComplete((bytes, error) -> request.cancel(false));
     return answer;
+  }
+
+  /** Returns a future that fails if {@code node} hangs. Complete it to end the probes. */
+  CompletableFuture<byte[]> monitor(NodeId node) {
+    CompletableFuture<byte[]> hung = new CompletableFuture<>();
+    if (add(node, hung)) {
+      probeLater(node);
+    }
+    hung.whenComplete((bytes, error) -> remove(node, hung));
+    return hung;
   }
 
   /** Returns true if {@code member} is not being probed yet. */

@@ -154,16 +154,28 @@ final class StoreMember {
 
   /** Requests a turn for another process. Call this on the loop. */
   void turn(Request request, Turn turn, boolean passedOn) {
+    // The connection of a machine that has lost power stays open, and its caller would block
+    // others.
+    CompletableFuture<byte[]> waiting = service.callers().monitor(request.from());
+    EventLoop.Timer timeout = loop.schedule(request.remainingNanos(), () -> waiting.complete(null));
+    waiting.whenComplete(
+        (nothing, silence) -> {
+          timeout.cancel();
+          if (silence != null) {
+            request.respond(new byte[] {(byte) Turn.Answer.AGAIN.ordinal()});
+          }
+        });
     Lines.Caller caller =
         new Lines.Caller() {
           @Override
           public boolean isGone() {
-            return request.isCancelled();
+            return request.isCancelled() || waiting.isCompletedExceptionally();
           }
 
           @Override
           public void answer(Turn.Answer answer) {
             request.respond(new byte[] {(byte) answer.ordinal()});
+            waiting.complete(null);
           }
         };
     route(turn, caller, !passedOn);

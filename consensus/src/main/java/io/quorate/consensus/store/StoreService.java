@@ -48,6 +48,7 @@ final class StoreService {
 
   private final Endpoint endpoint;
   private final LongRequests longRequests;
+  private final LongRequests callers;
   private final Map<Long, StoreMember> members = new ConcurrentHashMap<>();
 
   /** Different for all callers of all processes, with high probability. */
@@ -69,6 +70,9 @@ final class StoreService {
     this.longRequests =
         new LongRequests(
             endpoint, environment.eventLoop(LOOP), environment.clock()::monotonicNanos);
+    this.callers =
+        new LongRequests(
+            endpoint, environment.eventLoop(LOOP), environment.clock()::monotonicNanos);
   }
 
   /** Returns the service of {@code environment}; opens it if necessary. */
@@ -83,6 +87,11 @@ final class StoreService {
 
   LongRequests longRequests() {
     return longRequests;
+  }
+
+  /** Probes the processes that wait in a line at this node. */
+  LongRequests callers() {
+    return callers;
   }
 
   long newCallerId() {
