@@ -6,6 +6,7 @@ import io.quorate.consensus.store.StoreWatch;
 import io.quorate.consensus.store.WatchOptions;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
@@ -23,6 +24,7 @@ final class ShardWatch implements StoreWatch {
   private final WatchOptions<byte[]> options;
   private final Consumer<StoreEvent<byte[], byte[]>> listener;
   private final CompletableFuture<Long> begun = new CompletableFuture<>();
+  private final CompletableFuture<Throwable> ended = new CompletableFuture<>();
 
   /** Held during a call of the listener, so that events of two clients keep their order. */
   private final Object turn = new Object();
@@ -36,7 +38,11 @@ final class ShardWatch implements StoreWatch {
   /** The number of reported changes with {@link #index}; a transaction has several. */
   private int reported;
 
-  /** The shard that is watched, wherever {@code layout} has it. */
+  /**
+   * The shard that is watched, wherever {@code layout} has it.
+   *
+   * @param layout throws a {@link RefusedException} if the shard no longer exists
+   */
   record Shard(int number, Supplier<ShardLayout> layout, ShardClients clients, EventLoop loop) {}
 
   /** The watch of one client. */
@@ -76,6 +82,16 @@ final class ShardWatch implements StoreWatch {
                 options.key(), options.prefix(), OptionalLong.of(index), options.logId());
     next.watch = next.pin.store().watch(rest, event -> accept(next, event));
     next.watch.begun().whenComplete((first, failure) -> begun(next, first, failure));
+    next.watch.failure().thenAccept(reason -> failed(next, reason));
+  }
+
+  private void failed(Source from, Throwable reason) {
+    synchronized (this) {
+      if (from != source) {
+        return;
+      }
+    }
+    ended.complete(reason);
   }
 
   private void begun(Source from, Long first, Throwable failure) {
@@ -136,8 +152,14 @@ final class ShardWatch implements StoreWatch {
     if (closed || shard.clients.isClosed()) {
       return;
     }
+    List<NodeId> owners;
+    try {
+      owners = shard.layout.get().owners(shard.number);
+    } catch (RefusedException e) {
+      ended.complete(e);
+      return;
+    }
     shard.loop.schedule(CHECK_NANOS, this::check);
-    List<NodeId> owners = shard.layout.get().owners(shard.number);
     Source tested = source;
     if (!tested.pin.knowsMost(owners)) {
       tested
@@ -162,6 +184,11 @@ final class ShardWatch implements StoreWatch {
   @Override
   public CompletableFuture<Long> begun() {
     return begun;
+  }
+
+  @Override
+  public CompletableFuture<Throwable> failure() {
+    return ended;
   }
 
   @Override

@@ -22,6 +22,7 @@ final class ShardWatches<K, V> implements StoreWatch {
 
   private final List<StoreWatch> watches = new ArrayList<>();
   private final CompletableFuture<Long> begun = new CompletableFuture<>();
+  private final CompletableFuture<Throwable> ended = new CompletableFuture<>();
   private boolean closed;
 
   ShardWatches(
@@ -45,12 +46,14 @@ final class ShardWatches<K, V> implements StoreWatch {
     CompletableFuture<Long> all = CompletableFuture.completedFuture(0L);
     for (StoreWatch watch : opened) {
       all = all.thenCombine(watch.begun(), (sum, index) -> opened.size() == 1 ? index : 0L);
+      watch.failure().thenAccept(this::fail);
     }
     all.whenComplete(this::begun);
   }
 
   void fail(Throwable failure) {
     begun(null, failure);
+    ended.complete(failure);
   }
 
   private void begun(Long index, Throwable failure) {
@@ -93,8 +96,15 @@ final class ShardWatches<K, V> implements StoreWatch {
   }
 
   @Override
+  public CompletableFuture<Throwable> failure() {
+    return Reply.of(environment, ended.copy());
+  }
+
+  @Override
   public synchronized void close() {
     closed = true;
+    begun.cancel(false);
+    ended.cancel(false);
     watches.forEach(StoreWatch::close);
   }
 }

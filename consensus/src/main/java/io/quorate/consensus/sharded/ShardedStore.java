@@ -330,7 +330,8 @@ public final class ShardedStore<K, V> implements AutoCloseable {
     List<StoreWatch> all = new ArrayList<>();
     for (int shard = 0; shard < now.shards(); shard++) {
       if (!oneShard || shard == now.shardOf(key.get())) {
-        ShardWatch.Shard watched = new ShardWatch.Shard(shard, this::now, clients, loop);
+        ShardWatch.Shard watched =
+            new ShardWatch.Shard(shard, () -> layout.requireCurrent(now()), clients, loop);
         all.add(new ShardWatch(watched, stored, watches::accept).begin());
       }
     }

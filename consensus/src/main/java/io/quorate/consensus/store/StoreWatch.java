@@ -27,7 +27,8 @@ public interface StoreWatch extends Registration {
    * begun stays open, and continues if the member is added again. The future fails if the watch or
    * its environment is closed first.
    *
-   * <p>Watches of a sharded store follow their shards to other nodes, and report no failure.
+   * <p>Watches of a sharded store follow their shards to other nodes. They fail if the store is
+   * closed or was formed again with other shards, or if they cannot begin.
    */
   default CompletableFuture<Throwable> failure() {
     return new CompletableFuture<>();

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.StoreEvent;
+import io.quorate.consensus.store.StoreWatch;
 import io.quorate.consensus.store.WatchOptions;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
@@ -432,6 +433,30 @@ class ShardHostTest {
 
       assertThatThrownBy(() -> three.await(client.put("k", 2L)))
           .hasMessageContaining("formed again with other options");
+    }
+  }
+
+  @Test
+  void a_watch_fails_when_its_store_is_closed_or_formed_again_but_not_in_an_outage() {
+    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(1))) {
+      ShardedStore<String, Long> closed = three.client("closed").service();
+      StoreWatch first = closed.watch(WatchOptions.all(), event -> {});
+      StoreWatch second = three.client("open").service().watch(WatchOptions.all(), event -> {});
+      three.await(first.ready());
+      three.await(second.ready());
+
+      closed.close();
+      assertThat(three.await(first.failure())).hasMessageContaining("closed");
+
+      CompletableFuture<Throwable> failure = second.failure();
+      three.nodes.forEach(SimNode::crash);
+      three.simulation.run(Duration.ofSeconds(15));
+      assertThat(failure).isNotDone();
+
+      three.nodes.forEach(SimNode::wipe);
+      three.nodes.forEach(SimNode::restart);
+      three.form(3, ShardOptions.forNodes(2));
+      assertThat(three.await(failure)).hasMessageContaining("formed again with other options");
     }
   }
 
