@@ -18,6 +18,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** While no node has room for more data, reads, deletions and locks still work. */
 class FullDisksTest {
@@ -25,13 +27,14 @@ class FullDisksTest {
   private static final Duration LIMIT = Duration.ofSeconds(30);
   private static final long MEMORY_BYTES = 4 << 20;
 
+  private long memoryBytes = MEMORY_BYTES;
   private final Simulation simulation = Simulation.seeded(4);
 
   private final List<SimNode<ConsistentStore<String, byte[]>>> nodes =
-      IDS.stream().map(id -> simulation.node(id, FullDisksTest::open)).toList();
+      IDS.stream().map(id -> simulation.node(id, this::open)).toList();
 
-  private static ConsistentStore<String, byte[]> open(Environment environment) {
-    MemoryBudget.limit(environment, MEMORY_BYTES);
+  private ConsistentStore<String, byte[]> open(Environment environment) {
+    MemoryBudget.limit(environment, memoryBytes);
     for (NodeId id : IDS) {
       if (!id.equals(environment.self())) {
         environment.transport().setPeer(id, SimNode.addressOf(id));
@@ -100,6 +103,39 @@ class FullDisksTest {
     nodes.forEach(node -> node.disk().restoreCapacity());
     simulation.run(Duration.ofSeconds(5));
     assertThat(await(other.put("new", new byte[10]))).isPositive();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void deletions_make_room_once_a_snapshot_of_the_rest_fits(boolean withIdleGroup) {
+    memoryBytes = 1L << 30;
+    nodes.forEach(SimNode::stop);
+    nodes.forEach(SimNode::restart);
+    if (withIdleGroup) {
+      List<ConsistentStore<String, byte[]>> idle =
+          nodes.stream()
+              .map(node -> Raft.open(node.environment()))
+              .map(raft -> ConsistentStore.open(raft, "idle", IDS, Codec.STRING, Codec.BYTES))
+              .toList();
+      await(idle.get(0).put("k", new byte[10]));
+    }
+    ConsistentStore<String, byte[]> store = nodes.get(0).service();
+    await(store.put("kept", new byte[10]));
+    simulation.run(Duration.ofSeconds(1));
+    nodes.forEach(node -> node.disk().freeBytes(21 << 20));
+    assertThat(fill(store, 500_000)).hasMessageContaining("delete data until a snapshot");
+    simulation.run(Duration.ofSeconds(5));
+    assertThat(failureOf(store.put("new", new byte[10]))).isInstanceOf(RefusedException.class);
+
+    for (int i = 2; i < 50; i++) {
+      await(store.delete("k" + i));
+    }
+    simulation.run(Duration.ofSeconds(20));
+
+    assertThat(await(store.put("new", new byte[10]))).isPositive();
+    nodes.forEach(SimNode::crash);
+    nodes.forEach(SimNode::restart);
+    assertThat(await(nodes.get(1).service().get("k1"))).isPresent();
   }
 
   @Test

@@ -48,7 +48,7 @@ final class Admission<C, R> {
       List<Proposal> batch,
       List<? extends Completion<R>> completions,
       BiConsumer<List<Proposal>, List<? extends Completion<R>>> log) {
-    String shortage = journal.isFull() ? JournalKeeper.FULL : memory.shortage();
+    String shortage = journal.isFull() ? JournalKeeper.FULL + FullDisks.REMEDY : memory.shortage();
     if (shortage.isEmpty()) {
       shortage = others.get();
     }

@@ -16,6 +16,10 @@ import java.util.TreeSet;
  * logs, which deletions and elections need. Owned by the group's loop.
  */
 final class FullDisks {
+  /** The end of a refusal. */
+  static final String REMEDY =
+      "; add disk space, or delete data until a snapshot of the rest fits into the free space";
+
   private static final Duration PERIOD = Duration.ofSeconds(1);
 
   private final RaftDriver<?, ?> driver;
@@ -63,6 +67,6 @@ final class FullDisks {
     full.retainAll(reportedNanos.keySet());
     return 2 * full.size() < configuration.voters().size()
         ? ""
-        : "the disks of " + full + " are full";
+        : "the disks of " + full + " are full" + REMEDY;
   }
 }

@@ -69,6 +69,7 @@ public final class NodeHost {
   private final Ticker ticker;
   private final Pulse pulse;
   private final GroupMemory memory;
+  private final DiskRelief disk;
 
   /** The drivers by group id. Written by the loop. */
   private final LinkedHashMap<Long, RaftDriver<?, ?>> drivers = new LinkedHashMap<>();
@@ -111,6 +112,7 @@ public final class NodeHost {
             loop, environment.clock()::monotonicNanos, options.electionTimeout().toNanos() / 24);
     this.pulse = new Pulse(this);
     this.memory = new GroupMemory(environment);
+    this.disk = new DiskRelief(loop, drivers.values(), this::isDiskFull);
   }
 
   GroupMemory memory() {
@@ -119,12 +121,17 @@ public final class NodeHost {
 
   /** The size of the log that a group keeps after its snapshot. */
   long retainedLogBytes() {
-    return memory.retainedBytes(drivers.size());
+    return isDiskFull() ? 0 : memory.retainedBytes(drivers.size());
   }
 
-  /** Makes a group truncate its log if all logs together take too much memory. */
+  private boolean isDiskFull() {
+    return !closed && wal != null && wal.isFull();
+  }
+
+  /** Makes groups truncate their logs if these take too much memory, or the disk is full. */
   void relieveMemory() {
     memory.relieve(drivers.values());
+    disk.check();
   }
 
   /**

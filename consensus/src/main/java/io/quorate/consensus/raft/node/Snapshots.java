@@ -11,6 +11,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Aside;
 import io.quorate.core.codec.ByteReader;
+import io.quorate.core.storage.NoSpaceException;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Request;
 import java.io.IOException;
@@ -117,6 +118,16 @@ public final class Snapshots<C, R> {
   void takeIfDue(long everyBytes) {
     if (grownBytes >= everyBytes && !taking) {
       take(done -> {});
+    }
+  }
+
+  /** Replaces as much of the log as possible by a snapshot, since the disk is full. */
+  void freeLog() {
+    if (applier.appliedIndex() > (latest == null ? 0 : latest.mark().index())) {
+      take(done -> {});
+    } else {
+      compactAgain();
+      journal.drop(driver.log().baseIndex());
     }
   }
 
@@ -316,7 +327,10 @@ public final class Snapshots<C, R> {
 
   private void notTaken(Throwable cause, Consumer<Optional<Throwable>> done) {
     taking = false;
-    if (driver.failure() == null) {
+    if (journal.isFull() && cause instanceof NoSpaceException) {
+      // The full disk has been reported, and attempts are repeated.
+      log.debug("snapshot does not fit group={}", group, cause);
+    } else if (driver.failure() == null) {
       log.warn("snapshot failed, the log grows until one succeeds group={}", group, cause);
     }
     done.accept(Optional.of(cause));
