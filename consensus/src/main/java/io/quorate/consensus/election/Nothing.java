@@ -4,6 +4,7 @@ import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.raft.Frozen;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.consensus.replica.Replica;
+import io.quorate.core.codec.ByteReader;
 import java.io.InputStream;
 
 /** The state machine of an election's group, which replicates no data. */
@@ -13,6 +14,21 @@ final class Nothing implements OwnMachine<byte[], byte[]> {
 
   Nothing(boolean mayRest) {
     this.mayRest = mayRest;
+  }
+
+  @Override
+  public String kind() {
+    return "election";
+  }
+
+  @Override
+  public boolean hasState() {
+    return false;
+  }
+
+  @Override
+  public void checkCommand(ByteReader command) {
+    throw command.malformed("an election has no commands");
   }
 
   @Override

@@ -16,6 +16,19 @@ import java.util.concurrent.Executor;
  * @param <R> the type of results
  */
 public interface OwnMachine<C, R> extends StateMachine<C, R> {
+  /** The name of this kind of state machine. It is stored with the data, so it never changes. */
+  String kind();
+
+  /** Returns whether the group has data that another kind of state machine could damage. */
+  default boolean hasState() {
+    return true;
+  }
+
+  /**
+   * Throws if {@code command} was encoded for another kind of state machine. Thread-safe and quick.
+   */
+  void checkCommand(ByteReader command);
+
   /** The executor for commands, if they may wait for the disk; empty for an event loop. */
   default Optional<Executor> executor() {
     return Optional.empty();

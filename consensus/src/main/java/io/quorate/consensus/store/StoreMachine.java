@@ -88,6 +88,17 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
   }
 
   @Override
+  public String kind() {
+    return "store";
+  }
+
+  @Override
+  public void checkCommand(ByteReader command) {
+    StoreCommand.CODEC.read(command);
+    command.expectEnd();
+  }
+
+  @Override
   public void joined(Replica<StoreCommand, StoreResult> newReplica) {
     replica = newReplica;
     folder =

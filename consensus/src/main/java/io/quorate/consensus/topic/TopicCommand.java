@@ -41,8 +41,7 @@ record TopicCommand(String stream, long number, long after, List<byte[]> command
 
         @Override
         public TopicCommand read(ByteReader in) {
-          in.expectVersion(VERSION, "topic command");
-          String stream = in.text(MAX_NAME_BYTES, "stream");
+          String stream = readStream(in);
           long number = in.varint();
           long after = in.varint();
           int count = in.count(1, "commands");
@@ -53,6 +52,16 @@ record TopicCommand(String stream, long number, long after, List<byte[]> command
           return new TopicCommand(stream, number, after, commands);
         }
       };
+
+  /** Reads a batch up to its stream, which is enough to tell it from other commands. */
+  static String readStream(ByteReader in) {
+    in.expectVersion(VERSION, "topic command");
+    String stream = in.text(MAX_NAME_BYTES, "stream");
+    if (stream.isEmpty() || !Character.isLetterOrDigit(stream.charAt(0))) {
+      throw in.malformed("a stream without a name");
+    }
+    return stream;
+  }
 
   TopicCommand {
     Text.requireName("stream", stream);

@@ -106,6 +106,16 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   }
 
   @Override
+  public String kind() {
+    return "topics";
+  }
+
+  @Override
+  public void checkCommand(ByteReader command) {
+    TopicCommand.readStream(command);
+  }
+
+  @Override
   public void joined(Replica<TopicCommand, TopicResult> newReplica) {
     replica = newReplica;
     times = openTimes();

@@ -68,17 +68,17 @@ public final class Forwarding {
    * Passes the decodable commands of a batch to {@code log}, and rejects the others permanently: in
    * the log they would stop every node that cannot decode them.
    */
-  static <C, R> void admit(
+  static <R> void admit(
       List<Proposal> batch,
       List<Completion<R>> completions,
-      Codec<C> codec,
+      Group<?, R> group,
       BiConsumer<List<Proposal>, List<Completion<R>>> log) {
     List<Proposal> readable = new ArrayList<>(batch.size());
     List<Completion<R>> waiting = new ArrayList<>(batch.size());
     for (int i = 0; i < batch.size(); i++) {
       try {
         if (batch.get(i).kind() == Entry.COMMAND) {
-          codec.read(new ByteReader(batch.get(i).payload()));
+          group.checkCommand(new ByteReader(batch.get(i).payload()));
         }
         readable.add(batch.get(i));
         waiting.add(completions.get(i));

@@ -3,6 +3,7 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.raft.StateMachine;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.replica.OwnMachine;
+import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.Codec;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -19,6 +20,15 @@ public record Group<C, R>(
   /** Returns whether the state machine belongs to this library, and may run on an event loop. */
   boolean isOwn() {
     return machine instanceof OwnMachine;
+  }
+
+  /** Throws if the state machine cannot decode {@code command}. May call the codec of a user. */
+  void checkCommand(ByteReader command) {
+    if (machine instanceof OwnMachine<C, R> own) {
+      own.checkCommand(command);
+    } else {
+      commands.read(command);
+    }
   }
 
   /** The executor that applies commands. */

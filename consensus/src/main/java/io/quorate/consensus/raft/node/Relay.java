@@ -81,12 +81,12 @@ final class Relay<C, R> {
     List<Completion<R>> completions =
         new Forwarding.Answer<>(request, group.results(), batch.size()).completions();
     if (group.isOwn()) {
-      driver.proposals().propose(batch, completions);
+      Forwarding.admit(batch, completions, group, driver.proposals()::propose);
     } else {
       // Users' codecs run outside the loops, so that they delay no other work.
       host.environment()
           .callbackExecutor()
-          .execute(() -> Forwarding.admit(batch, completions, group.commands(), this::proposeHere));
+          .execute(() -> Forwarding.admit(batch, completions, group, this::proposeHere));
     }
   }
 

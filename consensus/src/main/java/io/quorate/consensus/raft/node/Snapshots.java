@@ -74,11 +74,17 @@ public final class Snapshots<C, R> {
   }
 
   /** Restores the newest snapshot if there is one, then goes on with {@code then} on the loop. */
-  void recover(Consumer<Optional<SnapshotFiles.Stored>> then) {
+  void recover(MachineKind kind, Consumer<Optional<SnapshotFiles.Stored>> then) {
     blocking(
         "cannot recover a snapshot",
         () -> {
           Optional<SnapshotFiles.Stored> newest = files.newest();
+          Optional<String> conflict = kind.conflict();
+          if (conflict.isPresent()) {
+            loop.execute(
+                () -> driver.fail("cannot start", new IllegalStateException(conflict.get())));
+            return;
+          }
           if (newest.isPresent()) {
             restoreNow(newest.get());
           }
@@ -88,6 +94,11 @@ public final class Snapshots<C, R> {
                 then.accept(newest);
               });
         });
+  }
+
+  /** Returns whether the state machine has accepted all data so far. Thread-safe. */
+  boolean isRestored() {
+    return applier.failure() == null;
   }
 
   /** So many bytes of the log are committed. */

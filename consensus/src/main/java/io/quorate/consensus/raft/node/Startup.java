@@ -18,6 +18,7 @@ public final class Startup<C, R> {
   private final Group<C, R> group;
   private final Snapshots<C, R> snapshots;
   private final JournalKeeper journal;
+  private final MachineKind kind;
   private final CompletableFuture<RaftCore> core = new CompletableFuture<>();
 
   Startup(NodeHost host, Group<C, R> group, Snapshots<C, R> snapshots, JournalKeeper journal) {
@@ -25,11 +26,13 @@ public final class Startup<C, R> {
     this.group = group;
     this.snapshots = snapshots;
     this.journal = journal;
+    this.kind = new MachineKind(host.storage(), group);
   }
 
   /** Completes on the loop, with the core or with a description of the inconsistency. */
   CompletableFuture<RaftCore> run() {
     snapshots.recover(
+        kind,
         newest ->
             journal
                 .recover()
@@ -79,6 +82,7 @@ public final class Startup<C, R> {
     units.forEach(unit -> Units.decode(unit, replay));
     RaftCore.Recovered recovered =
         replay.finish(mark, newest.map(SnapshotFiles.Stored::id).orElse(null));
+    kind.record(recovered, snapshots.isRestored());
     RaftCore assembled =
         new RaftCore(
             host.member(group.name()),

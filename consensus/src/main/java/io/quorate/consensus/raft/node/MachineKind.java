@@ -1,0 +1,92 @@
+package io.quorate.consensus.raft.node;
+
+import io.quorate.consensus.raft.core.Entry;
+import io.quorate.consensus.raft.core.RaftCore;
+import io.quorate.consensus.replica.OwnMachine;
+import io.quorate.core.storage.Storage;
+import io.quorate.core.storage.StorageException;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps the data of a group from being opened with another kind of state machine, which would add
+ * commands and snapshots that the right one cannot read. All methods block.
+ *
+ * <p>The kind is in the name of an empty file among the group's snapshots, such as {@code
+ * machine-store}. Earlier releases neither write nor read it. The file is not synced: a group
+ * without it gets it again once its data shows the kind.
+ */
+final class MachineKind {
+  private static final Logger log = LoggerFactory.getLogger(MachineKind.class);
+  private static final String PREFIX = "machine-";
+
+  /** The kind of all state machines of users. */
+  private static final String CUSTOM = "custom";
+
+  private final Storage storage;
+  private final Group<?, ?> group;
+  private final String directory;
+  private final String kind;
+  private boolean recorded;
+
+  MachineKind(Storage storage, Group<?, ?> group) {
+    this.storage = storage;
+    this.group = group;
+    this.directory = SnapshotFiles.directory(group.name());
+    this.kind = group.machine() instanceof OwnMachine<?, ?> own ? own.kind() : CUSTOM;
+  }
+
+  /** The reason why the group's state machine must not use the data; empty if none is known. */
+  Optional<String> conflict() {
+    for (String name : storage.list(directory)) {
+      if (name.equals(PREFIX + kind)) {
+        recorded = true;
+      } else if (name.startsWith(PREFIX)) {
+        return Optional.of(
+            "the group was created with the state machine \""
+                + name.substring(PREFIX.length())
+                + "\", and is now opened with \""
+                + kind
+                + "\"; choose another name, or call Raft.delete if the data is not needed");
+      }
+    }
+    return Optional.empty();
+  }
+
+  /**
+   * Records the kind if it is certain: the group is new here, or a built-in state machine has
+   * recognised the data.
+   *
+   * @param restored whether the state machine has restored a snapshot
+   */
+  void record(RaftCore.Recovered data, boolean restored) {
+    if (recorded || !belongsToKind(data, restored)) {
+      return;
+    }
+    try {
+      storage.create(directory + "/" + PREFIX + kind).close();
+    } catch (StorageException e) {
+      log.debug("kind of state machine not recorded group={}", group.name(), e);
+    }
+  }
+
+  private boolean belongsToKind(RaftCore.Recovered data, boolean restored) {
+    Optional<Entry> command =
+        data.entries().stream().filter(entry -> entry.kind == Entry.COMMAND).findFirst();
+    boolean empty = command.isEmpty() && data.snapshot() == null;
+    if (!(group.machine() instanceof OwnMachine<?, ?> own)) {
+      // The codec of a user may accept any bytes.
+      return empty;
+    }
+    if (!own.hasState()) {
+      return false;
+    }
+    try {
+      command.ifPresent(entry -> own.checkCommand(entry.payloadReader()));
+      return data.snapshot() == null || restored;
+    } catch (RuntimeException e) {
+      return false;
+    }
+  }
+}
