@@ -1,5 +1,8 @@
 package io.quorate.consensus.store;
 
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.OperationException;
+import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.codec.BlockStream;
 import io.quorate.core.codec.ByteReader;
@@ -127,7 +130,18 @@ final class Backup {
             changes ->
                 changes.isEmpty()
                     ? CompletableFuture.completedFuture(before)
-                    : put(changes).thenCompose(done -> putAll(blocks, before + changes.size())));
+                    : put(changes)
+                        .exceptionallyCompose(error -> interrupted(before, Failures.cause(error)))
+                        .thenCompose(done -> putAll(blocks, before + changes.size())));
+  }
+
+  /** Adds to {@code cause} that earlier blocks have taken effect. */
+  private static CompletableFuture<Void> interrupted(long before, Throwable cause) {
+    return CompletableFuture.failedFuture(
+        before > 0 && cause instanceof OperationException
+            ? new IndeterminateException(
+                cause.getMessage() + "; at least " + before + " items were restored", cause)
+            : cause);
   }
 
   private static List<Change> readBlock(BlockStream.Reader blocks, long before) throws IOException {

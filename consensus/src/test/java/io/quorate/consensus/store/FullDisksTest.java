@@ -6,12 +6,16 @@ import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
 import io.quorate.core.Environment;
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.InputStream;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -136,6 +140,33 @@ class FullDisksTest {
     nodes.forEach(SimNode::crash);
     nodes.forEach(SimNode::restart);
     assertThat(await(nodes.get(1).service().get("k1"))).isPresent();
+  }
+
+  @Test
+  void a_restore_that_runs_out_of_room_reports_that_it_has_taken_effect_in_part() {
+    ConsistentStore<String, byte[]> store = nodes.get(0).service();
+    ConsistentStore<String, byte[]> source = store.view("a/", Codec.STRING, Codec.BYTES);
+    for (int i = 0; i < 20; i++) {
+      await(source.put("k" + i, new byte[100_000]));
+    }
+    ByteArrayOutputStream backup = new ByteArrayOutputStream();
+    await(source.backup(backup));
+    InputStream in =
+        new ByteArrayInputStream(backup.toByteArray()) {
+          @Override
+          public synchronized int read(byte[] bytes, int from, int length) {
+            if (pos > count / 2) {
+              nodes.forEach(
+                  node -> MemoryBudget.of(node.environment()).account("other").add(MEMORY_BYTES));
+            }
+            return super.read(bytes, from, length);
+          }
+        };
+
+    assertThat(failureOf(source.restore(in)))
+        .isInstanceOf(IndeterminateException.class)
+        .hasMessageContaining("no memory")
+        .hasMessageContaining("items were restored");
   }
 
   @Test
