@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
 import java.util.List;
@@ -32,6 +33,43 @@ class DeletedGroupTest {
       open(cluster, 1);
       open(cluster, 2);
       assertThat(cluster.simulation.await(first.submit(1L), LIMIT)).isEqualTo(1);
+    }
+  }
+
+  @Test
+  void deleting_a_group_called_log_keeps_the_log_of_other_groups() {
+    try (CounterCluster cluster = cluster(1)) {
+      cluster.add(0, 5);
+      for (SimNode<?> node : cluster.nodes) {
+        Raft raft = Raft.open(node.environment());
+        RaftNode<Long, Long, Counter> alone =
+            raft.group("log").members(node.id()).open(new Counter(), Codec.LONG, Codec.LONG);
+        cluster.simulation.await(alone.submit(1L), LIMIT);
+        cluster.simulation.await(alone.snapshot(), LIMIT);
+        assertThat(cluster.simulation.await(raft.stored(), LIMIT)).contains("log");
+        alone.close();
+        cluster.simulation.await(raft.delete("log"), LIMIT);
+        assertThat(cluster.simulation.await(raft.stored(), LIMIT)).doesNotContain("log");
+      }
+      cluster.nodes.forEach(SimNode::stop);
+      cluster.nodes.forEach(SimNode::restart);
+
+      assertThat(cluster.simulation.await(cluster.counter(0).submit(1L), LIMIT)).isEqualTo(6);
+    }
+  }
+
+  @Test
+  void a_group_is_deleted_although_the_disk_has_no_free_byte() {
+    try (CounterCluster cluster = cluster(1)) {
+      cluster.add(0, 5);
+      cluster.simulation.await(cluster.counter(0).snapshot(), LIMIT);
+      cluster.counter(0).close();
+      cluster.simulation.run(Duration.ofSeconds(1));
+      cluster.nodes.get(0).disk().freeBytes(0);
+
+      delete(cluster, 0);
+
+      assertThat(cluster.nodes.get(0).disk().paths()).noneMatch(path -> path.contains("snapshot"));
     }
   }
 

@@ -29,7 +29,7 @@ public final class Home {
   static final String FIRST_LOG = "log";
   /** No group's name begins like this. */
   private static final String LATER_LOGS = "_log.";
-  private static final String FETCHES = "fetches";
+  static final String FETCHES = "fetches";
 
   private final Storage storage;
 

@@ -17,6 +17,7 @@ import io.quorate.core.callback.Reply;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.storage.NoSpaceException;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Endpoint;
@@ -290,11 +291,21 @@ public final class NodeHost {
     CompletableFuture<Void> deleted =
         opened
             // Before any data is gone, so that a half deleted group has no vote either.
-            .thenRunAsync(() -> new Deletions(storage).add(group, random), blocking())
+            .thenRunAsync(() -> recordDeletion(group, random), blocking())
             .thenComposeAsync(done -> deleteLog(group), loop)
             .thenRunAsync(() -> new SnapshotFiles(storage, group).deleteAll(), blocking());
     deleted.whenComplete((done, error) -> deleting.remove(group));
     return Reply.of(environment, deleted);
+  }
+
+  private void recordDeletion(String group, int random) {
+    try {
+      new Deletions(storage).add(group, random);
+    } catch (NoSpaceException e) {
+      // Operators delete groups because the disk is full.
+      new SnapshotFiles(storage, group).truncateAll();
+      new Deletions(storage).add(group, random);
+    }
   }
 
   /** The groups with data on this node, open or not. */
@@ -304,7 +315,9 @@ public final class NodeHost {
         opened.thenApplyAsync(
             done -> {
               SortedSet<String> stored = new TreeSet<>(new Home(storage).groups());
-              stored.remove(Home.FIRST_LOG);
+              if (new SnapshotFiles(storage, Home.FIRST_LOG).ownFiles().isEmpty()) {
+                stored.remove(Home.FIRST_LOG);
+              }
               return stored;
             },
             blocking()));

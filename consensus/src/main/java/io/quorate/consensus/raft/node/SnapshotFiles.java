@@ -18,7 +18,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -267,11 +266,45 @@ public final class SnapshotFiles {
   /** Deletes all files of the group, the newest snapshot last. */
   void deleteAll() {
     storage.createDirectories(directory);
+    if (sharesDirectory()) {
+      ownFiles().forEach(name -> storage.delete(directory + "/" + name));
+      storage.delete(directory + "/" + Home.FETCHES);
+      storage.syncDirectory(directory);
+      return;
+    }
     storage.list(directory).stream()
         .sorted()
         .forEach(name -> storage.delete(directory + "/" + name));
     storage.delete(directory);
     storage.syncDirectory(Home.ROOT);
+  }
+
+  /**
+   * Frees the space of a group that is being deleted. The empty files remain, so that a start after
+   * a crash finds damage, and not a member without data.
+   */
+  void truncateAll() {
+    for (String name : ownFiles()) {
+      try (StorageFile file = storage.open(directory + "/" + name)) {
+        file.truncate(0);
+        file.force(true);
+      }
+    }
+  }
+
+  /** Returns whether the node's log is in the same directory; some file systems ignore case. */
+  private boolean sharesDirectory() {
+    return group.equalsIgnoreCase(Home.FIRST_LOG);
+  }
+
+  /** The names of the files that the group has written, with the snapshots last. */
+  List<String> ownFiles() {
+    List<String> prefixes =
+        List.of(PREFIX, DAMAGED, UNFINISHED, WRITING, RunFile.PREFIX, MachineKind.PREFIX);
+    return storage.list(directory).stream()
+        .filter(name -> prefixes.stream().anyMatch(name::startsWith))
+        .sorted()
+        .toList();
   }
 
   /** Gives a whole and durable snapshot its final name. */
