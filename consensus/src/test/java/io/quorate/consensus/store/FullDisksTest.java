@@ -170,6 +170,18 @@ class FullDisksTest {
   }
 
   @Test
+  void overwrites_succeed_on_disks_that_are_too_small_for_the_log_between_two_snapshots() {
+    memoryBytes = 1L << 30;
+    nodes.forEach(SimNode::stop);
+    nodes.forEach(node -> node.disk().capacityBytes(40 << 20));
+    nodes.forEach(SimNode::restart);
+
+    for (int i = 0; i < 150; i++) {
+      assertThat(await(nodes.get(0).service().put("k", new byte[500_000]))).isPositive();
+    }
+  }
+
+  @Test
   void an_agreed_placement_can_be_changed_while_all_disks_are_full() {
     ConsistentStore<String, byte[]> store = nodes.get(0).service();
     long version = await(store.put("placement", new byte[10]));

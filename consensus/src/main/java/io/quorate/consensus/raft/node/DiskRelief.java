@@ -12,7 +12,7 @@ import java.util.function.BooleanSupplier;
  * the host's loop.
  */
 final class DiskRelief {
-  private static final long FIRST_PAUSE_NANOS = 2_000_000_000L;
+  private static final long FIRST_PAUSE_NANOS = 125_000_000L;
 
   /** A snapshot that does not fit uses all free space for a moment, so attempts become rarer. */
   private static final long MAX_PAUSE_NANOS = 16_000_000_000L;
@@ -20,7 +20,9 @@ final class DiskRelief {
   private final EventLoop loop;
   private final Collection<RaftDriver<?, ?>> groups;
   private final BooleanSupplier full;
-  private boolean running;
+
+  /** The next attempt; null while the disk has room. */
+  private EventLoop.Timer next;
 
   /** {@code groups} is a live view of the node's groups. */
   DiskRelief(EventLoop loop, Collection<RaftDriver<?, ?>> groups, BooleanSupplier full) {
@@ -29,25 +31,30 @@ final class DiskRelief {
     this.full = full;
   }
 
-  /** Begins if the disk is full, and continues until it has room. */
+  /** Begins if the disk is full, and ends once it has room. */
   void check() {
-    if (!running && full.getAsBoolean()) {
-      running = true;
-      attemptAfter(FIRST_PAUSE_NANOS);
+    if (full.getAsBoolean()) {
+      if (next == null) {
+        attemptAfter(FIRST_PAUSE_NANOS);
+      }
+    } else if (next != null) {
+      next.cancel();
+      next = null;
     }
   }
 
   private void attemptAfter(long pauseNanos) {
-    loop.schedule(
-        pauseNanos,
-        () -> {
-          running = full.getAsBoolean();
-          if (running) {
-            List.copyOf(groups).stream()
-                .filter(RaftDriver::isRunning)
-                .forEach(group -> group.snapshots().freeLog());
-            attemptAfter(Math.min(2 * pauseNanos, MAX_PAUSE_NANOS));
-          }
-        });
+    next =
+        loop.schedule(
+            pauseNanos,
+            () -> {
+              next = null;
+              if (full.getAsBoolean()) {
+                attemptAfter(Math.min(2 * pauseNanos, MAX_PAUSE_NANOS));
+                List.copyOf(groups).stream()
+                    .filter(RaftDriver::isRunning)
+                    .forEach(group -> group.snapshots().freeLog());
+              }
+            });
   }
 }
