@@ -217,7 +217,9 @@ class RepairTest {
       CompletableFuture<Long> read = cluster.counter(0).read(Counter::value, Read.LINEARIZABLE);
       cluster.simulation.runUntil(read::isDone, LIMIT);
 
-      assertThatThrownBy(read::join).hasCauseInstanceOf(OperationException.class);
+      assertThatThrownBy(read::join)
+          .hasCauseInstanceOf(OperationException.class)
+          .hasMessageContaining("the files of n0 were damaged");
     }
   }
 

@@ -359,7 +359,12 @@ public final class NodeHost {
 
   /** The initial members of a group that has no log here. */
   Electorate firstMembers(Group<?, ?> group) {
-    return fetching.contains(group.name()) ? Electorate.of(List.of()) : group.members();
+    return wasRepaired(group.name()) ? Electorate.of(List.of()) : group.members();
+  }
+
+  /** Returns whether damaged data of {@code group} has been set aside on this node. */
+  boolean wasRepaired(String group) {
+    return fetching.contains(group);
   }
 
   Storage storage() {

@@ -226,6 +226,12 @@ public final class RaftDriver<C, R> implements Journal.Durable {
           + " does not answer in time; on a slow network, see RaftOptions.withElectionTimeout"
           + trouble();
     }
+    if (host.wasRepaired(group.name()) && core.log().configuration().voters().isEmpty()) {
+      return "the files of "
+          + environment().self()
+          + " were damaged, and it waits for a leader with the data; if most members are damaged,"
+          + " see RaftNode.unsafeForceMembers for an intact one, or restore a backup elsewhere";
+    }
     String why =
         removal.isCertain()
             ? removal.reason()
