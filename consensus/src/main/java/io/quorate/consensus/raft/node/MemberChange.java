@@ -101,8 +101,8 @@ public final class MemberChange {
       newcomers.removeAll(now.ready());
       hindrance =
           newcomers
-              + " have not caught up; check that they run the group, and that they and the members"
-              + " know each other's addresses";
+              + " have not caught up; check that they run the group and have disk space for it,"
+              + " and that they and the members know each other's addresses";
       later();
     } else if (wanted.voters().equals(voters) && wanted.learners().equals(learners)) {
       end(null);
