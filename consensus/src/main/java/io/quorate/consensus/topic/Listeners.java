@@ -25,6 +25,11 @@ final class Listeners {
     bySession.remove(session);
   }
 
+  /** Reports that this node was removed. The listeners stay, since it may be added again. */
+  void removed(String reason) {
+    List.copyOf(bySession.values()).forEach(listener -> listener.unavailable(reason));
+  }
+
   /** The sessions that are listened to. */
   List<String> sessions() {
     return List.copyOf(bySession.keySet());
@@ -34,7 +39,7 @@ final class Listeners {
   void end(String reason) {
     List<Broker.Listener> told = List.copyOf(bySession.values());
     bySession.clear();
-    told.forEach(listener -> listener.lost(reason));
+    told.forEach(listener -> listener.unavailable(reason));
   }
 
   void tell(List<BrokerEffect> effects) {

@@ -2,6 +2,8 @@ package io.quorate.consensus.topic;
 
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.replica.Ends;
+import io.quorate.core.callback.Failures;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.Outcome;
@@ -14,6 +16,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 
 /** A node's door to the replicated broker: commands go to the leader, effects come from here. */
@@ -26,6 +29,9 @@ final class RaftBroker implements Broker {
   private final FittingCredits credits;
   private final Runnable whenClosed;
   private final GroupClock clock;
+
+  /** True during the read of {@link #checkRemoval}. */
+  private final AtomicBoolean checking = new AtomicBoolean();
 
   /** True if the group takes messages for later. */
   private volatile boolean knowsTime;
@@ -119,10 +125,25 @@ final class RaftBroker implements Broker {
     future.whenComplete(
         (outcomes, error) -> {
           if (error != null) {
-            node.failure().ifPresent(cause -> listeners.end(cause.getMessage()));
+            node.failure()
+                .ifPresentOrElse(cause -> listeners.end(cause.getMessage()), this::checkRemoval);
           }
         });
     return future;
+  }
+
+  /** Reads if there is no leader, since the failure of a read tells a removal from an outage. */
+  private void checkRemoval() {
+    if (node.status().leader().isEmpty() && checking.compareAndSet(false, true)) {
+      node.read(machine -> true, Read.LINEARIZABLE)
+          .whenComplete(
+              (answered, error) -> {
+                checking.set(false);
+                if (error != null && Ends.isHopeless(error)) {
+                  listeners.removed(Failures.cause(error).getMessage());
+                }
+              });
+    }
   }
 
   @Override

@@ -129,5 +129,13 @@ public interface Broker extends AutoCloseable {
      * Called as well when {@link BrokerEffect.Ended} was lost.
      */
     void lost(String reason);
+
+    /**
+     * As {@link #lost}, but waiting is in vain: the broker has stopped, or its node was removed from
+     * its group. Subscribers should learn the reason. May be called repeatedly.
+     */
+    default void unavailable(String reason) {
+      lost(reason);
+    }
   }
 }

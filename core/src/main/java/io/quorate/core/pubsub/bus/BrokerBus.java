@@ -248,6 +248,11 @@ public final class BrokerBus implements MessageBus {
     requests.failAll("session is over: " + reason);
   }
 
+  /** On the loop: ends all subscriptions, since the broker will not serve them again. */
+  void brokerUnavailable(String reason) {
+    subscriptions.dropAll(reason);
+  }
+
   /**
    * On the loop: determines from {@code outcomes} whether the session called {@code name} is over.
    */

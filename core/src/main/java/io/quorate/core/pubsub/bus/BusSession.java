@@ -230,6 +230,17 @@ final class BusSession implements Broker.Listener {
         });
   }
 
+  @Override
+  public void unavailable(String reason) {
+    lost(reason);
+    bus.onLoop(
+        () -> {
+          if (!bus.isClosed()) {
+            bus.brokerUnavailable(reason);
+          }
+        });
+  }
+
   /** Ends the session, without another. Completes when the broker has heard of it, or cannot. */
   CompletableFuture<Void> close() {
     stop();

@@ -309,9 +309,14 @@ final class Subscriptions {
     departures.whenEmpty(then);
   }
 
-  /** Drops all subscriptions at once, whatever their subscribers do. */
+  /** As {@link #dropAll}, for a bus that closes. */
   void forgetAll(String reason) {
     closing = true;
+    dropAll(reason);
+  }
+
+  /** Drops all subscriptions at once, whatever their subscribers do. */
+  void dropAll(String reason) {
     List<BusSubscription> ended = List.copyOf(all.values());
     all.clear();
     ended.forEach(
