@@ -1,7 +1,9 @@
 package io.quorate.consensus.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
@@ -14,6 +16,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Groups that are created a second time, and clients of the first group. */
 class RebuiltGroupTest {
@@ -130,6 +134,42 @@ class RebuiltGroupTest {
     server.wipe();
     server.restart();
     assertThat(await(server.service().submit(1L))).isGreaterThan(first);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void a_node_with_the_snapshot_of_another_group_does_not_become_a_voter(boolean older) {
+    try (Simulation apart = Simulation.seeded(1)) {
+      Duration limit = Duration.ofMinutes(1);
+      SimNode<RaftNode<Long, Long, Counter>> first = alone(apart, "a");
+      apart.run(limit);
+      SimNode<RaftNode<Long, Long, Counter>> second = alone(apart, "b");
+      SimNode<RaftNode<Long, Long, Counter>> foreign = older ? first : second;
+      RaftNode<Long, Long, Counter> group = (older ? second : first).service();
+      for (int i = 0; i < 30; i++) {
+        apart.await(foreign.service().submit(1L), limit);
+      }
+      apart.node(NodeId.of("c"), node -> counter(node, List.of()));
+      apart.await(foreign.service().replaceMember(foreign.id(), NodeId.of("c"), limit), limit);
+      apart.node(NodeId.of("c")).stop();
+      apart.await(foreign.service().snapshot(), limit);
+      foreign.stop();
+      foreign.restart();
+
+      assertThatThrownBy(
+              () -> apart.await(group.addMember(foreign.id(), limit.dividedBy(4)), limit))
+          .hasMessageContaining("have not caught up");
+      assertThat(foreign.service().failure().orElseThrow()).hasMessageContaining("Raft.delete");
+      assertThat(apart.await(group.submit(1L), limit)).isEqualTo(1);
+    }
+  }
+
+  private static SimNode<RaftNode<Long, Long, Counter>> alone(Simulation in, String name) {
+    return in.node(NodeId.of(name), node -> counter(node, List.of(node.self())));
+  }
+
+  private static RaftNode<Long, Long, Counter> counter(Environment node, List<NodeId> members) {
+    return Raft.open(node).group("c").members(members).open(new Counter(), Codec.LONG, Codec.LONG);
   }
 
   @Test

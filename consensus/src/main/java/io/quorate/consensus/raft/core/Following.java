@@ -33,7 +33,11 @@ public final class Following {
     long base = state.log.baseIndex();
     if (prev == base && base > 0 && state.log.termAt(base) != request.prevTerm()) {
       throw new IllegalStateException(
-          "term " + request.prevTerm() + " at base " + base + ", was " + state.log.termAt(base));
+          "term " + request.prevTerm() + " at base " + base + ", was " + state.log.termAt(base)
+              + NodeState.OTHER_LOG);
+    }
+    if (prev < base) {
+      requireSameLog(request, base);
     }
     take(request.entries(), prev);
     long committed = Math.min(request.commitIndex(), verified);
@@ -46,6 +50,16 @@ public final class Following {
       state.out.sendAfterState(leader, accepted(request, index));
     } else {
       state.out.sendAfterAll(leader, accepted(request, verified));
+    }
+  }
+
+  /** Terms never decrease in a log, so no entry that a snapshot covers has a later term than it. */
+  private void requireSameLog(Append request, long base) {
+    int covered = (int) Math.min(request.entries().size(), base - request.prevIndex());
+    long term = covered == 0 ? request.prevTerm() : request.entries().get(covered - 1).term;
+    if (term > state.log.termAt(base)) {
+      throw new IllegalStateException(
+          "a leader contradicts the snapshot at index " + base + NodeState.OTHER_LOG);
     }
   }
 

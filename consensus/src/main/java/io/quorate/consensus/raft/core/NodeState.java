@@ -8,6 +8,11 @@ import java.util.List;
 
 /** State shared by the parts of one core. Only the core's own step writes it. */
 public final class NodeState {
+  /** The end of the message about a leader whose log contradicts committed entries. */
+  static final String OTHER_LOG =
+      "; the two nodes may have data of different groups with this name: call Raft.delete on the"
+          + " nodes whose data is not needed";
+
   final NodeId self;
   /** This node, in its present birth. */
   final Member member;
@@ -76,7 +81,8 @@ public final class NodeState {
     requireNoDataOfSingleNode();
     if (index <= commitIndex) {
       throw new IllegalStateException(
-          "a leader contradicts the committed entry " + index + ", committed to " + commitIndex);
+          "a leader contradicts the committed entry " + index + ", committed to " + commitIndex
+              + OTHER_LOG);
     }
     for (long i = index; i <= log.lastIndex(); i++) {
       uncommittedBytes -= log.length(i);
