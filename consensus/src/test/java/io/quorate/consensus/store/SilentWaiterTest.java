@@ -5,8 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.NetworkOptions;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
+import io.quorate.core.sim.SimulationOptions;
+import io.quorate.core.transport.TransportTimeouts;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -21,7 +24,13 @@ class SilentWaiterTest {
   private static final List<NodeId> IDS = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
   private static final Duration LIMIT = Duration.ofMinutes(1);
 
-  private final Simulation simulation = Simulation.seeded(1);
+  /** Silent connections last as long as with real sockets. */
+  private final Simulation simulation =
+      Simulation.of(
+          SimulationOptions.seeded(1)
+              .withNetwork(
+                  NetworkOptions.lan().withIdleTimeout(TransportTimeouts.defaults().idle())));
+
   private final List<SimNode<SharedSemaphore>> members =
       IDS.stream().map(id -> start(id, true)).toList();
 
