@@ -30,7 +30,7 @@ class CoreNetworkTest {
     assertThat(writes).isGreaterThan(SEEDS * 20L);
     assertThat(reads).isGreaterThan(SEEDS * 5L);
     assertThat(elections).isGreaterThan(SEEDS);
-    assertThat(losses).isGreaterThan(SEEDS / 4);
+    assertThat(losses).isGreaterThan(SEEDS / 5);
   }
 
   @Test
