@@ -9,6 +9,7 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.NetworkOptions;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
@@ -115,6 +116,35 @@ class UnequalMembersTest {
 
     assertThatThrownBy(() -> await(patient.get("k", Read.LEASE)))
         .hasCauseInstanceOf(OperationException.class);
+  }
+
+  @Test
+  void a_distant_member_receives_a_snapshot_although_the_leader_keeps_taking_newer_ones() {
+    follower.stop();
+    follower.wipe();
+    for (int i = 0; i < 7; i++) {
+      await(leader.put("large" + i, "x".repeat(900_000)));
+    }
+    await(leader.node().snapshot());
+    NetworkOptions far =
+        NetworkOptions.lan().withLatency(Duration.ofMillis(75), Duration.ofMillis(1));
+    simulation.network().options(leaderNode.id(), follower.id(), far);
+    simulation.network().options(follower.id(), leaderNode.id(), far);
+    follower.restart();
+    simulation.every(
+        Duration.ofSeconds(2),
+        () -> {
+          simulation.network().breakConnections(leaderNode.id(), follower.id());
+          leader.put("k", "new").thenCompose(version -> leader.node().snapshot());
+        });
+
+    simulation.runUntil(
+        () -> follower.service().node().status().appliedIndex() > 0, LIMIT.multipliedBy(2));
+
+    simulation.run(LIMIT);
+    simulation.runUntil(
+        () -> leaderNode.disk().paths().stream().filter(p -> p.contains("snapshot-")).count() == 1,
+        LIMIT);
   }
 
   @Test

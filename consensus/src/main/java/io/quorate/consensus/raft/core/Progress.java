@@ -38,6 +38,10 @@ public final class Progress {
   SnapshotId snapshot;
   long chunkOffset;
   long chunkSentNanos;
+
+  /** Requests without an answer since a newer snapshot has replaced {@link #snapshot}. */
+  int chunkRepeats;
+
   private final Deque<Sent> sent = new ArrayDeque<>();
   private long inFlightBytes;
 
@@ -98,6 +102,7 @@ public final class Progress {
     mode = Mode.SNAPSHOT;
     snapshot = id;
     chunkOffset = -1;
+    chunkRepeats = 0;
     chunkSentNanos = nowNanos;
   }
 }

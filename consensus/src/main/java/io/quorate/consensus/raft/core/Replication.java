@@ -15,6 +15,7 @@ import java.util.List;
  */
 public final class Replication {
   private static final int CHUNK_PATIENCE_HEARTBEATS = 6;
+  private static final int OLD_CHUNK_REPEATS = 3;
   private static final int SPARING_TIMEOUTS = 10;
   static final long FOREVER = Long.MAX_VALUE;
 
@@ -209,6 +210,7 @@ public final class Replication {
         replicate(peer);
       }
     } else if (peer.mode == Progress.Mode.SNAPSHOT && reply.id().equals(peer.snapshot)) {
+      peer.chunkRepeats = 0;
       sendChunk(peer, reply.nextOffset());
     }
   }
@@ -302,8 +304,8 @@ public final class Replication {
     if (state.nowNanos - peer.chunkSentNanos < patience) {
       return;
     }
-    // The file of an older snapshot may be gone by now.
-    if (!peer.snapshot.equals(latestSnapshot)) {
+    // The file of an older snapshot may be gone by now, but one lost chunk is no sign of that.
+    if (!peer.snapshot.equals(latestSnapshot) && peer.chunkRepeats++ >= OLD_CHUNK_REPEATS) {
       offerSnapshot(peer);
     } else {
       sendChunk(peer, Math.max(0, peer.chunkOffset));

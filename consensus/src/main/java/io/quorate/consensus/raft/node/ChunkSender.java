@@ -4,6 +4,7 @@ import io.quorate.consensus.raft.core.Effect;
 import io.quorate.consensus.raft.core.Message;
 import io.quorate.consensus.raft.core.SnapshotId;
 import io.quorate.core.NodeId;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -14,6 +15,11 @@ import java.util.function.BiConsumer;
  * sent. Owned by the group's loop.
  */
 final class ChunkSender {
+  /** The time without a request after which a transfer has ended. */
+  static final long SILENCE_NANOS = 10_000_000_000L;
+
+  private record Transfer(SnapshotId id, long lastNanos) {}
+
   /** A chunk that is read in advance. */
   private static final class Ahead {
     final SnapshotId id;
@@ -40,6 +46,8 @@ final class ChunkSender {
 
   private final Map<NodeId, Ahead> ahead = new TreeMap<>();
 
+  private final Map<NodeId, Transfer> transfers = new TreeMap<>();
+
   /** The last snapshot that was sent to each node up to its end. */
   private final Map<NodeId, SnapshotId> sent = new TreeMap<>();
 
@@ -58,7 +66,16 @@ final class ChunkSender {
     return effect.offset() == 0 && effect.id().equals(sent.get(effect.to()));
   }
 
+  /** The snapshots of which some node has received a part, and is still receiving more. */
+  List<SnapshotId> inProgress() {
+    transfers.values().removeIf(each -> driver.nowNanos() - each.lastNanos > SILENCE_NANOS);
+    return transfers.values().stream().map(Transfer::id).toList();
+  }
+
   void send(Effect.SendChunk effect) {
+    if (effect.offset() > 0) {
+      transfers.put(effect.to(), new Transfer(effect.id(), driver.nowNanos()));
+    }
     int length =
         paces
             .computeIfAbsent(effect.to(), peer -> new Pace())

@@ -247,8 +247,14 @@ public final class SnapshotFiles {
 
   /** Removes all snapshots before {@code id}. */
   void deleteBefore(SnapshotId id) {
+    deleteBefore(id, List.of());
+  }
+
+  /** Removes all snapshots before {@code id}, except for {@code kept}. */
+  void deleteBefore(SnapshotId id, List<SnapshotId> kept) {
+    List<String> keptNames = kept.stream().map(SnapshotFiles::name).toList();
     for (String name : storage.list(directory)) {
-      if (name.startsWith(PREFIX) && name.compareTo(name(id)) < 0) {
+      if (name.startsWith(PREFIX) && name.compareTo(name(id)) < 0 && !keptNames.contains(name)) {
         storage.delete(directory + "/" + name);
       }
     }

@@ -15,6 +15,7 @@ import io.quorate.core.storage.NoSpaceException;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Request;
 import java.io.IOException;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
@@ -44,6 +45,7 @@ public final class Snapshots<C, R> {
   private SnapshotFiles.Stored latest;
 
   private final ChunkSender sending;
+  private EventLoop.Timer nextDeletion = () -> {};
 
   /** Bytes that have been received but not yet written. */
   private long unwrittenBytes;
@@ -304,19 +306,39 @@ public final class Snapshots<C, R> {
       if (host.memory().isScarce()) {
         driver.log().trim();
       }
-      blocking(
-          "cannot delete a snapshot",
-          () -> {
-            files.deleteBefore(stored.id());
-            if (frozen instanceof OwnFrozen own) {
-              own.durable();
-            }
-          });
+      deleteOlder();
+      if (frozen instanceof OwnFrozen own) {
+        blocking("cannot delete a snapshot", own::durable);
+      }
       journal.drop(driver.log().baseIndex());
       // A state on disk has freed its recent changes, and no further command may follow.
       applier.measure(() -> Aside.on(loop, driver::countMemory));
     }
     done.accept(Optional.empty());
+  }
+
+  /**
+   * Deletes the snapshots before the latest. One that is being sent stays while there is room for
+   * it and for the log behind it: a slow transfer that began again with each snapshot would never
+   * end. Snapshots that refer to other files are small, and their receivers keep those files.
+   */
+  private void deleteOlder() {
+    SnapshotId newest = latest.id();
+    boolean mayKeep = latest.parts().isEmpty() && !journal.isFull() && !host.memory().isScarce();
+    List<SnapshotId> kept =
+        sending.inProgress().stream().filter(id -> mayKeep && !id.equals(newest)).toList();
+    blocking("cannot delete a snapshot", () -> files.deleteBefore(newest, kept));
+    nextDeletion.cancel();
+    if (!kept.isEmpty()) {
+      nextDeletion =
+          loop.schedule(
+              ChunkSender.SILENCE_NANOS,
+              () -> {
+                if (driver.isRunning()) {
+                  deleteOlder();
+                }
+              });
+    }
   }
 
   /** Truncates the log, except for entries that other members will soon need. */
