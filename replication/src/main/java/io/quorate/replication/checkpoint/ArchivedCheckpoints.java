@@ -10,12 +10,18 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The checkpoints in an archive, by job. All methods block and belong to one thread at a time. */
+/**
+ * The checkpoints in an archive, by job. {@link #newestFirst}, {@link #highestSequence} and {@link
+ * #info} are as thread-safe as the archive; the other methods belong to one thread at a time.
+ */
 final class ArchivedCheckpoints {
   private static final Logger log = LoggerFactory.getLogger(ArchivedCheckpoints.class);
 
@@ -37,6 +43,12 @@ final class ArchivedCheckpoints {
    */
   private final Map<CheckpointId, Integer> deletions = new TreeMap<>();
 
+  /** The last checkpoint of each job that was uploaded here, or read and found intact. */
+  private final Map<String, CheckpointId> intact = new TreeMap<>();
+
+  /** The highest sequence in any list; 0 if all were empty, and -1 before the first. */
+  private final AtomicLong highestSequence = new AtomicLong(-1);
+
   ArchivedCheckpoints(CheckpointArchive archive, int keepLast) {
     this.archive = archive;
     this.keepLast = keepLast;
@@ -44,7 +56,16 @@ final class ArchivedCheckpoints {
 
   List<CheckpointId> newestFirst() throws IOException {
     // Some servers list a key twice. The second entry would be deleted as an old checkpoint.
-    return archive.list().stream().distinct().sorted(Comparator.reverseOrder()).toList();
+    List<CheckpointId> ids =
+        archive.list().stream().distinct().sorted(Comparator.reverseOrder()).toList();
+    highestSequence.accumulateAndGet(ids.isEmpty() ? 0 : ids.get(0).sequence(), Math::max);
+    return ids;
+  }
+
+  /** Returns the highest sequence ever listed, even if damaged; empty before the first list. */
+  OptionalLong highestSequence() {
+    long highest = highestSequence.get();
+    return highest < 0 ? OptionalLong.empty() : OptionalLong.of(highest);
   }
 
   /**
@@ -71,12 +92,42 @@ final class ArchivedCheckpoints {
   }
 
   /**
+   * Writes the manifest of a checkpoint whose shards are uploaded.
+   *
+   * @return false if the archive has a different checkpoint with this id
+   */
+  boolean commit(CheckpointInfo info) throws IOException {
+    byte[] manifest = ManifestCodec.INSTANCE.encode(info);
+    if (archive.writeManifest(info.id(), manifest)) {
+      requireStored(info, manifest);
+    } else if (!isStored(info)) {
+      return false;
+    }
+    intact.put(Retention.jobOf(info), info.id());
+    return true;
+  }
+
+  /** Compares with an existing manifest. A damaged one throws: it may be damaged in transit. */
+  private boolean isStored(CheckpointInfo info) throws IOException {
+    boolean isSame = false;
+    try {
+      isSame = info(info.id()).equals(info);
+      return isSame;
+    } finally {
+      if (!isSame) {
+        // Another writer may be ahead, and later saves need larger ids.
+        newestFirst();
+      }
+    }
+  }
+
+  /**
    * Reads back a manifest that was just written: some servers and proxies confirm an upload that
    * they have altered or discarded.
    *
    * @throws IOException if the manifest is missing or differs
    */
-  void requireStored(CheckpointInfo info, byte[] manifest) throws IOException {
+  private void requireStored(CheckpointInfo info, byte[] manifest) throws IOException {
     byte[] stored;
     try {
       stored = archive.readManifest(info.id());
@@ -96,7 +147,13 @@ final class ArchivedCheckpoints {
     jobs.put(info.id(), Retention.jobOf(info));
   }
 
-  static StorageException damaged(String problem) {
+  static void requireIntact(CheckpointId id, ShardInfo expected, ShardInfo found) {
+    if (!found.equals(expected)) {
+      throw damaged("shard " + expected.name() + " of archived checkpoint " + id + " is damaged");
+    }
+  }
+
+  private static StorageException damaged(String problem) {
     return new StorageException(StorageException.Problem.DAMAGED, problem);
   }
 
@@ -134,21 +191,8 @@ final class ArchivedCheckpoints {
   void deleteOld(CheckpointInfo uploaded, Predicate<CheckpointId> isPinned) throws IOException {
     String job = Retention.jobOf(uploaded);
     List<CheckpointId> ids = newestFirst();
-    jobs.keySet().retainAll(ids);
     List<IOException> failures = new ArrayList<>();
-    int kept = 0;
-    for (CheckpointId id : ids) {
-      try {
-        if (jobOf(id).equals(job) && ++kept > keepLast) {
-          deletions.putIfAbsent(id, 0);
-        }
-      } catch (IOException e) {
-        failures.add(e);
-        if (failures.size() == MAX_FAILURES) {
-          break;
-        }
-      }
-    }
+    select(job, ids, failures).stream().skip(keepLast).forEach(id -> deletions.putIfAbsent(id, 0));
     // A checkpoint may have been pinned since its deletion failed.
     deletions.keySet().removeIf(id -> isPinned.test(id) && ids.contains(id));
     if (deletions.containsKey(uploaded.id())) {
@@ -158,6 +202,74 @@ final class ArchivedCheckpoints {
           uploaded.id(),
           ids.stream().findFirst().orElse(uploaded.id()));
     }
+    continueDeletions(failures);
+  }
+
+  /**
+   * Frees space in a full archive: deletes the oldest checkpoint of {@code job}, and all beyond
+   * {@code keepLast}. The newest intact checkpoint, newer ones and pinned ones stay.
+   */
+  void deleteOldest(String job, Predicate<CheckpointId> isPinned) throws IOException {
+    List<IOException> failures = new ArrayList<>();
+    List<CheckpointId> own = select(job, newestFirst(), failures);
+    int newestIntact = 0;
+    while (newestIntact < own.size() - 1 && !isIntact(job, own.get(newestIntact))) {
+      newestIntact++;
+    }
+    deletions.keySet().removeAll(own);
+    boolean isFirst = true;
+    for (int i = own.size() - 1; i > newestIntact; i--) {
+      if (!isPinned.test(own.get(i)) && (isFirst || i >= keepLast)) {
+        log.warn("deleting an old checkpoint because the archive is full id={}", own.get(i));
+        deletions.put(own.get(i), 0);
+        isFirst = false;
+      }
+    }
+    deletions.keySet().removeIf(isPinned);
+    continueDeletions(failures);
+  }
+
+  /** Reads every byte of a checkpoint, unless it is known to be intact. */
+  private boolean isIntact(String job, CheckpointId id) throws IOException {
+    if (id.equals(intact.get(job))) {
+      return true;
+    }
+    try {
+      for (ShardInfo shard : info(id).shards()) {
+        ShardDigest digest = new ShardDigest();
+        archive.readShard(id, shard, digest);
+        requireIntact(id, shard, digest.finish(shard.name()));
+      }
+    } catch (FileNotFoundException | NoSuchFileException | StorageException e) {
+      log.error("archived checkpoint unusable id={}", id, e);
+      return false;
+    }
+    intact.put(job, id);
+    return true;
+  }
+
+  /** Returns the ids that belong to {@code job}, and adds failed reads to {@code failures}. */
+  private List<CheckpointId> select(
+      String job, List<CheckpointId> ids, List<IOException> failures) {
+    jobs.keySet().retainAll(new TreeSet<>(ids));
+    List<CheckpointId> own = new ArrayList<>();
+    for (CheckpointId id : ids) {
+      try {
+        if (jobOf(id).equals(job)) {
+          own.add(id);
+        }
+      } catch (IOException e) {
+        failures.add(e);
+        if (failures.size() == MAX_FAILURES) {
+          break;
+        }
+      }
+    }
+    return own;
+  }
+
+  /** Runs the pending deletions, and then throws the first of all {@code failures}. */
+  private void continueDeletions(List<IOException> failures) throws IOException {
     List<CheckpointId> leastTriedFirst = new ArrayList<>(deletions.keySet());
     leastTriedFirst.sort(Comparator.comparing(deletions::get));
     for (CheckpointId id : leastTriedFirst) {

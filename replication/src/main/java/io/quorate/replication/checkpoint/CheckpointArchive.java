@@ -8,10 +8,11 @@ import java.util.List;
  * Stores copies of checkpoints outside the cluster, for example in a bucket: for machines that lose
  * their disks, and for readers elsewhere. Pass it to {@link CheckpointStore#open}.
  *
- * <p>Methods may block; each is called by one thread at a time. Failed calls are repeated later.
- * Reading a missing object throws {@link java.io.FileNotFoundException} or {@link
- * java.nio.file.NoSuchFileException}: then the checkpoint is damaged, and an older one is read. Any
- * other {@link IOException} means that the archive cannot be reached.
+ * <p>Methods may block. They are called by one thread at a time, unless {@link #isThreadSafe}
+ * returns true. Failed calls are repeated later. Reading a missing object throws {@link
+ * java.io.FileNotFoundException} or {@link java.nio.file.NoSuchFileException}: then the checkpoint
+ * is damaged, and an older one is read. Writing to a full archive throws {@link
+ * ArchiveFullException}. Any other {@link IOException} means that the archive cannot be reached.
  */
 public interface CheckpointArchive {
   /** Lists the checkpoints with a manifest, in any order. */
@@ -48,4 +49,23 @@ public interface CheckpointArchive {
    * changed for a safe time, such as two days, may be deleted. The default does nothing.
    */
   default void deleteUnfinished() throws IOException {}
+
+  /**
+   * Deletes shards without a manifest from a full archive, sooner than {@link #deleteUnfinished}.
+   * Earlier uploads of the same node have ended; those of other nodes may still be running. The
+   * default calls {@link #deleteUnfinished}.
+   *
+   * @param refused the checkpoint that did not fit; its upload will be repeated
+   */
+  default void deleteUnfinishedExcept(CheckpointId refused) throws IOException {
+    deleteUnfinished();
+  }
+
+  /**
+   * Returns true if several threads may call this archive at once. Then {@link
+   * CheckpointStore#latest} does not wait for a running upload. The default is false.
+   */
+  default boolean isThreadSafe() {
+    return false;
+  }
 }

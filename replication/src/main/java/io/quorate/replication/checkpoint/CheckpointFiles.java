@@ -16,6 +16,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The files of the checkpoints of one node. Each has a directory of its own:
@@ -24,6 +26,7 @@ import java.util.stream.Collectors;
  * DIRECTORY/ID/SHARD...    written and forced first, their names synced
  * DIRECTORY/ID/manifest    written beside, forced, renamed here last: now the checkpoint exists
  * DIRECTORY/ID/pinned      if it must not be collected
+ * DIRECTORY/ID/archived    if it was uploaded to an archive, or downloaded from one
  * DIRECTORY/ID/saving      locked by whoever writes the checkpoint
  * </pre>
  *
@@ -35,9 +38,11 @@ import java.util.stream.Collectors;
  * belongs to one thread at a time.
  */
 final class CheckpointFiles {
+  private static final Logger log = LoggerFactory.getLogger(CheckpointFiles.class);
   private static final String MANIFEST = "manifest";
   private static final String BAD = "manifest.bad";
   private static final String PIN = "pinned";
+  private static final String ARCHIVED = "archived";
   /** Not a shard name: shards are kept apart from our own files by this prefix. */
   private static final String SHARD_PREFIX = "shard-";
   private static final int ATTEMPTS = 10;
@@ -341,6 +346,21 @@ final class CheckpointFiles {
   void unpin(CheckpointId id) {
     storage.delete(path(id) + "/" + PIN);
     storage.syncDirectory(path(id));
+  }
+
+  boolean wasArchived(CheckpointId id) {
+    return storage.exists(path(id) + "/" + ARCHIVED);
+  }
+
+  /** Records that an archive has the checkpoint. A lost record only costs a repeated upload. */
+  void markArchived(CheckpointId id) {
+    try {
+      if (!wasArchived(id)) {
+        storage.create(path(id) + "/" + ARCHIVED).close();
+      }
+    } catch (StorageException e) {
+      log.debug("checkpoint not marked as archived id={}", id, e);
+    }
   }
 
   /** Deletes a checkpoint, or what there is of it. */

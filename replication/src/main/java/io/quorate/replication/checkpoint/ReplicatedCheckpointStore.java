@@ -81,17 +81,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     this.saveLanes = new Lanes(environment, name + "-save-");
     this.readLanes = new Lanes(environment, name + (readOnly ? "-view-" : "-read-"));
     this.copies = new Copies(environment, files, options, loop, directory, busy, this::heardOf);
-    this.archiver =
-        archive.map(
-            its ->
-                new Archiver(
-                    its,
-                    files,
-                    options.keepLast(),
-                    loop,
-                    environment.blockingExecutor(name + "-archive"),
-                    busy,
-                    this::heardOf));
+    this.archiver = archive.map(its -> new Archiver(environment, options, loop, its, files));
     this.environmentEnd = environment.onClose(this::shutdown);
   }
 
@@ -322,8 +312,11 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     return onDisk(
         () -> {
           requireWritable();
-          files.info(id);
+          CheckpointInfo info = files.info(id);
           files.pin(id);
+          if (!files.wasArchived(id)) {
+            archiver.ifPresent(its -> Disk.on(loop, () -> its.pinned(info)));
+          }
           return null;
         });
   }
@@ -339,6 +332,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
             files.info(id);
           }
           files.unpin(id);
+          archiver.ifPresent(its -> Disk.on(loop, () -> its.unpinned(id)));
           return null;
         });
   }

@@ -1,15 +1,26 @@
 package io.quorate.replication.checkpoint;
 
 import io.quorate.core.storage.CorruptionException;
+import java.io.OutputStream;
 import java.security.MessageDigest;
 import java.util.HexFormat;
 import java.util.zip.CRC32C;
 
 /** Length, CRC32C and SHA-256 of bytes that pass by. */
-final class ShardDigest {
+final class ShardDigest extends OutputStream {
   private final CRC32C crc = new CRC32C();
   private final MessageDigest sha = ManifestCodec.sha256();
   private long bytes;
+
+  @Override
+  public void write(int b) {
+    update(new byte[] {(byte) b}, 0, 1);
+  }
+
+  @Override
+  public void write(byte[] source, int from, int length) {
+    update(source, from, length);
+  }
 
   void update(byte[] source, int from, int length) {
     crc.update(source, from, length);

@@ -3,12 +3,15 @@ package io.quorate.replication.checkpoint;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.Environment;
+import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.storage.StorageException;
 import java.io.ByteArrayOutputStream;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,8 +19,10 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Tests checkpoints that are copied to an archive outside the cluster. */
 class CheckpointArchiveTest {
@@ -634,6 +639,174 @@ class CheckpointArchiveTest {
       archiveSteps(simulation, 4);
 
       assertThat(manifests()).isEqualTo(3);
+    }
+  }
+
+  private List<Long> archivedSequences() {
+    return archive.objects.keySet().stream()
+        .filter(name -> name.endsWith("/manifest"))
+        .map(name -> Long.valueOf(name.substring(0, name.indexOf('-'))))
+        .toList();
+  }
+
+  private static void saveSteps(
+      Simulation simulation, SimNode<CheckpointStore> node, int first, int last) {
+    for (int step = first; step <= last; step++) {
+      save(simulation, node, step);
+      simulation.run(Duration.ofSeconds(10));
+    }
+  }
+
+  @Test
+  void a_full_archive_deletes_its_oldest_checkpoint_that_is_not_pinned() {
+    try (Simulation simulation = Simulation.seeded(30)) {
+      archive.maxObjects = 6;
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      simulation.await(trainer.service().pin(save(simulation, trainer, 1).id()), PATIENCE);
+      simulation.run(Duration.ofSeconds(1));
+      saveSteps(simulation, trainer, 2, 6);
+
+      assertThat(archivedSequences()).containsExactly(1L, 5L, 6L);
+      assertThat(archive.downloads).isZero();
+    }
+  }
+
+  @Test
+  void an_archive_that_stays_full_keeps_the_newest_intact_one() {
+    try (Simulation simulation = Simulation.seeded(31)) {
+      archiveSteps(simulation, 3);
+      archive.maxObjects = 0;
+      archive.objects.replaceAll(
+          (name, bytes) -> name.startsWith("000000000003-trainer/w") ? new byte[] {99} : bytes);
+      save(simulation, node(simulation, "replacement"), 4);
+      simulation.run(Duration.ofHours(1));
+
+      assertThat(archivedSequences()).containsExactly(2L, 3L);
+    }
+  }
+
+  @Test
+  void a_full_archive_has_five_minutes_to_count_freed_space() {
+    try (Simulation simulation = Simulation.seeded(32)) {
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      saveSteps(simulation, trainer, 1, 3);
+      archive.maxObjects = 0;
+      save(simulation, trainer, 4);
+      simulation.run(Duration.ofMinutes(4));
+      assertThat(archivedSequences()).containsExactly(2L, 3L);
+
+      simulation.run(Duration.ofHours(1));
+      assertThat(archivedSequences()).containsExactly(3L);
+    }
+  }
+
+  @Test
+  void unfinished_uploads_are_deleted_from_a_full_archive_before_any_checkpoint() {
+    try (Simulation simulation = Simulation.seeded(33)) {
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      saveSteps(simulation, trainer, 1, 2);
+      archive.objects.put("000000000002-preempted/w", new byte[1]);
+      archive.maxObjects = 6;
+      saveSteps(simulation, trainer, 3, 3);
+
+      assertThat(archivedSequences()).containsExactly(1L, 2L, 3L);
+    }
+  }
+
+  @Test
+  void a_checkpoint_that_was_deleted_in_the_archive_is_not_uploaded_again() {
+    try (Simulation simulation = Simulation.seeded(34)) {
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      saveSteps(simulation, trainer, 1, 3);
+      SimNode<CheckpointStore> evaluator = node(simulation, "evaluator");
+      simulation.await(evaluator.service().latest(), PATIENCE);
+      archive.objects.keySet().removeIf(name -> name.startsWith("000000000003"));
+      for (SimNode<CheckpointStore> each : List.of(trainer, evaluator)) {
+        each.kill();
+        each.restart();
+      }
+      simulation.run(Duration.ofMinutes(1));
+
+      assertThat(archivedSequences()).containsExactly(1L, 2L);
+
+      // An empty archive gets the checkpoint only from the node that saved it.
+      archive.objects.clear();
+      evaluator.kill();
+      evaluator.restart();
+      simulation.run(Duration.ofMinutes(1));
+      assertThat(archive.objects).isEmpty();
+    }
+  }
+
+  @Test
+  void a_reader_replaces_a_deleted_checkpoint_when_a_later_save_takes_its_id() {
+    try (Simulation simulation = Simulation.seeded(36)) {
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      saveSteps(simulation, trainer, 1, 2);
+      SimNode<CheckpointStore> evaluator = node(simulation, "evaluator");
+      CheckpointId deleted = simulation.await(evaluator.service().latest(), PATIENCE).get().id();
+      archive.objects.keySet().removeIf(name -> name.startsWith(deleted + "/"));
+      trainer.wipe();
+      trainer.restart();
+      CheckpointInfo again = save(simulation, trainer, 20);
+      simulation.run(Duration.ofSeconds(1));
+
+      assertThat(again.id()).isEqualTo(deleted);
+      assertThat(simulation.await(evaluator.service().latest(), PATIENCE)).contains(again);
+      assertThat(read(simulation, evaluator, again)).containsExactly(20);
+    }
+  }
+
+  @Test
+  void a_checkpoint_that_is_pinned_during_an_outage_is_uploaded_although_newer_ones_follow() {
+    for (boolean restarts : new boolean[] {false, true}) {
+      try (Simulation simulation = Simulation.seeded(35)) {
+        archive.objects.clear();
+        SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+        saveSteps(simulation, trainer, 1, 1);
+        archive.isDown = true;
+        CheckpointId formerBest = save(simulation, trainer, 2).id();
+        simulation.await(trainer.service().pin(formerBest), PATIENCE);
+        simulation.await(trainer.service().pin(save(simulation, trainer, 3).id()), PATIENCE);
+        simulation.await(trainer.service().unpin(formerBest), PATIENCE);
+        saveSteps(simulation, trainer, 4, 5);
+        if (restarts) {
+          trainer.kill();
+          trainer.restart();
+        }
+        archive.isDown = false;
+        simulation.run(Duration.ofMinutes(1));
+
+        assertThat(archivedSequences()).containsExactly(1L, 3L, 5L);
+      }
+    }
+  }
+
+  @Test
+  void latest_does_not_wait_for_an_upload_to_a_thread_safe_archive(@TempDir Path directory)
+      throws Exception {
+    CompletableFuture<Void> began = new CompletableFuture<>();
+    CompletableFuture<Void> mayEnd = new CompletableFuture<>();
+    archive.isThreadSafe = true;
+    archive.beforeWrite =
+        () -> {
+          began.complete(null);
+          mayEnd.join();
+        };
+    EnvironmentOptions options =
+        EnvironmentOptions.of(NodeId.of("trainer"), "test").withDataDirectory(directory);
+    try (Environment environment = Environment.real(options);
+        CheckpointStore store =
+            CheckpointStore.open(environment, CheckpointOptions.in("checkpoints"), archive)) {
+      try {
+        Map<String, ShardSource> shards = Map.of("w", ShardSource.of(new byte[1]));
+        CheckpointInfo saved = store.save(1, Map.of(), shards, SaveProgress.NONE).join();
+        began.get(1, TimeUnit.MINUTES);
+
+        assertThat(store.latest().get(1, TimeUnit.MINUTES)).contains(saved);
+      } finally {
+        mayEnd.complete(null);
+      }
     }
   }
 }

@@ -42,6 +42,14 @@ final class MemoryArchive implements CheckpointArchive {
   /** Applied to each manifest before it is stored; {@code null} discards the manifest. */
   UnaryOperator<byte[]> storedManifest = UnaryOperator.identity();
 
+  /** The archive is full when it has this many objects. */
+  int maxObjects = Integer.MAX_VALUE;
+
+  /** Runs before each shard is written. */
+  Runnable beforeWrite = () -> {};
+
+  boolean isThreadSafe;
+
   /** Runs before the next shard is read. */
   Runnable beforeRead = () -> {};
 
@@ -62,6 +70,24 @@ final class MemoryArchive implements CheckpointArchive {
       throw new FileNotFoundException(name);
     }
     return bytes;
+  }
+
+  private void requireRoom(String name) throws IOException {
+    if (objects.size() >= maxObjects && !objects.containsKey(name)) {
+      throw new ArchiveFullException("the archive is full", null);
+    }
+  }
+
+  @Override
+  public boolean isThreadSafe() {
+    return isThreadSafe;
+  }
+
+  @Override
+  public void deleteUnfinishedExcept(CheckpointId refused) throws IOException {
+    List<CheckpointId> kept = list();
+    kept.add(refused);
+    objects.keySet().removeIf(name -> kept.stream().noneMatch(id -> name.startsWith(id + "/")));
   }
 
   @Override
@@ -91,12 +117,15 @@ final class MemoryArchive implements CheckpointArchive {
     }
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     source.writeTo(out);
+    beforeWrite.run();
+    requireRoom(name(id, shard));
     objects.put(name(id, shard), out.toByteArray());
   }
 
   @Override
   public boolean writeManifest(CheckpointId id, byte[] manifest) throws IOException {
     call();
+    requireRoom(id + "/manifest");
     byte[] stored = storedManifest.apply(manifest);
     return stored == null || objects.putIfAbsent(id + "/manifest", stored) == null;
   }

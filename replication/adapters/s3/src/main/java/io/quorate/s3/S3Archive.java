@@ -1,5 +1,6 @@
 package io.quorate.s3;
 
+import io.quorate.replication.checkpoint.ArchiveFullException;
 import io.quorate.replication.checkpoint.CheckpointArchive;
 import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.ShardInfo;
@@ -17,6 +18,7 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.RejectedExecutionException;
@@ -24,6 +26,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import java.util.zip.CRC32;
+import software.amazon.awssdk.awscore.exception.AwsErrorDetails;
 import software.amazon.awssdk.core.exception.SdkClientException;
 import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.core.sync.RequestBody;
@@ -46,6 +49,7 @@ import software.amazon.awssdk.services.s3.model.S3Response;
  * <pre>
  * PREFIX/manifests/ID            put last, with {@code If-None-Match: *}: of two writers one wins
  * PREFIX/shards/ID/NAME-SHA/N    pieces of 32 MiB; SHA are the first 16 digits of the shard's SHA-256
+ * PREFIX/shards/ID/probe         empty; written to learn why a piece was refused
  * </pre>
  *
  * <p>The caller builds and closes the client, and configures its retries, time-outs, encryption and
@@ -59,16 +63,30 @@ public final class S3Archive implements CheckpointArchive {
   /** The most objects that one request may delete. */
   private static final int MAX_DELETED = 1_000;
 
-  private static final int PRECONDITION_FAILED = 412;
+  private static final String PROBE = "/probe";
 
+  private static final int BAD_REQUEST = 400;
   private static final int FORBIDDEN = 403;
   private static final int NOT_FOUND = 404;
+  private static final int PRECONDITION_FAILED = 412;
+  private static final int INSUFFICIENT_STORAGE = 507;
+
+  /** The error codes of Ceph, MinIO and NooBaa for a full bucket. Amazon S3 has no quotas. */
+  private static final List<String> FULL =
+      List.of(
+          "QuotaExceeded",
+          "XMinioAdminBucketQuotaExceeded",
+          "XMinioStorageFull",
+          "ObjectQuotaExceeded");
 
   /** Objects older than this are uploaded again, since they may be deleted as unfinished. */
   private static final Duration FRESH = Duration.ofDays(1);
 
   /** Age of the newest piece from which a checkpoint without a manifest is deleted. */
   private static final Duration ABANDONED = Duration.ofDays(2);
+
+  /** Replaces {@link #ABANDONED} in a full bucket. */
+  private static final Duration STALLED = Duration.ofHours(1);
 
   private final S3Client client;
   private final String bucket;
@@ -114,8 +132,19 @@ public final class S3Archive implements CheckpointArchive {
   }
 
   private IOException failure(String what, SdkException cause) {
-    return new IOException(
-        "S3 cannot " + what + " in bucket " + bucket + ": " + cause.getMessage(), cause);
+    String message = "S3 cannot " + what + " in bucket " + bucket + ": " + cause.getMessage();
+    return cause instanceof S3Exception refused && isFull(refused)
+        ? new ArchiveFullException(message, cause)
+        : new IOException(message, cause);
+  }
+
+  private static boolean isFull(S3Exception refused) {
+    return refused.statusCode() == INSUFFICIENT_STORAGE || FULL.contains(codeOf(refused));
+  }
+
+  @Override
+  public boolean isThreadSafe() {
+    return true;
   }
 
   @Override
@@ -201,15 +230,45 @@ public final class S3Archive implements CheckpointArchive {
               String key = pieceKey(id, shard, index);
               mayBeThere[0] = mayBeThere[0] && isThere(key, piece, length);
               if (!mayBeThere[0]) {
-                call(
-                    "put " + key,
-                    () ->
-                        client.putObject(
-                            put -> put.bucket(bucket).key(key), bodyOf(piece, length)));
+                putPiece(id, key, bodyOf(piece, length));
               }
             });
     source.writeTo(out);
     out.finish();
+  }
+
+  private void putPiece(CheckpointId id, String key, RequestBody body) throws IOException {
+    try {
+      send(() -> client.putObject(put -> put.bucket(bucket).key(key), body));
+    } catch (SdkException e) {
+      if (!(e instanceof S3Exception refused && lacksItsReason(refused))) {
+        throw failure("put " + key, e);
+      }
+      // The refusal of an empty object has a reason. If there is none, only the size was refused.
+      call(
+          "put " + key,
+          () ->
+              client.putObject(
+                  put -> put.bucket(bucket).key(shards + id + PROBE), RequestBody.empty()));
+      throw new ArchiveFullException(
+          "bucket " + bucket + " accepts an empty object but not " + key + "; check its quota", e);
+    }
+  }
+
+  /**
+   * The JDK's HTTP client discards the body of a refusal that precedes the upload ({@code Expect:
+   * 100-continue}). A refusal by a proxy has no request id.
+   */
+  private static boolean lacksItsReason(S3Exception refused) {
+    return (refused.statusCode() == BAD_REQUEST || refused.statusCode() == FORBIDDEN)
+        && refused.requestId() != null
+        && codeOf(refused).isEmpty();
+  }
+
+  private static String codeOf(S3Exception refused) {
+    return Optional.ofNullable(refused.awsErrorDetails())
+        .map(AwsErrorDetails::errorCode)
+        .orElse("");
   }
 
   /**
@@ -366,6 +425,25 @@ public final class S3Archive implements CheckpointArchive {
 
   @Override
   public void deleteUnfinished() throws IOException {
+    for (CheckpointId id : unfinished()) {
+      if (isOlderThan(id, ABANDONED) && !hasManifest(id)) {
+        deleteShards(id);
+      }
+    }
+  }
+
+  @Override
+  public void deleteUnfinishedExcept(CheckpointId refused) throws IOException {
+    for (CheckpointId id : unfinished()) {
+      boolean isReplaced = id.origin().equals(refused.origin()) && id.compareTo(refused) < 0;
+      if (!id.equals(refused) && (isReplaced || isOlderThan(id, STALLED)) && !hasManifest(id)) {
+        deleteShards(id);
+      }
+    }
+  }
+
+  /** Lists the checkpoints that have shards and no manifest. */
+  private List<CheckpointId> unfinished() throws IOException {
     // Shards before manifests: a save that ends in between is seen as finished.
     List<CheckpointId> unfinished =
         idsOf(
@@ -375,11 +453,7 @@ public final class S3Archive implements CheckpointArchive {
                 .filter(prefix -> prefix.startsWith(shards) && !prefix.equals(shards))
                 .map(prefix -> prefix.substring(shards.length(), prefix.length() - 1)));
     unfinished.removeAll(list());
-    for (CheckpointId id : unfinished) {
-      if (isAbandoned(id) && !hasManifest(id)) {
-        deleteShards(id);
-      }
-    }
+    return unfinished;
   }
 
   /** Asks for the manifest itself, because some servers omit keys from lists. */
@@ -392,14 +466,14 @@ public final class S3Archive implements CheckpointArchive {
     }
   }
 
-  private boolean isAbandoned(CheckpointId id) throws IOException {
+  private boolean isOlderThan(CheckpointId id, Duration age) throws IOException {
     List<ListObjectsV2Response> pages = pages(shards + id + "/", list -> {});
     // An empty list does not tell the age of pieces that the next list may show.
     return pages.stream().anyMatch(page -> !page.contents().isEmpty())
         && pages.stream()
             .allMatch(
                 page -> {
-                  Instant limit = serverTime(page).minus(ABANDONED);
+                  Instant limit = serverTime(page).minus(age);
                   return page.contents().stream()
                       .allMatch(piece -> piece.lastModified().isBefore(limit));
                 });

@@ -7,6 +7,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.replication.checkpoint.ArchiveFullException;
 import io.quorate.replication.checkpoint.CheckpointArchive;
 import io.quorate.replication.checkpoint.CheckpointArchiveConformance;
 import io.quorate.replication.checkpoint.CheckpointId;
@@ -45,6 +46,7 @@ import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.awscore.exception.AwsErrorDetails;
 import software.amazon.awssdk.awscore.exception.AwsServiceException;
 import software.amazon.awssdk.core.SdkRequest;
 import software.amazon.awssdk.core.SdkResponse;
@@ -236,6 +238,76 @@ class S3ArchiveTest {
     assertThat(keysBelow("unfinished/shards/"))
         .hasSize(2)
         .allMatch(key -> key.contains("/other/") || key.contains("/" + finished + "/"));
+  }
+
+  @Test
+  void a_full_bucket_loses_replaced_uploads_at_once_and_those_of_other_nodes_when_they_stall()
+      throws Exception {
+    CheckpointArchive archive = archive("crowded");
+    CheckpointId finished = new CheckpointId(1, NodeId.of("n"));
+    CheckpointId refused = new CheckpointId(4, NodeId.of("n"));
+    writeShard(archive, finished);
+    archive.writeManifest(finished, new byte[1]);
+    writeShard(archive, new CheckpointId(2, NodeId.of("n")));
+    writeShard(archive, new CheckpointId(3, NodeId.of("other")));
+    writeShard(archive, refused);
+
+    archive.deleteUnfinishedExcept(refused);
+    assertThat(keysBelow("crowded/shards/")).hasSize(3).noneMatch(key -> key.contains("2-n/"));
+
+    try (S3Client later = daysLater(1)) {
+      new S3Archive(later, S3Server.BUCKET, "crowded").deleteUnfinishedExcept(refused);
+    }
+    assertThat(keysBelow("crowded/shards/")).hasSize(2).allMatch(key -> key.contains("-n/"));
+  }
+
+  @Test
+  void an_exceeded_quota_differs_from_other_refusals() {
+    assertThatThrownBy(writeRefusedWith(403, "QuotaExceeded"))
+        .isInstanceOf(ArchiveFullException.class);
+    assertThatThrownBy(writeRefusedWith(507, null)).isInstanceOf(ArchiveFullException.class);
+    assertThatThrownBy(writeRefusedWith(403, "AccessDenied"))
+        .isExactlyInstanceOf(IOException.class);
+  }
+
+  @Test
+  void a_refusal_without_a_reason_is_explained_by_the_upload_of_an_empty_object() {
+    assertThatThrownBy(writeRefusedSilently("request", false))
+        .isInstanceOf(ArchiveFullException.class)
+        .hasMessageContaining("check its quota");
+    assertThatThrownBy(writeRefusedSilently("request", true))
+        .isExactlyInstanceOf(IOException.class)
+        .hasMessageContaining("refused by the test");
+    // A proxy's refusal of large requests must not cause deletions.
+    assertThatThrownBy(writeRefusedSilently(null, false)).isExactlyInstanceOf(IOException.class);
+  }
+
+  private static ThrowingCallable writeRefusedSilently(String requestId, boolean refusesEmpty) {
+    S3Client refusing =
+        watched(
+            (method, arguments) -> {
+              if (!method.equals("putObject")) {
+                return;
+              }
+              if (((RequestBody) arguments[1]).optionalContentLength().orElseThrow() > 0) {
+                throw S3Exception.builder().statusCode(400).requestId(requestId).build();
+              } else if (refusesEmpty) {
+                throw refusal(403);
+              }
+            });
+    CheckpointArchive archive = new S3Archive(refusing, S3Server.BUCKET, "silent");
+    return () -> writeShard(archive, new CheckpointId(1, NodeId.of("n")));
+  }
+
+  private static ThrowingCallable writeRefusedWith(int status, String code) {
+    AwsErrorDetails details = AwsErrorDetails.builder().errorCode(code).build();
+    S3Client refusing =
+        watched(
+            (method, arguments) -> {
+              throw S3Exception.builder().statusCode(status).awsErrorDetails(details).build();
+            });
+    CheckpointArchive archive = new S3Archive(refusing, S3Server.BUCKET, "quota");
+    return () -> writeShard(archive, new CheckpointId(1, NodeId.of("n")));
   }
 
   /** A client whose server sends a later date than it sets on objects. */

@@ -1,0 +1,152 @@
+package io.quorate.replication.checkpoint;
+
+import io.quorate.core.Environment;
+import io.quorate.core.storage.StorageException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Copies checkpoints of this node to an archive, and deletes old ones there. All methods block and
+ * belong to one thread at a time.
+ */
+final class Uploads {
+  private static final Logger log = LoggerFactory.getLogger(Uploads.class);
+
+  /** Some servers need this long to count the space of a deleted checkpoint as free. */
+  private static final long QUOTA_LAG_NANOS = Duration.ofMinutes(5).toNanos();
+
+  private final CheckpointArchive archive;
+  private final ArchivedCheckpoints archived;
+  private final CheckpointFiles files;
+  private final Environment environment;
+
+  /** For each job whose last upload found the archive full: the time of its next deletion. */
+  private final Map<String, Long> nextDeletionNanos = new TreeMap<>();
+
+  /**
+   * Checkpoints of this node that the archive lacks.
+   *
+   * @param newest at most one for each job
+   */
+  record Missing(List<CheckpointInfo> newest, List<CheckpointInfo> pinned) {}
+
+  Uploads(
+      CheckpointArchive archive,
+      ArchivedCheckpoints archived,
+      CheckpointFiles files,
+      Environment environment) {
+    this.archive = archive;
+    this.archived = archived;
+    this.files = files;
+    this.environment = environment;
+  }
+
+  /** Returns the checkpoints to upload to an archive that has {@code ids}, newest first. */
+  Missing missingIn(List<CheckpointId> ids) throws IOException {
+    Missing missing = new Missing(new ArrayList<>(), new ArrayList<>());
+    for (Map.Entry<String, List<CheckpointId>> job : Retention.byJob(files).entrySet()) {
+      List<CheckpointInfo> here = readable(job.getValue());
+      for (CheckpointInfo info : here) {
+        if (ids.contains(info.id())) {
+          continue;
+        }
+        if (info.equals(here.get(0)) && isMissingAsNewest(info, ids)) {
+          missing.newest.add(info);
+        }
+        if (files.pinned(info.id()) && !files.wasArchived(info.id())) {
+          missing.pinned.add(info);
+        }
+      }
+    }
+    return missing;
+  }
+
+  private List<CheckpointInfo> readable(List<CheckpointId> ids) {
+    List<CheckpointInfo> infos = new ArrayList<>();
+    for (CheckpointId id : ids) {
+      try {
+        infos.add(files.info(id));
+      } catch (StorageException e) {
+        log.warn("checkpoint not archivable id={}", id, e);
+      }
+    }
+    return infos;
+  }
+
+  /**
+   * A checkpoint that was archived once is taken to be deleted on purpose. The exception is an
+   * archive without any checkpoint of the job: it may be new, and gets this node's own save.
+   */
+  private boolean isMissingAsNewest(CheckpointInfo info, List<CheckpointId> ids)
+      throws IOException {
+    boolean wasArchived = files.wasArchived(info.id());
+    if (wasArchived && !info.id().origin().equals(environment.self())) {
+      return false;
+    }
+    for (CheckpointId id : ids) {
+      // Older manifests are read only if necessary: there may be thousands.
+      if ((wasArchived || id.compareTo(info.id()) > 0)
+          && archived.jobOf(id).equals(Retention.jobOf(info))) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /** Uploads a checkpoint; returns false if that has failed and another attempt would not help. */
+  boolean upload(CheckpointInfo info) throws IOException {
+    CheckpointId id = info.id();
+    if (!files.isCommitted(id)) {
+      log.warn("checkpoint was deleted before it was archived id={}", id);
+      return false;
+    }
+    try {
+      for (ShardInfo shard : info.shards()) {
+        archive.writeShard(id, shard, out -> files.copy(id, shard, out));
+      }
+      if (!archived.commit(info)) {
+        // Saved by another node of this name, or by this one before it lost its disk.
+        log.error("archive has a different checkpoint with this id id={}", id);
+        return false;
+      }
+    } catch (ArchiveFullException e) {
+      makeRoom(info);
+      throw e;
+    }
+    nextDeletionNanos.remove(Retention.jobOf(info));
+    files.markArchived(id);
+    return true;
+  }
+
+  /** Deletes unfinished uploads, and a checkpoint if that has not helped the last attempt. */
+  private void makeRoom(CheckpointInfo refused) {
+    String job = Retention.jobOf(refused);
+    long now = environment.clock().monotonicNanos();
+    Long due = nextDeletionNanos.putIfAbsent(job, now);
+    try {
+      archive.deleteUnfinishedExcept(refused.id());
+      if (due != null && now - due >= 0) {
+        nextDeletionNanos.put(job, now + QUOTA_LAG_NANOS);
+        archived.deleteOldest(job, files::pinned);
+      }
+    } catch (IOException e) {
+      log.warn("cannot free space in the full checkpoint archive reason={}", e.toString());
+    }
+  }
+
+  /** Deletes the checkpoints that {@code uploaded} replaces, and abandoned uploads. */
+  Void deleteOld(CheckpointInfo uploaded) throws IOException {
+    try {
+      archived.deleteOld(uploaded, files::pinned);
+    } finally {
+      archive.deleteUnfinished();
+    }
+    return null;
+  }
+}
