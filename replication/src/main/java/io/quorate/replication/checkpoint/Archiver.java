@@ -9,6 +9,7 @@ import io.quorate.core.callback.Failures;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.calls.Disk;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.Optional;
@@ -16,6 +17,7 @@ import java.util.Queue;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.BiPredicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -68,11 +70,22 @@ final class Archiver {
   /** Uploads that have failed since the last successful one. */
   private int failures;
 
+  /** Completes once {@link #waiting} has the checkpoints of earlier runs. */
+  private final CompletableFuture<Void> caughtUp = new CompletableFuture<>();
+
+  private final List<Waiter> waiters = new ArrayList<>();
+
+  /** The last upload of each job, if it has failed and is not repeated. */
+  private final NavigableMap<String, CheckpointId> lost = new TreeMap<>();
+
   private boolean isDeletionFailing;
   private boolean closed;
 
   /** A checkpoint for the archive, and the listener of its save. */
   private record Upload(CheckpointInfo info, SaveProgress progress) {}
+
+  /** A call of {@link #whenArchived}, and the entries of {@link #waiting} that it still needs. */
+  private record Waiter(NavigableMap<String, Upload> needed, CompletableFuture<Void> result) {}
 
   /** Lists the archive, so that later saves on this node have larger ids. */
   Archiver(
@@ -117,6 +130,7 @@ final class Archiver {
               }
               missing.newest().forEach(info -> add(new Upload(info, SaveProgress.NONE)));
               missing.pinned().forEach(this::pinned);
+              caughtUp.complete(null);
               next();
             });
   }
@@ -174,6 +188,34 @@ final class Archiver {
 
   void unpinned(CheckpointId id) {
     waiting.remove(pinKey(id));
+    settle((key, upload) -> key.equals(pinKey(id)));
+  }
+
+  /** Completes {@code result} once the waiting checkpoints, or newer ones, have been uploaded. */
+  void whenArchived(CompletableFuture<Void> result) {
+    caughtUp.thenRun(
+        () -> {
+          waiters.add(new Waiter(new TreeMap<>(waiting), result));
+          settle((key, upload) -> false);
+        });
+  }
+
+  /** Removes the entries that have ended from all waiters, and answers those without others. */
+  private void settle(BiPredicate<String, Upload> hasEnded) {
+    for (Waiter waiter : List.copyOf(waiters)) {
+      waiter.needed.entrySet().removeIf(entry -> hasEnded.test(entry.getKey(), entry.getValue()));
+      if (waiter.needed.isEmpty() && lost.isEmpty()) {
+        waiter.result.complete(null);
+      } else if (waiter.needed.isEmpty()) {
+        waiter.result.completeExceptionally(
+            new RefusedException(
+                "checkpoints "
+                    + lost.values()
+                    + " were deleted before their upload, or another writer has used their ids;"
+                    + " save again"));
+      }
+    }
+    waiters.removeIf(waiter -> waiter.result.isDone());
   }
 
   /** Differs from the names of jobs, which have no spaces. */
@@ -207,14 +249,34 @@ final class Archiver {
                 return;
               }
               failures = 0;
-              waiting.values().removeIf(other -> other.info.id().equals(id));
-              if (isArchived) {
-                archivedStep = isNewest ? upload.info.step() : archivedStep;
-                upload.progress.archived(upload.info);
-                deleteOld(upload.info);
-              }
+              ended(upload, isNewest, isArchived);
               proceed();
             });
+  }
+
+  /**
+   * Records the end of an upload that is not repeated.
+   *
+   * @param isNewest true if it was the newest checkpoint of its job when the upload began
+   */
+  private void ended(Upload upload, boolean isNewest, boolean isArchived) {
+    CheckpointId id = upload.info.id();
+    String job = Retention.jobOf(upload.info);
+    if (isNewest && isArchived) {
+      archivedStep = upload.info.step();
+      lost.remove(job);
+    } else if (isNewest) {
+      lost.put(job, id);
+    }
+    if (isArchived) {
+      upload.progress.archived(upload.info);
+      deleteOld(upload.info);
+    }
+    BiPredicate<String, Upload> hasEnded =
+        (key, other) ->
+            other.info.id().equals(id) || (key.equals(job) && other.info.id().compareTo(id) < 0);
+    waiting.entrySet().removeIf(entry -> hasEnded.test(entry.getKey(), entry.getValue()));
+    settle(hasEnded);
   }
 
   private void proceed() {
@@ -276,7 +338,7 @@ final class Archiver {
         waiting.values().stream().map(upload -> upload.info.id()).distinct().toList();
     for (CheckpointId id : ids) {
       log.warn(
-          "store closed before checkpoint was archived; wait for SaveProgress.archived if this"
+          "store closed before checkpoint was archived; wait for whenArchived() if this"
               + " disk is temporary id={}",
           id);
     }

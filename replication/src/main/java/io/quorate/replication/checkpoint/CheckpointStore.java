@@ -35,8 +35,8 @@ public interface CheckpointStore extends AutoCloseable {
 
   /**
    * As {@link #open(Environment, CheckpointOptions)}, and mirrors what is saved in {@code archive},
-   * which keeps the newest {@code keepLast}. A save does not wait for it: {@link
-   * SaveProgress#archived} tells. {@link #latest} fetches what is newer there, and fails with {@link
+   * which keeps the newest {@code keepLast}. A save does not wait for the upload; {@link
+   * #whenArchived} does. {@link #latest} fetches what is newer there, and fails with {@link
    * io.quorate.core.RefusedException} if the archive does not answer.
    */
   static CheckpointStore open(
@@ -78,6 +78,18 @@ public interface CheckpointStore extends AutoCloseable {
       Map<String, String> metadata,
       Map<String, ShardSource> shards,
       SaveProgress progress);
+
+  /**
+   * Completes once the archive has the checkpoints whose saves have completed, or newer ones of
+   * their jobs. Wait for it before a job on a temporary disk ends. It stays pending while the
+   * archive is unavailable, and completes at once in a store without an archive.
+   *
+   * <p>Fails with {@link io.quorate.core.RefusedException} if the store is closed first, or if the
+   * newest checkpoint of a job cannot be uploaded, for example because another writer used its id.
+   */
+  default CompletableFuture<Void> whenArchived() {
+    return CompletableFuture.completedFuture(null);
+  }
 
   /**
    * The newest good checkpoint, here once the future completes; empty if there is none.

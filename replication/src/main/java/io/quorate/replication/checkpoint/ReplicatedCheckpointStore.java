@@ -262,6 +262,14 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
         .orElse(CompletableFuture.completedFuture(found));
   }
 
+  @Override
+  public CompletableFuture<Void> whenArchived() {
+    return calls.begin(
+        Calls.NO_LIMIT,
+        result ->
+            archiver.ifPresentOrElse(its -> its.whenArchived(result), () -> result.complete(null)));
+  }
+
   private void heardOf(CheckpointId id) {
     highestSequence = Math.max(highestSequence, id.sequence());
   }

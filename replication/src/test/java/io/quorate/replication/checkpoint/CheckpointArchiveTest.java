@@ -783,6 +783,67 @@ class CheckpointArchiveTest {
   }
 
   @Test
+  void a_job_can_wait_for_the_upload_of_its_last_save_or_of_a_newer_one() {
+    try (Simulation simulation = Simulation.seeded(37)) {
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      simulation.await(trainer.service().whenArchived(), PATIENCE);
+      archive.isDown = true;
+      save(simulation, trainer, 1);
+      CompletableFuture<Void> archived = trainer.service().whenArchived();
+      saveSteps(simulation, trainer, 2, 2);
+      assertThat(archived).isNotDone();
+      archive.isDown = false;
+
+      simulation.await(archived, PATIENCE);
+      assertThat(archivedSequences()).containsExactly(2L);
+    }
+  }
+
+  @Test
+  void the_wait_for_the_archive_includes_the_checkpoint_of_an_earlier_run() {
+    try (Simulation simulation = Simulation.seeded(38)) {
+      archive.isDown = true;
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      save(simulation, trainer, 1);
+      trainer.kill();
+      trainer.restart();
+      CompletableFuture<Void> archived = trainer.service().whenArchived();
+      simulation.run(Duration.ofMinutes(1));
+      archive.isDown = false;
+
+      simulation.await(archived, PATIENCE);
+      assertThat(manifests()).isEqualTo(1);
+    }
+  }
+
+  @Test
+  void the_wait_for_the_archive_fails_if_the_id_is_taken_or_the_store_is_closed() {
+    try (Simulation simulation = Simulation.seeded(39)) {
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      CheckpointStore store = trainer.service();
+      simulation.run(Duration.ofSeconds(1));
+      CheckpointId id = new CheckpointId(1, NodeId.of("trainer"));
+      List<ShardInfo> shards = List.of(new ShardDigest().finish("w"));
+      archive.objects.put(
+          id + "/manifest",
+          ManifestCodec.INSTANCE.encode(new CheckpointInfo(id, 9, 0, new TreeMap<>(), shards)));
+      save(simulation, trainer, 1);
+      assertThatThrownBy(() -> simulation.await(store.whenArchived(), PATIENCE))
+          .hasCauseInstanceOf(RefusedException.class)
+          .hasMessageContaining("save again");
+      save(simulation, trainer, 1);
+      simulation.await(store.whenArchived(), PATIENCE);
+
+      archive.isDown = true;
+      save(simulation, trainer, 2);
+      CompletableFuture<Void> archived = store.whenArchived();
+      store.close();
+      assertThatThrownBy(() -> simulation.await(archived, PATIENCE))
+          .hasCauseInstanceOf(RefusedException.class);
+    }
+  }
+
+  @Test
   void latest_does_not_wait_for_an_upload_to_a_thread_safe_archive(@TempDir Path directory)
       throws Exception {
     CompletableFuture<Void> began = new CompletableFuture<>();

@@ -152,6 +152,11 @@ final class JointCheckpoints implements CheckpointStore {
     return store.unpin(id);
   }
 
+  @Override
+  public CompletableFuture<Void> whenArchived() {
+    return store.whenArchived();
+  }
+
   /** Afterwards, rows that no checkpoint needs are deleted as well. */
   @Override
   public CompletableFuture<List<CheckpointId>> collect() {
