@@ -70,8 +70,11 @@ final class Archiver {
   /** Uploads that have failed since the last successful one. */
   private int failures;
 
-  /** Completes once {@link #waiting} has the checkpoints of earlier runs. */
-  private final CompletableFuture<Void> caughtUp = new CompletableFuture<>();
+  /** Calls of {@link #whenArchived} that wait for the next comparison of disk and archive. */
+  private final List<CompletableFuture<Void>> uncompared = new ArrayList<>();
+
+  /** True during a comparison, and during the pause after one that has failed. */
+  private boolean isComparing;
 
   private final List<Waiter> waiters = new ArrayList<>();
 
@@ -110,29 +113,46 @@ final class Archiver {
     metrics.gauge(STEP, () -> archivedStep, labels);
     // Saves do not wait longer for an archive that hangs.
     loop.schedule(PATIENCE_NANOS, this::releaseSaves);
-    catchUp(0);
+    compare(0);
   }
 
-  /** Finds the checkpoints that earlier runs have not archived, repeatedly until that succeeds. */
-  private void catchUp(int attempts) {
+  /**
+   * Finds checkpoints on this node that the archive lacks, such as those of earlier runs and copies
+   * from peers. Repeats until the archive answers.
+   */
+  private void compare(int attempts) {
     if (closed) {
       return;
     }
+    isComparing = true;
+    int served = uncompared.size();
     disk.call(uploading, archived::newestFirst)
         .whenComplete((ids, failure) -> releaseSaves())
-        .thenCompose(ids -> disk.call(uploading, () -> uploads.missingIn(ids)))
+        .thenCompose(ids -> disk.call(uploading, () -> uploads.missingIn(ids, served > 0)))
         .whenComplete(
             (missing, failure) -> {
-              if (failure != null) {
+              if (failure == null) {
+                compared(missing, served);
+              } else if (!closed) {
                 log.warn("checkpoint archive does not answer", Failures.cause(failure));
-                loop.schedule(pauseNanos(attempts), () -> catchUp(attempts + 1));
-                return;
+                loop.schedule(pauseNanos(attempts), () -> compare(attempts + 1));
               }
-              missing.newest().forEach(info -> add(new Upload(info, SaveProgress.NONE)));
-              missing.pinned().forEach(this::pinned);
-              caughtUp.complete(null);
-              next();
             });
+  }
+
+  /** Queues the missing checkpoints; the first {@code served} calls now wait for their upload. */
+  private void compared(Uploads.Missing missing, int served) {
+    missing.newest().forEach(info -> add(new Upload(info, SaveProgress.NONE)));
+    missing.pinned().forEach(this::pinned);
+    List<CompletableFuture<Void>> calls = uncompared.subList(0, served);
+    calls.forEach(result -> waiters.add(new Waiter(new TreeMap<>(waiting), result)));
+    calls.clear();
+    settle((key, upload) -> false);
+    next();
+    isComparing = false;
+    if (!uncompared.isEmpty()) {
+      compare(0);
+    }
   }
 
   private static long pauseNanos(int failures) {
@@ -191,13 +211,12 @@ final class Archiver {
     settle((key, upload) -> key.equals(pinKey(id)));
   }
 
-  /** Completes {@code result} once the waiting checkpoints, or newer ones, have been uploaded. */
+  /** Completes {@code result} once the archive has this node's newest and pinned checkpoints. */
   void whenArchived(CompletableFuture<Void> result) {
-    caughtUp.thenRun(
-        () -> {
-          waiters.add(new Waiter(new TreeMap<>(waiting), result));
-          settle((key, upload) -> false);
-        });
+    uncompared.add(result);
+    if (!isComparing) {
+      compare(0);
+    }
   }
 
   /** Removes the entries that have ended from all waiters, and answers those without others. */
@@ -211,7 +230,7 @@ final class Archiver {
             new RefusedException(
                 "checkpoints "
                     + lost.values()
-                    + " were deleted before their upload, or another writer has used their ids;"
+                    + " are damaged or deleted on this node, or another writer has used their ids;"
                     + " save again"));
       }
     }
@@ -289,7 +308,7 @@ final class Archiver {
     disk.call(uploading, () -> uploads.deleteOld(uploaded))
         .whenComplete(
             (done, failure) -> {
-              if (failure != null && !isDeletionFailing) {
+              if (failure != null && !isDeletionFailing && !closed) {
                 log.warn(
                     "old checkpoints not deleted from the archive, will retry after each save",
                     Failures.cause(failure));
@@ -298,22 +317,22 @@ final class Archiver {
             });
   }
 
-  /** Downloads the newest checkpoint of the archive if it is newer than {@code local}. */
-  CompletableFuture<Optional<CheckpointInfo>> newerThan(Optional<CheckpointInfo> local) {
+  /** Downloads the newest checkpoint, of one job or of all, if it is newer than {@code local}. */
+  CompletableFuture<Optional<CheckpointInfo>> newerThan(
+      Optional<CheckpointInfo> local, Optional<String> job) {
     CompletableFuture<Optional<CheckpointInfo>> result = new CompletableFuture<>();
-    download(local, result);
+    download(() -> downloads.newerThan(local, job), result);
     return result;
   }
 
-  private void download(
-      Optional<CheckpointInfo> local, CompletableFuture<Optional<CheckpointInfo>> result) {
-    disk.call(downloading, () -> downloads.newerThan(local))
+  private <T> void download(Disk.Work<T> work, CompletableFuture<T> result) {
+    disk.call(downloading, work)
         .whenComplete(
             (found, failure) -> {
               if (failure == null) {
                 result.complete(found);
               } else if (isLocked(Failures.cause(failure)) && !closed) {
-                loop.schedule(RETRY_NANOS, () -> download(local, result));
+                loop.schedule(RETRY_NANOS, () -> download(work, result));
               } else {
                 result.completeExceptionally(
                     new RefusedException(

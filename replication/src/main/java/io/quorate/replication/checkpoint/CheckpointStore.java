@@ -80,12 +80,13 @@ public interface CheckpointStore extends AutoCloseable {
       SaveProgress progress);
 
   /**
-   * Completes once the archive has the checkpoints whose saves have completed, or newer ones of
-   * their jobs. Wait for it before a job on a temporary disk ends. It stays pending while the
-   * archive is unavailable, and completes at once in a store without an archive.
+   * Completes once running saves have ended, and the archive has the pinned checkpoints of this
+   * node and the newest of each job. Wait for it before a job on a temporary disk ends. It stays
+   * pending while the archive is unavailable. Without an archive it only waits for the saves.
    *
-   * <p>Fails with {@link io.quorate.core.RefusedException} if the store is closed first, or if the
-   * newest checkpoint of a job cannot be uploaded, for example because another writer used its id.
+   * <p>Fails as a running save does. Fails with {@link io.quorate.core.RefusedException} if the
+   * store is closed first, or if the newest checkpoint of a job cannot be uploaded, for example
+   * because another writer used its id.
    */
   default CompletableFuture<Void> whenArchived() {
     return CompletableFuture.completedFuture(null);
@@ -101,6 +102,20 @@ public interface CheckpointStore extends AutoCloseable {
    * checkpoints of which none is good, or if a newer one than the good one cannot be read now.
    */
   CompletableFuture<Optional<CheckpointInfo>> latest();
+
+  /**
+   * The newest checkpoint of {@code job}, for a store that several jobs share; here once the future
+   * completes. A newer one in the archive is downloaded. Unlike {@link #latest}, it asks no peers,
+   * and leaves the verification of shards on this node to {@link #read}.
+   *
+   * @param job the first word of the metadata {@code job}, which is the name of a training job
+   */
+  default CompletableFuture<Optional<CheckpointInfo>> latestOf(String job) {
+    required("job", job);
+    return list()
+        .thenApply(
+            all -> all.stream().filter(info -> Retention.jobOf(info).equals(job)).findFirst());
+  }
 
   /**
    * Writes a shard to {@code out} on a blocking executor, verifying it meanwhile. If the future fails

@@ -4,9 +4,10 @@ import io.quorate.core.storage.StorageException;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.function.Predicate;
+import java.util.TreeSet;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,24 +31,32 @@ final class Downloads {
     this.files = files;
   }
 
-  /** Returns the newest intact checkpoint if it is newer than {@code local}, or else that. */
-  Optional<CheckpointInfo> newerThan(Optional<CheckpointInfo> local) throws IOException {
+  /**
+   * Returns the newest intact checkpoint if it is newer than {@code local}, or else that.
+   *
+   * @param job empty for all jobs
+   */
+  Optional<CheckpointInfo> newerThan(Optional<CheckpointInfo> local, Optional<String> job)
+      throws IOException {
     SortedMap<CheckpointId, String> damaged = new TreeMap<>();
+    Set<CheckpointId> ofOtherJobs = new TreeSet<>();
     List<CheckpointId> ids = archived.newestFirst();
-    Predicate<CheckpointId> isNewer =
-        id ->
-            local.isEmpty()
-                || id.compareTo(local.get().id()) > 0
-                || (id.equals(local.get().id()) && isReplaced(local.get()));
     while (true) {
       Optional<CheckpointId> newest =
-          ids.stream().filter(id -> !damaged.containsKey(id)).findFirst().filter(isNewer);
+          ids.stream()
+              .filter(id -> !damaged.containsKey(id) && !ofOtherJobs.contains(id))
+              .findFirst()
+              .filter(id -> local.isEmpty() || isNewer(id, local.get()));
       if (newest.isEmpty()) {
         break;
       }
       CheckpointId id = newest.get();
       try {
-        return Optional.of(downloadOrRepeat(id));
+        Optional<CheckpointInfo> found = downloadOrRepeat(id, job);
+        if (found.isPresent()) {
+          return found;
+        }
+        ofOtherJobs.add(id);
       } catch (IOException | StorageException e) {
         ids = archived.newestFirst();
         if (!ids.contains(id)) {
@@ -75,8 +84,11 @@ final class Downloads {
     return local;
   }
 
-  /** Returns whether the checkpoint was deleted in the archive, and a later save took its id. */
-  private boolean isReplaced(CheckpointInfo local) {
+  /** An equal id is newer if the checkpoint was deleted in the archive and a later save took it. */
+  private boolean isNewer(CheckpointId id, CheckpointInfo local) {
+    if (!id.equals(local.id())) {
+      return id.compareTo(local.id()) > 0;
+    }
     try {
       return files.wasArchived(local.id()) && !archived.info(local.id()).equals(local);
     } catch (IOException | StorageException e) {
@@ -96,23 +108,34 @@ final class Downloads {
   }
 
   /** Repeats a damaged download once: the damage may have happened in transit. */
-  private CheckpointInfo downloadOrRepeat(CheckpointId id) throws IOException {
+  private Optional<CheckpointInfo> downloadOrRepeat(CheckpointId id, Optional<String> job)
+      throws IOException {
     try {
-      return download(id);
+      return download(id, job);
     } catch (IOException | StorageException e) {
       if (!ArchivedCheckpoints.isDamage(e) || !archive.list().contains(id)) {
         throw e;
       }
       log.warn("checkpoint download damaged, will retry id={} reason={}", id, e.getMessage());
-      return download(id);
+      return download(id, job);
     }
   }
 
-  private CheckpointInfo download(CheckpointId id) throws IOException {
+  /** Returns an empty result if the checkpoint belongs to another job. */
+  private Optional<CheckpointInfo> download(CheckpointId id, Optional<String> job)
+      throws IOException {
     CheckpointInfo info = archived.info(id);
-    if (!files.prepareDownload(info)) {
-      return info;
+    if (job.isPresent() && !job.get().equals(Retention.jobOf(info))) {
+      return Optional.empty();
     }
+    if (files.prepareDownload(info)) {
+      downloadShards(info);
+    }
+    return Optional.of(info);
+  }
+
+  private void downloadShards(CheckpointInfo info) throws IOException {
+    CheckpointId id = info.id();
     try {
       for (ShardInfo shard : info.shards()) {
         ArchivedCheckpoints.requireIntact(
@@ -127,6 +150,5 @@ final class Downloads {
       files.abandonDownload(id);
       throw e;
     }
-    return info;
   }
 }

@@ -58,7 +58,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   private final Registration environmentEnd;
   private long highestSequence;
-  private int saves;
+  private final List<CompletableFuture<?>> saves = new ArrayList<>();
   private boolean released;
 
   private ReplicatedCheckpointStore(
@@ -140,13 +140,13 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
         Calls.NO_LIMIT,
         result -> {
           requireWritable();
-          if (saves == options.maxSavesInFlight()) {
-            throw new RefusedException(saves + " saves are in flight, the maximum");
+          if (saves.size() == options.maxSavesInFlight()) {
+            throw new RefusedException(saves.size() + " saves are in flight, the maximum");
           }
-          saves++;
+          saves.add(result);
           result.whenComplete(
               (info, failure) -> {
-                saves--;
+                saves.remove(result);
                 figures.ended(info);
               });
           archiver
@@ -251,14 +251,28 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
                     here ->
                         copies
                             .newerThan(here.good())
-                            .thenCompose(this::archived)
+                            .thenCompose(found -> archived(found, Optional.empty()))
                             .thenApply(found -> here.requireUsable(options.directory(), found)))
                 .whenComplete((info, failure) -> finish(result, info, failure)));
   }
 
-  private CompletableFuture<Optional<CheckpointInfo>> archived(Optional<CheckpointInfo> found) {
+  @Override
+  public CompletableFuture<Optional<CheckpointInfo>> latestOf(String job) {
+    return CheckpointStore.super
+        .latestOf(job)
+        .thenCompose(
+            here ->
+                calls.begin(
+                    Calls.NO_LIMIT,
+                    result ->
+                        archived(here, Optional.of(job))
+                            .whenComplete((info, failure) -> finish(result, info, failure))));
+  }
+
+  private CompletableFuture<Optional<CheckpointInfo>> archived(
+      Optional<CheckpointInfo> found, Optional<String> job) {
     return archiver
-        .map(its -> its.newerThan(found))
+        .map(its -> its.newerThan(found, job))
         .orElse(CompletableFuture.completedFuture(found));
   }
 
@@ -267,7 +281,17 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     return calls.begin(
         Calls.NO_LIMIT,
         result ->
-            archiver.ifPresentOrElse(its -> its.whenArchived(result), () -> result.complete(null)));
+            CompletableFuture.allOf(saves.toArray(CompletableFuture<?>[]::new))
+                .whenComplete(
+                    (done, failure) -> {
+                      if (failure != null) {
+                        result.completeExceptionally(operationFailure(failure));
+                      } else if (archiver.isPresent()) {
+                        archiver.get().whenArchived(result);
+                      } else {
+                        result.complete(null);
+                      }
+                    }));
   }
 
   private void heardOf(CheckpointId id) {

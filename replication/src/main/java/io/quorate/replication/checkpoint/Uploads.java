@@ -1,6 +1,7 @@
 package io.quorate.replication.checkpoint;
 
 import io.quorate.core.Environment;
+import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.StorageException;
 import java.io.IOException;
 import java.time.Duration;
@@ -47,8 +48,12 @@ final class Uploads {
     this.environment = environment;
   }
 
-  /** Returns the checkpoints to upload to an archive that has {@code ids}, newest first. */
-  Missing missingIn(List<CheckpointId> ids) throws IOException {
+  /**
+   * Returns the checkpoints to upload to an archive that has {@code ids}, newest first.
+   *
+   * @param isRequested true if the user waits for them; then deleted ones are uploaded again
+   */
+  Missing missingIn(List<CheckpointId> ids, boolean isRequested) throws IOException {
     Missing missing = new Missing(new ArrayList<>(), new ArrayList<>());
     for (Map.Entry<String, List<CheckpointId>> job : Retention.byJob(files).entrySet()) {
       List<CheckpointInfo> here = readable(job.getValue());
@@ -56,10 +61,11 @@ final class Uploads {
         if (ids.contains(info.id())) {
           continue;
         }
-        if (info.equals(here.get(0)) && isMissingAsNewest(info, ids)) {
+        boolean isDeleted = !isRequested && files.wasArchived(info.id());
+        if (info.equals(here.get(0)) && isMissingAsNewest(info, isDeleted, ids)) {
           missing.newest.add(info);
         }
-        if (files.pinned(info.id()) && !files.wasArchived(info.id())) {
+        if (files.pinned(info.id()) && !isDeleted) {
           missing.pinned.add(info);
         }
       }
@@ -83,15 +89,14 @@ final class Uploads {
    * A checkpoint that was archived once is taken to be deleted on purpose. The exception is an
    * archive without any checkpoint of the job: it may be new, and gets this node's own save.
    */
-  private boolean isMissingAsNewest(CheckpointInfo info, List<CheckpointId> ids)
+  private boolean isMissingAsNewest(CheckpointInfo info, boolean isDeleted, List<CheckpointId> ids)
       throws IOException {
-    boolean wasArchived = files.wasArchived(info.id());
-    if (wasArchived && !info.id().origin().equals(environment.self())) {
+    if (isDeleted && !info.id().origin().equals(environment.self())) {
       return false;
     }
     for (CheckpointId id : ids) {
       // Older manifests are read only if necessary: there may be thousands.
-      if ((wasArchived || id.compareTo(info.id()) > 0)
+      if ((isDeleted || id.compareTo(info.id()) > 0)
           && archived.jobOf(id).equals(Retention.jobOf(info))) {
         return false;
       }
@@ -115,6 +120,9 @@ final class Uploads {
         log.error("archive has a different checkpoint with this id id={}", id);
         return false;
       }
+    } catch (CorruptionException e) {
+      log.error("checkpoint is damaged on this node and is not archived id={}", id, e);
+      return false;
     } catch (ArchiveFullException e) {
       makeRoom(info);
       throw e;

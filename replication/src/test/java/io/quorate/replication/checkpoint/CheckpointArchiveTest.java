@@ -10,6 +10,9 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.storage.StorageException;
+import io.quorate.replication.training.TrainingOptions;
+import io.quorate.replication.training.core.JobDescription;
+import io.quorate.replication.training.node.StateShards;
 import java.io.ByteArrayOutputStream;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -735,6 +738,9 @@ class CheckpointArchiveTest {
       evaluator.restart();
       simulation.run(Duration.ofMinutes(1));
       assertThat(archive.objects).isEmpty();
+
+      simulation.await(evaluator.service().whenArchived(), PATIENCE);
+      assertThat(archivedSequences()).containsExactly(3L);
     }
   }
 
@@ -817,6 +823,41 @@ class CheckpointArchiveTest {
   }
 
   @Test
+  void the_wait_for_the_archive_includes_running_saves_and_checkpoints_from_other_stores() {
+    try (Simulation simulation = Simulation.seeded(41)) {
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      Map<String, ShardSource> shards = Map.of("w", ShardSource.of(new byte[1]));
+      var running = trainer.service().save(1, Map.of(), shards, SaveProgress.NONE);
+      simulation.await(trainer.service().whenArchived(), PATIENCE);
+      assertThat(archivedSequences()).containsExactly(1L);
+
+      // Written like a peer's copy, without a save of this store.
+      CheckpointId copy = new CheckpointId(2, NodeId.of("peer"));
+      CheckpointFiles files = filesOf(trainer);
+      files.prepare(copy);
+      files.writeChunk(copy, "w", 0, new byte[1]);
+      files.commit(
+          new CheckpointInfo(
+              copy, 2, 0, new TreeMap<>(), simulation.await(running, PATIENCE).shards()));
+      simulation.await(trainer.service().whenArchived(), PATIENCE);
+      assertThat(archivedSequences()).containsExactly(1L, 2L);
+    }
+  }
+
+  @Test
+  void the_wait_for_the_archive_fails_if_the_checkpoint_is_damaged_on_this_node() {
+    try (Simulation simulation = Simulation.seeded(42)) {
+      archive.isDown = true;
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      filesOf(trainer).writeChunk(save(simulation, trainer, 1).id(), "w", 0, new byte[] {99});
+      archive.isDown = false;
+
+      assertThatThrownBy(() -> simulation.await(trainer.service().whenArchived(), PATIENCE))
+          .hasMessageContaining("save again");
+    }
+  }
+
+  @Test
   void the_wait_for_the_archive_fails_if_the_id_is_taken_or_the_store_is_closed() {
     try (Simulation simulation = Simulation.seeded(39)) {
       SimNode<CheckpointStore> trainer = node(simulation, "trainer");
@@ -840,6 +881,29 @@ class CheckpointArchiveTest {
       store.close();
       assertThatThrownBy(() -> simulation.await(archived, PATIENCE))
           .hasCauseInstanceOf(RefusedException.class);
+    }
+  }
+
+  @Test
+  void a_job_finds_its_own_newest_checkpoint_in_an_archive_that_it_shares() {
+    try (Simulation simulation = Simulation.seeded(40)) {
+      CheckpointStore trainer = node(simulation, "trainer").service();
+      CheckpointStore reader = node(simulation, "reader").service();
+      Map<String, ShardSource> shards = Map.of("w", ShardSource.of(new byte[1]));
+      for (int step = 1; step <= 2; step++) {
+        for (String job : List.of("first", "second")) {
+          String settings = job + " " + JobDescription.of(TrainingOptions.of(job, "v1", 1, 1));
+          simulation.await(
+              trainer.save(step, Map.of("job", settings), shards, SaveProgress.NONE), PATIENCE);
+        }
+        simulation.await(trainer.whenArchived(), PATIENCE);
+
+        CheckpointInfo found =
+            simulation.await(StateShards.newestOf(reader, "first"), PATIENCE).orElseThrow();
+        assertThat(StateShards.jobOf(found)).contains("first");
+        assertThat(found.step()).isEqualTo(step);
+      }
+      assertThat(simulation.await(reader.latestOf("third"), PATIENCE)).isEmpty();
     }
   }
 

@@ -65,14 +65,7 @@ public final class StateShards {
             newest ->
                 newest.flatMap(StateShards::jobOf).filter(name -> !name.equals(job)).isEmpty()
                     ? CompletableFuture.completedFuture(newest)
-                    : store
-                        .list()
-                        .thenApply(
-                            all ->
-                                all.stream()
-                                    .filter(info -> jobOf(info).filter(job::equals).isPresent())
-                                    .findFirst()
-                                    .or(() -> newest)));
+                    : store.latestOf(job).thenApply(own -> own.or(() -> newest)));
   }
 
   private static Optional<String> setting(CheckpointInfo checkpoint, String name) {
