@@ -62,6 +62,11 @@ public final class BrokerCore {
     return machine.fixedBytes();
   }
 
+  /** The approximate heap of the messages that a history could take, in bytes. */
+  public long movableBytes() {
+    return machine.movableBytes();
+  }
+
   /**
    * 1, or 2 once a {@link BrokerCommand.Schedule} or a {@link BrokerCommand.Clock} was carried out:
    * then releases up to 8c4e70f cannot read the state any more.

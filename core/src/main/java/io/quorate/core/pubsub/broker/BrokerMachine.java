@@ -12,6 +12,7 @@ import io.quorate.core.pubsub.Refusal.Code;
 import io.quorate.core.pubsub.ReplyTo;
 import io.quorate.core.pubsub.Retention;
 import io.quorate.core.pubsub.StartPosition;
+import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
@@ -69,6 +70,10 @@ public final class BrokerMachine {
   /** Heap used by messages that cannot be moved out. */
   public long fixedBytes() {
     return turn.memory.fixedBytes();
+  }
+
+  public long movableBytes() {
+    return turn.memory.movableBytes();
   }
 
   public int level() {
@@ -395,7 +400,8 @@ public final class BrokerMachine {
       timePassed(topic.waiting);
     }
     List<Outcome> outcomes = new ArrayList<>(messages.size());
-    ProducerSequence stamp = first.orElse(null);
+    boolean recognises = topic != null && topic.options.kind() == TopicKind.DEDUP;
+    ProducerSequence stamp = recognises ? first.orElse(null) : null;
     for (Message message : messages) {
       outcomes.add(topic == null ? noTopic(name) : storing.store(topic, message, stamp));
       if (stamp != null) {

@@ -39,6 +39,9 @@ final class Chunk {
   /** True if a capture shares the array. */
   boolean shared;
 
+  /** True while {@link MessageMemory} lists it as movable. */
+  boolean movable;
+
   /** The heap used by the entries, or the heap that they used before they were moved out. */
   long heapBytes = EMPTY_BYTES;
 

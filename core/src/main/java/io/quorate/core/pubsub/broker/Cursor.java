@@ -85,6 +85,9 @@ final class Cursor extends Timed {
 
   long lostTo;
 
+  /** True while it waits for its next {@link Turn#pump}. */
+  boolean dirty;
+
   /** By sequence, ascending: each is added as {@link #next} passes it. */
   final AscendingMap<Unsettled> unsettled = new AscendingMap<>();
 

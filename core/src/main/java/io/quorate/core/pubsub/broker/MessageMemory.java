@@ -60,6 +60,11 @@ final class MessageMemory {
     return fixedBytes + Math.max(0, movableBytes - limitBytes.getAsLong());
   }
 
+  /** The size of the chunks in the heap that can be moved out. */
+  long movableBytes() {
+    return movableBytes;
+  }
+
   /** Returns whether chunks of this log may be moved out of the heap. */
   boolean mayMove(PartitionLog log) {
     return history.isPresent() && !log.isCompacted();
@@ -72,7 +77,10 @@ final class MessageMemory {
    */
   void changed(boolean mayMove, Chunk chunk, long bytes) {
     if (mayMove && history.isPresent()) {
-      movable.add(chunk);
+      if (!chunk.movable) {
+        chunk.movable = true;
+        movable.add(chunk);
+      }
       movableBytes += bytes;
     } else {
       fixedBytes += bytes;
@@ -102,6 +110,7 @@ final class MessageMemory {
       chunk.block.release();
       unload(chunk);
     } else if (movable.remove(chunk)) {
+      chunk.movable = false;
       movableBytes -= chunk.heapBytes;
     } else {
       fixedBytes -= chunk.heapBytes;
@@ -164,6 +173,7 @@ final class MessageMemory {
         break;
       }
       oldest.remove();
+      chunk.movable = false;
       movableBytes -= chunk.heapBytes;
       fixedBytes += REST_BYTES;
       chunk.leaveHeap(block.get());

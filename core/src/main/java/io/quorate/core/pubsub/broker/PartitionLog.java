@@ -48,6 +48,11 @@ final class PartitionLog {
   private final MessageMemory memory;
   private final TreeMap<Long, Chunk> chunks = new TreeMap<>();
 
+  /** The ends of {@link #chunks}, which every message needs; null if there are no chunks. */
+  private Chunk oldest;
+
+  private Chunk last;
+
   /** Of a compacted log: the newest sequence of each key. */
   private final Map<String, Long> newest = new HashMap<>();
 
@@ -98,11 +103,10 @@ final class PartitionLog {
 
   /** Appends an entry with a sequence of at least {@link #end}. */
   void append(Entry entry) {
-    Chunk last = chunks.isEmpty() ? null : chunks.lastEntry().getValue();
-    if (last == null || !takes(last, entry)) {
-      last = new Chunk();
+    if (last == null || !lastTakes(entry)) {
+      chunks.put(entry.sequence(), new Chunk());
+      findEnds();
       memory.changed(!compacted, last, last.heapBytes);
-      chunks.put(entry.sequence(), last);
     }
     last.append(entry);
     memory.changed(!compacted, last, Chunk.heapBytes(entry));
@@ -123,13 +127,19 @@ final class PartitionLog {
   /** Appends a restored chunk whose entries are in a block. */
   void append(Chunk restored) {
     chunks.put(restored.firstSequence(), restored);
+    findEnds();
     memory.restored();
     end = restored.lastSequence() + 1;
     count += restored.count();
     bytes += restored.messageBytes;
   }
 
-  private boolean takes(Chunk last, Entry entry) {
+  private void findEnds() {
+    oldest = chunks.isEmpty() ? null : chunks.firstEntry().getValue();
+    last = chunks.isEmpty() ? null : chunks.lastEntry().getValue();
+  }
+
+  private boolean lastTakes(Entry entry) {
     if (!last.isInHeap() || last.to == Chunk.MAX_ENTRIES) {
       return false;
     }
@@ -182,27 +192,23 @@ final class PartitionLog {
     return entry != null && entry.sequence() == sequence ? entry : null;
   }
 
-  private Chunk oldestChunk() {
-    return chunks.firstEntry().getValue();
-  }
-
   boolean isEmpty() {
     return chunks.isEmpty();
   }
 
   /** The sequence of the oldest entry of a log that has one. */
   long oldestSequence() {
-    return oldestChunk().firstSequence();
+    return oldest.firstSequence();
   }
 
   /** When the oldest entry was stored, of a log that has one. */
   long oldestMillis() {
-    return oldestChunk().firstMillis();
+    return oldest.firstMillis();
   }
 
   /** The sequence of the newest entry of a log that has one. */
   long latestSequence() {
-    return chunks.lastEntry().getValue().lastSequence();
+    return last.lastSequence();
   }
 
   /** The first sequence stored at {@code millis} or later; {@link #end} if there is none. */
@@ -221,11 +227,10 @@ final class PartitionLog {
 
   /** Drops the oldest entry, which somebody may miss. */
   void dropOldest() {
-    Chunk oldest = oldestChunk();
     if (oldest.isInHeap()) {
       Entry entry = oldest.entries[oldest.from];
       forget(entry);
-      remove(entry.sequence());
+      remove(oldest, oldest.from);
       start = entry.sequence() + 1;
       return;
     }
@@ -237,6 +242,7 @@ final class PartitionLog {
     if (oldest.isEmpty()) {
       memory.forget(oldest);
       chunks.pollFirstEntry();
+      findEnds();
     }
   }
 
@@ -265,10 +271,13 @@ final class PartitionLog {
   }
 
   private void remove(long sequence) {
-    Long first = chunks.floorKey(sequence);
-    Chunk chunk = chunks.get(first);
-    int index = chunk.indexOf(sequence);
+    Chunk chunk = chunks.floorEntry(sequence).getValue();
+    remove(chunk, chunk.indexOf(sequence));
+  }
+
+  private void remove(Chunk chunk, int index) {
     Entry entry = chunk.entries[index];
+    long sequence = entry.sequence();
     chunk.remove(index);
     memory.changed(!compacted, chunk, -Chunk.heapBytes(entry));
     count--;
@@ -278,9 +287,10 @@ final class PartitionLog {
     }
     if (chunk.isEmpty()) {
       memory.forget(chunk);
-      chunks.remove(first);
+      chunks.remove(chunks.floorKey(sequence));
+      findEnds();
     } else if (compacted && chunk.count() <= Chunk.MAX_ENTRIES / 4) {
-      mergeIntoFormer(first, chunk);
+      mergeIntoFormer(chunks.floorKey(sequence), chunk);
     }
   }
 
@@ -300,6 +310,7 @@ final class PartitionLog {
     memory.changed(!compacted, merged, merged.heapBytes);
     chunks.remove(key);
     chunks.put(former.getKey(), merged);
+    findEnds();
     lastRead = merged;
   }
 
@@ -307,6 +318,7 @@ final class PartitionLog {
   void clear() {
     chunks.values().forEach(memory::forget);
     chunks.clear();
+    findEnds();
   }
 
   /** All entries as they are now, whatever becomes of the log. */

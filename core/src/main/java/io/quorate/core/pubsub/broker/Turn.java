@@ -5,9 +5,7 @@ import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.Outcome;
 import java.util.ArrayList;
-import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
@@ -20,7 +18,7 @@ final class Turn {
   final MessageMemory memory;
   final SortedMap<String, Topic> topics = new TreeMap<>();
   final Agenda agenda = new Agenda();
-  private final Set<Cursor> dirty = new LinkedHashSet<>();
+  private final List<Cursor> dirty = new ArrayList<>();
   private List<BrokerEffect> effects = new ArrayList<>();
 
   /** The highest level that there is. */
@@ -64,7 +62,10 @@ final class Turn {
 
   /** Notes that {@code cursor} may have messages to hand out. */
   void markDirty(Cursor cursor) {
-    dirty.add(cursor);
+    if (!cursor.dirty) {
+      cursor.dirty = true;
+      dirty.add(cursor);
+    }
   }
 
   /** Hands out what can be handed out; cursors take turns when credits are short. */
@@ -72,6 +73,7 @@ final class Turn {
     while (!dirty.isEmpty()) {
       List<Cursor> round = List.copyOf(dirty);
       dirty.clear();
+      round.forEach(cursor -> cursor.dirty = false);
       round.forEach(Cursor::pump);
     }
   }

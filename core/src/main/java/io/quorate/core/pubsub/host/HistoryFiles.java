@@ -351,6 +351,11 @@ public final class HistoryFiles implements BrokerHistory {
     return wasted >= Math.max(MIN_WASTED_BYTES, referring ? usedBytes / WASTED_PART : usedBytes);
   }
 
+  /** Returns whether there is a file with blocks, or for the next ones. */
+  public boolean hasFiles() {
+    return !segments.isEmpty();
+  }
+
   /** Returns whether the last block could not be written. */
   public boolean isFailing() {
     return failing;
