@@ -22,7 +22,7 @@ class LostWorkerTest {
   private static final NodeId HOST = NodeId.of("host");
   private static final Duration LIMIT = Duration.ofHours(2);
 
-  private final Simulation sim = Simulation.seeded(5);
+  private final Simulation sim = Simulation.seeded(9);
   private final SortedSet<String> done = new TreeSet<>();
   private final SortedMap<String, Integer> begun = new TreeMap<>();
   private final List<Gap> gaps = new ArrayList<>();

@@ -81,6 +81,9 @@ public final class BrokerBus implements MessageBus {
   /** Cached options by topic; owned by the loop. Outdated until the next session at most. */
   private final Map<String, TopicOptions> described = new HashMap<>();
 
+  /** The subscription with new deliveries for which it has not been woken; usually null. */
+  private BusSubscription receiving;
+
   private long nextNumber;
   private boolean begunToClose;
   private long lastWordsNanos = LAST_WORDS_NANOS;
@@ -260,10 +263,16 @@ public final class BrokerBus implements MessageBus {
     session.notice(name, outcomes);
   }
 
-  /** On the loop: handles an effect that the broker has sent to the session. */
+  /** On the loop: handles an effect for the session. Call {@link #heardAll} after the last one. */
   void hear(BrokerEffect effect) {
     if (effect instanceof BrokerEffect.Deliver deliver) {
-      withSubscription(deliver.subscription(), to -> to.heard(deliver));
+      if (receiving == null || receiving.number != deliver.subscription()) {
+        heardAll();
+        receiving = subscriptions.get(deliver.subscription());
+      }
+      if (receiving != null) {
+        receiving.heard(deliver);
+      }
     } else if (effect instanceof BrokerEffect.Missed missed) {
       withSubscription(missed.subscription(), to -> to.heard(missed.gap()));
     } else if (effect instanceof BrokerEffect.Assign assign) {
@@ -272,6 +281,14 @@ public final class BrokerBus implements MessageBus {
       requests.answered(answered);
     } else {
       throw new AssertionError("unhandled effect " + effect);
+    }
+  }
+
+  /** On the loop: wakes the subscriber, once for all of its consecutive deliveries. */
+  void heardAll() {
+    if (receiving != null) {
+      receiving.schedule();
+      receiving = null;
     }
   }
 

@@ -206,7 +206,11 @@ final class BusSession implements Broker.Listener {
 
   @Override
   public void heard(List<BrokerEffect> effects) {
-    bus.onLoop(() -> effects.forEach(this::hear));
+    bus.onLoop(
+        () -> {
+          effects.forEach(this::hear);
+          bus.heardAll();
+        });
   }
 
   private void hear(BrokerEffect effect) {

@@ -169,7 +169,7 @@ final class BusSubscription implements Subscription {
     upkeep.promise(true);
   }
 
-  /** On the loop. */
+  /** On the loop: queues a delivery. Call {@link #schedule} afterwards. */
   void heard(BrokerEffect.Deliver effect) {
     if (effect.tag() <= lastTag) {
       // Repeated after a resume; the delivery is in the queue or settled.
@@ -192,7 +192,6 @@ final class BusSubscription implements Subscription {
     }
     rewinds.heard(new HeldDelivery(this, effect, upkeep.attemptOf(effect), now));
     upkeep.watch(effect);
-    schedule();
   }
 
   /** On the loop. */

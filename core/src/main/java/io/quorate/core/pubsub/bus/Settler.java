@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongConsumer;
 
 /**
@@ -33,6 +34,7 @@ import java.util.function.LongConsumer;
  */
 final class Settler {
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+  private static final int NO_TIMER = Limits.MAX_CREDITS;
 
   /**
    * A settlement to send.
@@ -121,6 +123,12 @@ final class Settler {
   private final ConcurrentLinkedQueue<Item> inbox = new ConcurrentLinkedQueue<>();
   private final Wakeup inboxFilled;
 
+  /**
+   * The number of settlements that wait for {@link #patient}, or at least {@link #NO_TIMER}. Until
+   * their patience is reached, further ones need not wake the loop.
+   */
+  private final AtomicInteger gathered = new AtomicInteger(NO_TIMER);
+
   /** Owned by the loop, as all below. */
   private final Deque<Item> queue = new ArrayDeque<>();
 
@@ -150,7 +158,10 @@ final class Settler {
    * passed.
    */
   void settleSoon(String session, Settlement settlement, int patience) {
-    add(new Item(session, settlement.subscription(), settlement, null, tag -> {}, patience));
+    inbox.add(new Item(session, settlement.subscription(), settlement, null, tag -> {}, patience));
+    if (gathered.incrementAndGet() >= patience) {
+      wake();
+    }
   }
 
   /** Any thread. Ends a subscription after what was settled before. */
@@ -160,6 +171,10 @@ final class Settler {
 
   private void add(Item item) {
     inbox.add(item);
+    wake();
+  }
+
+  private void wake() {
     if (!inboxFilled.wake()) {
       // The environment is closed, and the loop with it: nobody else touches this any more.
       fail("environment is closed");
@@ -167,6 +182,8 @@ final class Settler {
   }
 
   private void drain() {
+    // Must come first: a settlement that the loop below misses then wakes the loop again.
+    gathered.set(NO_TIMER);
     for (Item next = inbox.poll(); next != null; next = inbox.poll()) {
       if (bus.isSession(next.session())) {
         queue.add(next);
@@ -187,18 +204,22 @@ final class Settler {
     if (queue.size() >= patience || delayNanos == 0) {
       stopWaiting();
       say();
-    } else if (patient == null) {
+      return;
+    }
+    if (patient == null) {
       patient = loop.schedule(delayNanos, this::waitedLongEnough);
     }
+    gathered.set(queue.size());
   }
 
   private void waitedLongEnough() {
     patient = null;
     patience = 0;
-    flush();
+    drain();
   }
 
   private void stopWaiting() {
+    gathered.set(NO_TIMER);
     if (patient != null) {
       patient.cancel();
       patient = null;
