@@ -79,8 +79,23 @@ final class Publisher {
     /** True if an attempt at what is in flight may have taken effect. */
     boolean uncertain;
 
+    final Gathering gathering = new Gathering();
+
+    /** Ends the wait for more messages; null if there is no such wait. */
+    EventLoop.Timer timer;
+
+    /** True while {@link #begin} has messages for this lane. */
+    boolean touched;
+
     Lane(String topic) {
       this.topic = topic;
+    }
+
+    void stopGathering() {
+      if (timer != null) {
+        timer.cancel();
+        timer = null;
+      }
     }
   }
 
@@ -163,18 +178,41 @@ final class Publisher {
       close();
       return;
     }
+    long now = bus.nowNanos();
     List<Lane> touched = new ArrayList<>();
     for (Waiting next : arrived) {
       Lane lane = lanes.computeIfAbsent(next.topic, Lane::new);
       lane.queue.add(next);
-      if (lane.queue.size() == 1) {
+      lane.gathering.arrived(now);
+      if (!lane.touched) {
+        lane.touched = true;
         touched.add(lane);
       }
     }
-    touched.forEach(this::flush);
+    for (Lane lane : touched) {
+      lane.touched = false;
+      flushOrGather(lane);
+    }
+  }
+
+  private void flushOrGather(Lane lane) {
+    long waitNanos = lane.inFlight.isEmpty() ? lane.gathering.waitNanos(bus.nowNanos()) : 0;
+    if (waitNanos == 0 || fillsBatch(lane.queue)) {
+      flush(lane);
+    } else if (lane.timer == null) {
+      lane.timer = loop.schedule(waitNanos, () -> flush(lane));
+    }
+  }
+
+  private boolean fillsBatch(Deque<Waiting> queue) {
+    // Takes the first message as typical, since a wrong guess costs little.
+    return queue.size() >= options.maxBatch()
+        || !queue.isEmpty()
+            && (long) queue.size() * queue.peek().message.sizeBytes() >= options.maxBatchBytes();
   }
 
   private void flush(Lane lane) {
+    lane.stopGathering();
     if (!lane.inFlight.isEmpty()) {
       return;
     }
@@ -249,6 +287,7 @@ final class Publisher {
                 return;
               }
               if (failure == null) {
+                lane.gathering.answered(lane.inFlight.size(), lane.sentNanos, bus.nowNanos());
                 complete(lane, outcomes);
               } else {
                 OperationException problem = BrokerBus.problem(failure);
@@ -266,7 +305,7 @@ final class Publisher {
                 refuseLate(lane, problem);
               }
               lane.inFlight = List.of();
-              flush(lane);
+              flushOrGather(lane);
             });
   }
 
@@ -320,7 +359,10 @@ final class Publisher {
 
   /** On the loop, or when there is none any more: fails what waits. */
   void close() {
-    lanes.values().forEach(lane -> lane.inFlight = List.of());
+    for (Lane lane : lanes.values()) {
+      lane.inFlight = List.of();
+      lane.stopGathering();
+    }
     lanes.clear();
     messages.close("bus is closed", null);
   }

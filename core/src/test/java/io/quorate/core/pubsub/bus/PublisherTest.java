@@ -16,6 +16,7 @@ import io.quorate.core.pubsub.Receipt;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
@@ -80,6 +81,50 @@ class PublisherTest {
       }
       return answer;
     }
+  }
+
+  /** Stores each batch after two milliseconds. */
+  private static final class SteadyBroker extends FullBroker {
+    final List<Integer> batches = new ArrayList<>();
+
+    SteadyBroker(Environment environment) {
+      super(environment);
+    }
+
+    @Override
+    public CompletableFuture<List<Outcome>> submit(BrokerCommand command) {
+      if (!(command instanceof BrokerCommand.Publish)) {
+        return super.submit(command);
+      }
+      int count = command.messages().size();
+      batches.add(count);
+      Outcome stored = new Outcome.Stored(new Receipt(0, 0, false));
+      CompletableFuture<List<Outcome>> answer = new CompletableFuture<>();
+      loop.schedule(2_000_000, () -> answer.complete(Collections.nCopies(count, stored)));
+      return answer;
+    }
+  }
+
+  @Test
+  void callers_that_wait_for_their_receipts_share_one_batch_until_they_stop() {
+    try (Simulation simulation = Simulation.seeded(1)) {
+      Environment environment = simulation.environment(NodeId.of("a"));
+      SteadyBroker broker = new SteadyBroker(environment);
+      MessageBus bus = MessageBus.open(environment, broker, BusOptions.defaults());
+      List<CompletableFuture<?>> callers = new ArrayList<>();
+      for (int i = 0; i < 8; i++) {
+        callers.add(publishInTurn(bus, 20 + i));
+        simulation.run(Duration.ofNanos(500_000));
+      }
+      callers.forEach(caller -> simulation.await(caller, Duration.ofMillis(200)));
+
+      assertThat(broker.batches.subList(10, 20)).containsOnly(8);
+    }
+  }
+
+  private static CompletableFuture<?> publishInTurn(MessageBus bus, int count) {
+    CompletableFuture<Receipt> first = bus.publish("jobs", Message.of("job"));
+    return count == 1 ? first : first.thenCompose(receipt -> publishInTurn(bus, count - 1));
   }
 
   @Test
