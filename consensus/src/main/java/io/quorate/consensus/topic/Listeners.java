@@ -52,10 +52,19 @@ final class Listeners {
       return;
     }
     Map<String, List<BrokerEffect>> own = new TreeMap<>();
+    // Effects come in runs for one session, so one look-up serves many.
+    String current = null;
+    List<BrokerEffect> run = null;
     for (BrokerEffect effect : effects) {
-      if (bySession.containsKey(effect.session())) {
-        own.computeIfAbsent(effect.session(), session -> new ArrayList<>())
-            .add(translation.apply(effect));
+      if (!effect.session().equals(current)) {
+        current = effect.session();
+        run =
+            bySession.containsKey(current)
+                ? own.computeIfAbsent(current, session -> new ArrayList<>())
+                : null;
+      }
+      if (run != null) {
+        run.add(translation.apply(effect));
       }
     }
     own.forEach(

@@ -304,7 +304,8 @@ final class Outbound {
   }
 
   private void send(Batch batch, long after) {
-    List<byte[]> content = batch.content.stream().map(pending -> pending.command).toList();
+    List<TopicCommand.Part> content =
+        batch.content.stream().map(pending -> new TopicCommand.Part(pending.command)).toList();
     long now = clock.monotonicNanos();
     long leftNanos =
         batch.content.stream().mapToLong(pending -> pending.lastNanos - now).min().orElseThrow();

@@ -115,7 +115,7 @@ public final class ReplicatedTopics extends TopicsBus {
             new Admission(environment, "messages on their way", true),
             FittingCredits.of(environment),
             () -> {
-              closeOn(executor, machine);
+              machine.close();
               lags.close();
               environment.metrics().remove("topics_queued_bytes", "group", name);
             });
@@ -159,15 +159,6 @@ public final class ReplicatedTopics extends TopicsBus {
       Environment environment, String name, Collection<NodeId> members, BusOptions options) {
     Broker broker = new GuestBroker(environment, name, members, options.timeout());
     return new TopicsBus(environment, MessageBus.open(environment, broker, options), broker);
-  }
-
-  private static void closeOn(Executor executor, TopicMachine machine) {
-    try {
-      executor.execute(machine::close);
-    } catch (RejectedExecutionException e) {
-      // The next start deletes the files.
-      log.debug("environment closed, message files closed with it", e);
-    }
   }
 
   /** Runs {@code task} with pauses of {@code pauseNanos}, until {@code broker} has ended. */

@@ -4,7 +4,9 @@ import io.quorate.core.Text;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.pubsub.BrokerCommand;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 
 /**
@@ -14,11 +16,33 @@ import java.util.List;
  * @param stream the node's broker, a {@linkplain Text#requireName name} unique for ever
  * @param number grows from batch to batch of the stream, from 1
  * @param after a batch of the stream that must have been applied before; 0 if there is none
- * @param commands {@link io.quorate.core.pubsub.BrokerCommand}s as their codec writes them
  */
-record TopicCommand(String stream, long number, long after, List<byte[]> commands) {
+record TopicCommand(String stream, long number, long after, List<Part> commands) {
   private static final int VERSION = 1;
   private static final int MAX_NAME_BYTES = 64;
+
+  /** A {@link BrokerCommand} as its codec writes it, in a shared array such as a log entry. */
+  record Part(byte[] array, int from, int length) {
+    /** A command begins with its version and its kind. */
+    private static final int HEAD_BYTES = 2;
+
+    Part(byte[] command) {
+      this(command, 0, command.length);
+    }
+
+    BrokerCommand decode() {
+      ByteReader in = new ByteReader(array, from, length);
+      BrokerCommand command = BrokerCommand.CODEC.read(in);
+      in.expectEnd();
+      return command;
+    }
+
+    /** As {@link BrokerCommand#mayGrowState}. */
+    boolean mayGrowState() {
+      return BrokerCommand.mayGrowState(
+          Arrays.copyOfRange(array, from, from + Math.min(length, HEAD_BYTES)));
+    }
+  }
 
   /**
    * <pre>
@@ -32,11 +56,12 @@ record TopicCommand(String stream, long number, long after, List<byte[]> command
           out.int8(VERSION).text(batch.stream).varint(batch.number).varint(batch.after);
           out.varint(batch.commands.size());
           int bytes = 0;
-          for (byte[] command : batch.commands) {
+          for (Part command : batch.commands) {
             bytes += ByteWriter.varintBytes(command.length) + command.length;
           }
           out.ensureRoom(bytes);
-          batch.commands.forEach(out::block);
+          batch.commands.forEach(
+              each -> out.varint(each.length).bytes(each.array, each.from, each.length));
         }
 
         @Override
@@ -45,9 +70,10 @@ record TopicCommand(String stream, long number, long after, List<byte[]> command
           long number = in.varint();
           long after = in.varint();
           int count = in.count(1, "commands");
-          List<byte[]> commands = new ArrayList<>(count);
+          List<Part> commands = new ArrayList<>(count);
           for (int i = 0; i < count; i++) {
-            commands.add(in.block());
+            int length = in.count(1, "bytes of a command");
+            commands.add(new Part(in.array(), in.skip(length), length));
           }
           return new TopicCommand(stream, number, after, commands);
         }

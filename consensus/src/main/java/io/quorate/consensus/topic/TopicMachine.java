@@ -6,10 +6,12 @@ import io.quorate.consensus.replica.OwnFrozen;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.consensus.replica.Replica;
 import io.quorate.core.Clock;
+import io.quorate.core.EventLoop;
 import io.quorate.core.Faults;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.MemoryShares;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.Aside;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.lsm.RunFile;
@@ -27,9 +29,14 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.LongSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * One replica of the broker. Every replica comes to the same effects; here those of this node's own
@@ -42,6 +49,7 @@ import java.util.concurrent.Executor;
  * it is {@code int8 2 | int32 length | Streams | int32 length | RunFile* | BrokerSnapshot}.
  */
 final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
+  private static final Logger log = LoggerFactory.getLogger(TopicMachine.class);
   private static final int WHOLE = 1;
   private static final int WITH_FILES = 2;
 
@@ -61,6 +69,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   private BrokerCore core = new BrokerCore();
   private Streams streams = new Streams();
   private Replica<TopicCommand, TopicResult> replica;
+  private EventLoop applyLoop;
   private WallTimes times;
   private Registration heapShare = () -> {};
 
@@ -71,6 +80,15 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
 
   /** The files of the snapshot that is being restored. */
   private List<RunFile> restored = List.of();
+
+  /** The heap that messages may take before the oldest are moved to files. */
+  private LongSupplier heapLimitBytes = () -> Long.MAX_VALUE;
+
+  /** True once messages are in files, or may be soon. From then on, no command runs on the loop. */
+  private boolean usesFiles;
+
+  /** Runs the tasks of {@link #executor()} while they cannot wait for the disk; otherwise null. */
+  private volatile EventLoop loop;
 
   private volatile MemoryBudget budget;
 
@@ -88,8 +106,8 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   /**
    * @param afterNews is called when a command was applied that release 0.1 does not know: once the
    *     log is cut behind it, a node can go back to that
-   * @param executor applies the commands, since it waits for the disk when older messages leave the
-   *     heap; if it is empty, all stay
+   * @param executor applies the commands once older messages leave the heap, since it may wait for
+   *     the disk; if it is empty, all stay
    * @param onDisk whether snapshots refer to the files with older messages
    */
   TopicMachine(
@@ -102,7 +120,9 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
 
   @Override
   public Optional<Executor> executor() {
-    return executor;
+    // The loop saves two thread switches for each batch.
+    return executor.map(
+        blocking -> task -> Objects.requireNonNullElse(loop, blocking).execute(task));
   }
 
   @Override
@@ -118,6 +138,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   @Override
   public void joined(Replica<TopicCommand, TopicResult> newReplica) {
     replica = newReplica;
+    applyLoop = replica.environment().eventLoop("raft-apply");
     times = openTimes();
     budget = MemoryBudget.of(replica.environment());
     messages = budget.account("messages of topics");
@@ -134,13 +155,16 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
           MemoryShares.of(replica.environment()).join(MAX_HEAP_BYTES);
       heapShare = share;
       Faults faults = replica.environment().faults();
+      heapLimitBytes =
+          () ->
+              faults.buggify("topics.small-heap")
+                  ? SMALL_HEAP_BYTES
+                  : Math.min(share.bytes(), budget.limitBytes() / PARTS_OF_BUDGET);
       core =
           BrokerCore.withHistory(
               () -> history = new HistoryFiles(folder, restored, onDisk),
-              () ->
-                  faults.buggify("topics.small-heap")
-                      ? SMALL_HEAP_BYTES
-                      : Math.min(share.bytes(), budget.limitBytes() / PARTS_OF_BUDGET));
+              // On the loop, messages stay in the heap until the next task, which is not run there.
+              () -> applyLoop.inLoop() ? Long.MAX_VALUE : heapLimitBytes.getAsLong());
     }
   }
 
@@ -168,8 +192,21 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
     }
   }
 
-  /** Gives back heap and files. On the executor, when nothing is applied any more. */
+  /** Any thread: frees heap and files after the commands that are being applied, the last ones. */
   void close() {
+    Aside.on(
+        applyLoop,
+        () -> {
+          try {
+            executor.orElseThrow().execute(this::free);
+          } catch (RejectedExecutionException e) {
+            // The next start deletes the files.
+            log.debug("environment closed, message files closed with it", e);
+          }
+        });
+  }
+
+  private void free() {
     core.close();
     messages.close();
     unwritten.close();
@@ -196,8 +233,8 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
       return objection;
     }
     List<List<Outcome>> outcomes = new ArrayList<>(batch.commands().size());
-    for (byte[] command : batch.commands()) {
-      outcomes.add(step(at, BrokerCommand.CODEC.decode(command)));
+    for (TopicCommand.Part command : batch.commands()) {
+      outcomes.add(step(at, command.decode()));
     }
     countMessages();
     return new TopicResult.Applied(outcomes);
@@ -208,14 +245,14 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
     return batch.commands().stream().allMatch(this::frees);
   }
 
-  private boolean frees(byte[] command) {
-    if (!BrokerCommand.mayGrowState(command)) {
+  private boolean frees(TopicCommand.Part command) {
+    if (!command.mayGrowState()) {
       return true;
     }
     // Tombstones are the only messages that free memory; others are not worth a look.
     return budget != null
         && budget.isFull()
-        && BrokerCommand.CODEC.decode(command) instanceof BrokerCommand.Publish publish
+        && command.decode() instanceof BrokerCommand.Publish publish
         && publish.messages().stream().noneMatch(message -> message.payload().hasRemaining());
   }
 
@@ -235,6 +272,11 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
       boolean diskIsFull = history != null && history.isFailing();
       (diskIsFull ? unwritten : messages).set(core.heapBytes());
       (diskIsFull ? messages : unwritten).set(0);
+      usesFiles =
+          usesFiles
+              || history != null && history.hasFiles()
+              || core.movableBytes() > heapLimitBytes.getAsLong() / 2;
+      loop = usesFiles ? null : applyLoop;
     }
   }
 
@@ -313,6 +355,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
 
   @Override
   public void restore(InputStream in) throws IOException {
+    loop = null;
     DataInputStream data = new DataInputStream(in);
     int format = data.readByte();
     if (format != WHOLE && format != WITH_FILES) {

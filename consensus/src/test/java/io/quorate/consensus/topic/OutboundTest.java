@@ -67,7 +67,8 @@ class OutboundTest {
       return objection;
     }
     List<List<Outcome>> outcomes = new ArrayList<>();
-    for (byte[] command : batch.commands()) {
+    for (TopicCommand.Part part : batch.commands()) {
+      byte[] command = part.array();
       applied.add((command[0] & 0xff) << 8 | command[1] & 0xff);
       outcomes.add(List.of(Outcome.DONE));
     }
@@ -342,7 +343,7 @@ class OutboundTest {
       simulation.run(SOON);
       while (!sent.isEmpty()) {
         Sent next = sent.poll();
-        if (next.batch.commands().get(0)[1] == publish) {
+        if (next.batch.commands().get(0).array()[1] == publish) {
           refuse(next);
         } else {
           deliver(next);

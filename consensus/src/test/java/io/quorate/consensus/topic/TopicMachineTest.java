@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.raft.Applied;
+import io.quorate.consensus.topic.TopicCommand.Part;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerEffect;
@@ -56,7 +57,7 @@ class TopicMachineTest {
       machine.timePassed(at);
       byte[] bytes = BrokerCommand.CODEC.encode(command);
       TopicResult result =
-          machine.apply(at, new TopicCommand("n0.1", ++number, 0, List.of(bytes)));
+          machine.apply(at, new TopicCommand("n0.1", ++number, 0, List.of(new Part(bytes))));
       return ((TopicResult.Applied) result).outcomes().get(0);
     }
 
@@ -169,7 +170,7 @@ class TopicMachineTest {
 
     TopicCommand again =
         new TopicCommand(
-            "n0.1", one.number, 0, List.of(BrokerCommand.CODEC.encode(publish("one"))));
+            "n0.1", one.number, 0, List.of(new Part(BrokerCommand.CODEC.encode(publish("one")))));
 
     assertThat(other.machine.apply(new Applied(9, 1, 9), again))
         .isInstanceOf(TopicResult.Superseded.class);
@@ -204,7 +205,7 @@ class TopicMachineTest {
   @Test
   void the_formats_are_as_drawn() throws IOException {
     byte[] command =
-        TopicCommand.CODEC.encode(new TopicCommand("n", 3, 2, List.of(new byte[] {9})));
+        TopicCommand.CODEC.encode(new TopicCommand("n", 3, 2, List.of(new Part(new byte[] {9}))));
     assertThat(HexFormat.of().formatHex(command)).isEqualTo("01016e0302010109");
     byte[] result =
         TopicResult.CODEC.encode(new TopicResult.Applied(List.of(List.of(Outcome.DONE))));

@@ -92,9 +92,9 @@ class TopicMutantTest {
           new Bug(
               "recognised producers are forgotten when the leader changes",
               HERE + "TopicMachine",
-              "outcomes.add(step(at, BrokerCommand.CODEC.decode(command)));",
+              "outcomes.add(step(at, command.decode()));",
               """
-              BrokerCommand each = BrokerCommand.CODEC.decode(command);
+              BrokerCommand each = command.decode();
               if (each instanceof BrokerCommand.Publish p) {
                 each = new BrokerCommand.Publish(p.topic(),
                     p.stamp().map(s -> new io.quorate.core.pubsub.ProducerSequence(
