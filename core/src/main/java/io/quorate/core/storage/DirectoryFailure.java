@@ -91,13 +91,9 @@ final class DirectoryFailure {
   /** Bytes that may still be written where {@code file} is; {@code Long.MAX_VALUE} if unknown. */
   static long usableBytes(Path file) {
     Path directory = Files.isDirectory(file) ? file : file.toAbsolutePath().getParent();
-    try {
-      return Files.getFileStore(directory).getUsableSpace();
-    } catch (IOException e) {
-      // In a chroot, Java does not find the mount point; the older call only asks for the free
-      // space.
-      java.io.File old = directory.toFile();
-      return old.getTotalSpace() == 0 ? Long.MAX_VALUE : old.getUsableSpace();
-    }
+    // Files.getFileStore reads the table of mounts for each call, and fails in a chroot.
+    java.io.File old = directory.toFile();
+    long bytes = old.getUsableSpace();
+    return bytes == 0 && old.getTotalSpace() == 0 ? Long.MAX_VALUE : bytes;
   }
 }
