@@ -37,6 +37,11 @@ public interface Codec<T> {
         public String read(ByteReader in) {
           return Utf8.decode(in.bytes(in.remaining()));
         }
+
+        @Override
+        public byte[] encode(String value) {
+          return Utf8.encode(value);
+        }
       };
 
   /** Eight bytes, big-endian. */

@@ -1,9 +1,9 @@
 package io.quorate.replication.quorum.core;
 
 import io.quorate.core.NodeId;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
 
 /**
  * The response times of the replicas, so that quick ones are asked first, and others only when
@@ -17,10 +17,19 @@ final class Peers {
   private static final double WEIGHT = 0.1;
 
   private final NodeId self;
-  private final Map<NodeId, Double> meanNanos = new TreeMap<>();
+  private final Map<NodeId, Mean> means = new HashMap<>();
   private final long[] recent = new long[WINDOW];
   private int count;
   private long patienceNanos = 20_000_000;
+
+  /** The moving average of one replica's response times. */
+  private static final class Mean {
+    double nanos;
+
+    Mean(long firstNanos) {
+      this.nanos = firstNanos;
+    }
+  }
 
   Peers(NodeId self) {
     this.self = self;
@@ -30,7 +39,8 @@ final class Peers {
     if (peer.equals(self)) {
       return;
     }
-    meanNanos.merge(peer, (double) nanos, (old, now) -> old + WEIGHT * (now - old));
+    Mean mean = meanOf(peer, nanos);
+    mean.nanos += WEIGHT * (nanos - mean.nanos);
     recent[count++ % WINDOW] = nanos;
     if (count % WINDOW == 0) {
       long[] sorted = recent.clone();
@@ -44,7 +54,17 @@ final class Peers {
 
   /** The replica has let somebody wait: others come first until it answers quickly again. */
   void wasSlow(NodeId peer, long nanos) {
-    meanNanos.merge(peer, (double) nanos, Math::max);
+    Mean mean = meanOf(peer, nanos);
+    mean.nanos = Math.max(mean.nanos, nanos);
+  }
+
+  private Mean meanOf(NodeId peer, long firstNanos) {
+    Mean mean = means.get(peer);
+    if (mean == null) {
+      mean = new Mean(firstNanos);
+      means.put(peer, mean);
+    }
+    return mean;
   }
 
   /** The time to wait for an answer before one more replica is asked. */
@@ -59,7 +79,11 @@ final class Peers {
     for (long left = among; left != 0; left &= left - 1) {
       int at = Long.numberOfTrailingZeros(left);
       NodeId node = replicas.get(at);
-      double nanos = node.equals(self) ? -1 : meanNanos.getOrDefault(node, 0.0);
+      if (node.equals(self)) {
+        return at;
+      }
+      Mean mean = means.get(node);
+      double nanos = mean == null ? 0 : mean.nanos;
       if (best < 0 || nanos < bestNanos) {
         best = at;
         bestNanos = nanos;

@@ -28,7 +28,7 @@ final class Versions {
 
   /** Records an existing version of the key. */
   void saw(Key key, Tag tag) {
-    if (tag.time() > Math.max(clock.reading(), Tag.timeOf(clock.wallMillis()))) {
+    if (tag.time() > clock.reading() && tag.time() > Tag.timeOf(clock.wallMillis())) {
       ahead.merge(key, tag, (a, b) -> a.compareTo(b) > 0 ? a : b);
     }
   }
