@@ -23,6 +23,7 @@ final class HeapIndex implements Index, Iterable<Entry> {
 
   private static final int PART_BITS = 8;
   private static final int KEYS_PER_PAGE = 256;
+  private static final int PREFETCHED_LINKS = 2;
 
   /** Equal ranges of hashes: one, or later {@code 1 << PART_BITS}. */
   private Part[] parts = {new Part(0)};
@@ -31,6 +32,9 @@ final class HeapIndex implements Index, Iterable<Entry> {
   private final Optional<NavigableMap<Key, Entry>> sorted;
 
   private Totals totals = Totals.NONE;
+
+  /** Never read; keeps the compiler from removing the loads of {@link #prefetch}. */
+  private long prefetched;
 
   HeapIndex(boolean sorted) {
     this.sorted = sorted ? Optional.of(new TreeMap<>()) : Optional.empty();
@@ -113,6 +117,36 @@ final class HeapIndex implements Index, Iterable<Entry> {
       entry = entry.next;
     }
     return entry;
+  }
+
+  /**
+   * Loads the entries of {@code keys} into the processor's cache. A look-up follows four references
+   * that each miss the cache. Here each step is taken for all keys, so that their misses overlap.
+   */
+  @Override
+  public void prefetch(List<Key> keys) {
+    Entry[] found = new Entry[keys.size()];
+    int count = 0;
+    for (Key key : keys) {
+      Part part = partOf(key);
+      found[count] = part.chains[part.at(key.hash())];
+      count += found[count] == null ? 0 : 1;
+    }
+    long sum = 0;
+    for (int depth = 0; depth < PREFETCHED_LINKS; depth++) {
+      for (int i = 0; i < count; i++) {
+        sum += found[i].sequence;
+      }
+      int linked = 0;
+      for (int i = 0; i < count; i++) {
+        Entry entry = found[i];
+        sum += entry.key().bytes().length + entry.tag().time();
+        found[linked] = entry.next;
+        linked += entry.next == null ? 0 : 1;
+      }
+      count = linked;
+    }
+    prefetched = sum;
   }
 
   @Override

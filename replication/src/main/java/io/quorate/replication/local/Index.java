@@ -12,6 +12,9 @@ interface Index {
   /** The entry of {@code key}, or null. */
   Entry get(Key key);
 
+  /** As {@link LocalStore#prefetch}. */
+  default void prefetch(List<Key> keys) {}
+
   /** A number for {@link #isNewest}, which changes now and then. */
   long version();
 

@@ -52,6 +52,12 @@ public interface LocalStore {
   }
 
   /**
+   * Announces that {@code keys} are about to be used, which makes their look-ups cheaper than one
+   * after the other. Only a hint: it changes nothing, and does not read the disk.
+   */
+  default void prefetch(List<Key> keys) {}
+
+  /**
    * The cell of {@code key}, often at once. Fails with {@link
    * io.quorate.core.storage.CorruptionException} if its bytes on disk are damaged.
    */

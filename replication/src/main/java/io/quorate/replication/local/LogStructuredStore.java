@@ -172,6 +172,11 @@ final class LogStructuredStore implements LocalStore {
   }
 
   @Override
+  public void prefetch(List<Key> keys) {
+    index.prefetch(keys);
+  }
+
+  @Override
   public void whenFound(Key key, Runnable then) {
     if (lookups.isPresent()) {
       lookups.get().whenFound(key, then);

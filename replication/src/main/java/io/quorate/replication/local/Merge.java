@@ -95,6 +95,7 @@ final class Merge {
     if (store.hasFailed() || store.isClosing()) {
       return;
     }
+    store.prefetch(chunk.records().stream().map(located -> located.record().key()).toList());
     int[] left = {1 + chunk.records().size()};
     Runnable done =
         () -> {

@@ -8,6 +8,7 @@ import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageFile;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -233,16 +234,24 @@ final class SegmentFiles implements AutoCloseable {
   /** Reads about {@code maxBytes} of the whole groups of a segment. */
   Chunk readGroups(int segment, int from, int maxBytes) {
     List<Located> records = new ArrayList<>();
+    // Groups may be small: one read gets all headers, and all bodies but the last.
+    int headerBytes = RecordFormat.GROUP_HEADER_BYTES;
+    long leftBytes = Math.max(0, size(segment) - from);
+    byte[] window = read(segment, from, (int) Math.min(leftBytes, maxBytes + headerBytes));
     int offset = from;
     while (offset - from < maxBytes) {
-      ByteReader header = header(segment, offset);
-      int length = header == null ? 0 : header.int32();
+      int at = offset - from + headerBytes;
+      int length =
+          at > window.length ? 0 : new ByteReader(window, at - headerBytes, headerBytes).int32();
       if (length == 0) {
         return new Chunk(records, offset, true);
       }
-      byte[] body = read(segment, offset + RecordFormat.GROUP_HEADER_BYTES, length);
-      parse(body, segment, offset + RecordFormat.GROUP_HEADER_BYTES, records);
-      offset = RecordFormat.aligned(offset + RecordFormat.GROUP_HEADER_BYTES + length);
+      byte[] body =
+          length > 0 && length <= window.length - at
+              ? Arrays.copyOfRange(window, at, at + length)
+              : read(segment, from + at, length);
+      parse(body, segment, from + at, records);
+      offset = RecordFormat.aligned(from + at + length);
     }
     return new Chunk(records, offset, false);
   }

@@ -36,9 +36,11 @@ import io.quorate.replication.replica.LeftOut;
 import io.quorate.replication.replica.Repair;
 import io.quorate.replication.scan.Pages;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
@@ -46,6 +48,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -304,13 +307,30 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
       refuseSubmitted();
     }
     beginning = true;
+    List<Submission> arrived = new ArrayList<>();
     for (Submission next = submitted.poll(); next != null; next = submitted.poll()) {
-      Submission its = next;
-      looking++;
+      arrived.add(next);
+    }
+    looking += arrived.size();
+    prefetch(arrived, Submission::key);
+    for (Submission its : arrived) {
       table.store().whenFound(its.key, () -> found(its));
     }
     beginning = false;
     settle();
+  }
+
+  private <T> void prefetch(List<T> items, Function<T, Key> keyOrNull) {
+    List<Key> keys = new ArrayList<>(items.size());
+    for (T item : items) {
+      Key key = keyOrNull.apply(item);
+      if (key != null) {
+        keys.add(key);
+      }
+    }
+    if (keys.size() > 1) {
+      table.store().prefetch(keys);
+    }
   }
 
   /** The index entry of the key is in memory. */
@@ -368,8 +388,9 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     }
     handlingOwn = true;
     try {
+      long nowNanos = environment.clock().monotonicNanos();
       for (QuorumMessage.Reply own = ownAnswers.poll(); own != null; own = ownAnswers.poll()) {
-        coordinator.answered(self, own, environment.clock().monotonicNanos());
+        coordinator.answered(self, own, nowNanos);
       }
     } finally {
       handlingOwn = false;
@@ -401,7 +422,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
       return;
     }
     ownAnswers.add(reply);
-    if (!handlingOwn) {
+    if (!handlingOwn && ownAnswers.size() == 1) {
       // The disk may answer at any time; let whoever is at work now finish first.
       loop.execute(this::settle);
     }
@@ -435,6 +456,8 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
       log.warn("malformed message from={} problem={}", from, frame.problem());
     }
     long nowNanos = environment.clock().monotonicNanos();
+    prefetch(
+        frame.messages(), each -> each instanceof QuorumMessage.Request asked ? asked.key() : null);
     for (QuorumMessage message : frame.messages()) {
       if (message instanceof QuorumMessage.Request request) {
         isStale(from, request.epoch());
