@@ -40,7 +40,7 @@ public final class ByteTree<V> {
   private long size;
   private long bytes;
 
-  /** The assignment keeps the compiler from removing the loads of {@link #prefetch}. */
+  /** Keeps the compiler from removing the loads that only fill the processor's cache. */
   @SuppressWarnings("unused")
   private long touched;
 
@@ -337,6 +337,12 @@ public final class ByteTree<V> {
 
   private boolean visit(TreeNode node, byte[] from, byte[] to, Visitor<? super V> visitor) {
     int first = node.floor(from);
+    if (owner == null && node.leaf) {
+      // Frozen copies serve long scans, which will need all of these cells.
+      for (int at = first; at < node.count; at++) {
+        touched += Cells.touch(node.cells[at]);
+      }
+    }
     for (int at = first; at < node.count; at++) {
       byte[] cell = node.cells[at];
       if ((node.leaf || at > 0) && to != null && Cells.compare(cell, to) >= 0) {
