@@ -116,6 +116,7 @@ final class ShardMembers {
    */
   CompletableFuture<String> obstacle(ShardLayout before, ShardLayout layout) {
     SortedSet<NodeId> silent = new ConcurrentSkipListSet<>();
+    SortedSet<NodeId> receiving = new ConcurrentSkipListSet<>();
     CompletableFuture<Boolean> all = CompletableFuture.completedFuture(true);
     for (int i = 0; i < layout.shards(); i++) {
       SortedSet<NodeId> owners = new TreeSet<>(layout.owners(i));
@@ -133,19 +134,33 @@ final class ShardMembers {
                       // No new owner knows the voters, so only the former layout names them.
                       : findSilent(shard, new TreeSet<>(before.owners(shard)), silent)
                           .thenApply(done -> count));
-      all = all.thenCombine(searched, (others, count) -> others && count >= needed);
+      all =
+          all.thenCombine(
+              searched,
+              (others, count) -> {
+                if (count < needed) {
+                  owners.stream()
+                      .filter(owner -> !before.owners(shard).contains(owner))
+                      .forEach(receiving::add);
+                }
+                return others && count >= needed;
+              });
     }
     all =
         all.thenCompose(
             agreed -> agreed ? areCommitted(layout) : CompletableFuture.completedFuture(false));
     return all.thenApply(
         done ->
-            done
-                ? ""
-                : "shards are still moving, and continue to do so"
-                    + (silent.isEmpty()
-                        ? ""
-                        : "; no answer from " + silent + ": start or remove these nodes"));
+            done ? "" : "shards are still moving, and continue to do so" + hint(silent, receiving));
+  }
+
+  private static String hint(SortedSet<NodeId> silent, SortedSet<NodeId> receiving) {
+    if (!silent.isEmpty()) {
+      return "; no answer from " + silent + ": start or remove these nodes";
+    }
+    return receiving.isEmpty()
+        ? ""
+        : "; " + receiving + " have not caught up: if that persists, check their disk space";
   }
 
   private CompletableFuture<Boolean> areCommitted(ShardLayout layout) {
