@@ -74,6 +74,10 @@ final class Roster {
     return present.size() + 1;
   }
 
+  int remembered() {
+    return others.size() + 1;
+  }
+
   SortedMap<NodeId, Member> members() {
     TreeMap<NodeId, Member> members = new TreeMap<>();
     others.forEach((id, entry) -> members.put(id, entry.member));

@@ -181,6 +181,11 @@ final class SwimCore {
     return roster.members();
   }
 
+  /** The size of {@link #members}, without the copy. */
+  int remembered() {
+    return roster.remembered();
+  }
+
   int healthScore() {
     return prober.healthScore();
   }

@@ -231,6 +231,10 @@ final class SwimMembership implements Membership {
     for (SwimCore.Effect effect : effects) {
       perform(effect);
     }
+    if (core.remembered() < view.members().size()) {
+      // Forgetting a member is no event, so nothing else renews the view of a quiet cluster.
+      view = new View(view.version() + 1, TransportNote.without(core.members()));
+    }
     if (!stopped.isDone()) {
       if (timer != null) {
         timer.cancel();

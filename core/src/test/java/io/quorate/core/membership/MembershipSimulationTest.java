@@ -417,6 +417,18 @@ class MembershipSimulationTest {
         .hasMessageContaining("forgetAfter must be more than 0 and at most");
   }
 
+  @Test
+  void theViewOfAQuietClusterLosesAMemberThatIsForgotten() {
+    startNodes(2);
+    nodes.get(1).crash();
+    sim.run(Duration.ofHours(23));
+    assertThat(nodes.get(0).service().view().members()).hasSize(2);
+
+    sim.run(Duration.ofHours(2));
+
+    assertThat(nodes.get(0).service().view().members()).hasSize(1);
+  }
+
   private static MembershipOptions.Timing timing(Duration probeInterval, Duration forgetAfter) {
     Duration shortly = Duration.ofMillis(1);
     return new MembershipOptions.Timing(
