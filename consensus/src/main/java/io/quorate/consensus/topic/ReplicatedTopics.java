@@ -3,7 +3,9 @@ package io.quorate.consensus.topic;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.replica.Replica;
 import io.quorate.core.Environment;
+import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
 import io.quorate.core.pubsub.Broker;
@@ -19,6 +21,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,6 +50,12 @@ public final class ReplicatedTopics extends TopicsBus {
   private static final int MAX_BATCH = 1_024;
   private static final int MAX_BATCH_BYTES = 256 << 10;
 
+  /** Room for the lengths, producers and delivery times of the messages of a batch. */
+  private static final int BATCH_OVERHEAD_BYTES = 112 * MAX_BATCH;
+
+  /** A batch is copied several times, and takes at most this fraction of the memory for data. */
+  private static final int PARTS_OF_BUDGET = 128;
+
   private final Environment environment;
   private final RaftNode<TopicCommand, TopicResult, TopicMachine> node;
   private final RaftBroker broker;
@@ -64,15 +73,15 @@ public final class ReplicatedTopics extends TopicsBus {
 
   /**
    * This node's part in the topics called {@code name}, with {@link TopicsOptions#defaults} and a
-   * bus with {@link #busDefaults}. Returns at once; what is published before there is a leader
-   * waits for one.
+   * bus with {@link #busDefaults}, whose batches grow to 960 KiB if the log and the heap allow it.
+   * Returns at once; messages that are published before there is a leader wait for one.
    *
    * @param name of the Raft group; at most 40 characters
    * @param members the voters that the group begins with, the same on each of them; none for a node
    *     that is to be added later
    */
   public static ReplicatedTopics open(Raft raft, String name, Collection<NodeId> members) {
-    return open(raft, name, members, TopicsOptions.defaults(), busDefaults());
+    return open(raft, name, members, TopicsOptions.defaults(), ReplicatedTopics::largeBatches);
   }
 
   /** As {@link #open(Raft, String, Collection)}, with options. */
@@ -82,6 +91,24 @@ public final class ReplicatedTopics extends TopicsBus {
       Collection<NodeId> members,
       TopicsOptions options,
       BusOptions busOptions) {
+    return open(raft, name, members, options, replica -> busOptions);
+  }
+
+  /** A topic has one batch in progress, so the size of a batch limits its throughput. */
+  private static BusOptions largeBatches(Replica<?, ?> replica) {
+    int entryBytes =
+        Math.min(replica.maxCommandBytes(), TopicsOptions.defaults().maxCommandBytes());
+    long heapBytes = MemoryBudget.of(replica.environment()).limitBytes() / PARTS_OF_BUDGET;
+    long bytes = Math.min(entryBytes - BATCH_OVERHEAD_BYTES, heapBytes);
+    return busDefaults().withBatch(MAX_BATCH, (int) Math.max(MAX_BATCH_BYTES, bytes));
+  }
+
+  private static ReplicatedTopics open(
+      Raft raft,
+      String name,
+      Collection<NodeId> members,
+      TopicsOptions options,
+      Function<Replica<?, ?>, BusOptions> busOptions) {
     Environment environment = raft.environment();
     Listeners listeners = new Listeners();
     CompletableFuture<RaftNode<?, ?, ?>> opened = new CompletableFuture<>();
@@ -134,7 +161,7 @@ public final class ReplicatedTopics extends TopicsBus {
                 },
                 Read.LOCAL));
     repeat(environment, FREE_DISK_NANOS, broker, () -> freeDisk(node));
-    return new ReplicatedTopics(environment, node, broker, busOptions);
+    return new ReplicatedTopics(environment, node, broker, busOptions.apply(machine.replica()));
   }
 
   /**

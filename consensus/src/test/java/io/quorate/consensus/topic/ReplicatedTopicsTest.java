@@ -104,6 +104,21 @@ class ReplicatedTopicsTest {
     receipts.forEach(this::await);
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {400 << 10, 1_088 << 10})
+  void the_largest_batches_fit_a_log_entry_whatever_their_text(int maxCommandBytes) {
+    start(RaftOptions.defaults().withMaxCommandBytes(maxCommandBytes));
+    ReplicatedTopics topics = nodes.get(0).service().topics();
+    simulation.await(topics.create("t", TopicOptions.of(TopicKind.DURABLE)), LIMIT);
+    List<CompletableFuture<?>> receipts = new ArrayList<>();
+    for (int i = 0; i < 2_500; i++) {
+      Message message = Message.of(new byte[10]).withKey("\u20ac".repeat(320));
+      receipts.add(topics.publish("t", message.withProducer("p".repeat(64), Long.MAX_VALUE - i)));
+    }
+
+    receipts.forEach(receipt -> simulation.await(receipt, LIMIT));
+  }
+
   @Test
   void what_a_member_of_an_older_release_does_not_know_never_enters_the_log() {
     nodes.add(simulation.node(ids.get(0), env -> open(env, RaftOptions.defaults())));

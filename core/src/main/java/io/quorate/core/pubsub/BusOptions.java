@@ -16,7 +16,7 @@ import java.util.Objects;
  * @param maxPendingBytes the bytes of those; at least 1
  * @param maxBatch the most messages or settlements in one command; 1 to 65,536
  * @param maxBatchBytes the most bytes of messages in one command, if it has more than one; at least
- *     1
+ *     1. A character of a key or header counts as three bytes
  * @param acknowledgeDelay how long acknowledgements that nobody waits for gather before they are
  *     sent, unless half of a subscription's credits do before; those that the bus makes for the
  *     subscriber. What a lost bus had not sent comes again. 0 to 1 s

@@ -35,6 +35,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 final class Publisher {
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
   private static final int MAX_KINDS = 10_000;
+  private static final int HEADER_LENGTHS_BYTES = 4;
 
   /** A message without a receipt. */
   private final class Waiting extends InFlight.Operation {
@@ -226,7 +227,7 @@ final class Publisher {
     while (!lane.queue.isEmpty()
         && batch.size() < options.maxBatch()
         && (takesLater || lane.queue.peek().message.deliverAt().isPresent() == later)) {
-      bytes += lane.queue.peek().message.sizeBytes();
+      bytes += encodedBytes(lane.queue.peek().message);
       if (!batch.isEmpty() && bytes > options.maxBatchBytes()) {
         break;
       }
@@ -249,6 +250,14 @@ final class Publisher {
         content.stream().anyMatch(message -> message.deliverAt().isPresent())
             ? new BrokerCommand.Schedule(lane.topic, Optional.of(stamp), content)
             : new BrokerCommand.Publish(lane.topic, Optional.of(stamp), content));
+  }
+
+  /** The most bytes of key, headers and payload: a character takes up to three. */
+  private static long encodedBytes(Message message) {
+    int payloadBytes = message.unwrap().length;
+    return payloadBytes
+        + 3L * (message.sizeBytes() - payloadBytes)
+        + HEADER_LENGTHS_BYTES * message.headers().size();
   }
 
   private void learnKind(String topic) {
