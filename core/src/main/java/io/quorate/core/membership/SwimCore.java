@@ -138,6 +138,9 @@ final class SwimCore {
     if (this.seeds.isEmpty()) {
       roster.announce(nowNanos);
       effects.add(new Joined());
+    } else if (seeds.contains(self.address())) {
+      // Others join through this seed: it must not stay unseen while the other seeds are down.
+      this.heardSelfNanos = Optional.of(nowNanos);
     }
   }
 

@@ -418,7 +418,22 @@ class MembershipSimulationTest {
   }
 
   @Test
-  void theViewOfAQuietClusterLosesAMemberThatIsForgotten() {
+  void a_seed_that_lists_itself_becomes_a_member_while_the_other_seed_is_down() {
+    List<Address> seeds = List.of(addressOf("n0"), addressOf("down"));
+    for (String name : List.of("n0", "n1")) {
+      MembershipOptions options =
+          MembershipOptions.of("test", addressOf(name)).withKey(new byte[32]).withSeeds(seeds);
+      nodes.add(sim.node(NodeId.of(name), environment -> Membership.open(environment, options)));
+    }
+
+    sim.run(Duration.ofSeconds(10));
+
+    assertThat(nodes.get(0).service().ready()).isCompleted();
+    assertThat(nodes.get(1).service().view().present()).hasSize(2);
+  }
+
+  @Test
+  void the_view_of_a_quiet_cluster_loses_a_member_that_is_forgotten() {
     startNodes(2);
     nodes.get(1).crash();
     sim.run(Duration.ofHours(23));
