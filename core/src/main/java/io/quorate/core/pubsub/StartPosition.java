@@ -24,7 +24,7 @@ public sealed interface StartPosition {
   record Retained() implements StartPosition {}
 
   /**
-   * Each partition from {@code sequence} on.
+   * Each partition from {@code sequence} on, or from its end if it has not got that far.
    *
    * @param sequence at least 0
    */

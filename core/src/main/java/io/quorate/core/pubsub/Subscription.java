@@ -23,7 +23,11 @@ public interface Subscription extends AutoCloseable {
    */
   CompletableFuture<Void> unsubscribe();
 
-  /** As {@link #unsubscribe}, with {@code patience} for what the subscriber has in its hands. */
+  /**
+   * As {@link #unsubscribe}, with {@code patience} for what the subscriber has in its hands. Both
+   * wait for calls of the subscriber, not for deliveries that it settles by hand after its call has
+   * returned: settle those first, or they are delivered again.
+   */
   default CompletableFuture<Void> drain(Duration patience) {
     return unsubscribe();
   }
