@@ -82,12 +82,13 @@ final class ShardWatch implements StoreWatch {
                 options.key(), options.prefix(), OptionalLong.of(index), options.logId());
     next.watch = next.pin.store().watch(rest, event -> accept(next, event));
     next.watch.begun().whenComplete((first, failure) -> begun(next, first, failure));
-    next.watch.failure().thenAccept(reason -> failed(next, reason));
+    next.watch.failure().whenComplete((reason, closing) -> failed(next, reason));
   }
 
+  /** Without a {@code reason}, the client's watch was closed, which is no failure. */
   private void failed(Source from, Throwable reason) {
     synchronized (this) {
-      if (from != source) {
+      if (reason == null || from != source) {
         return;
       }
     }

@@ -46,7 +46,7 @@ final class ShardWatches<K, V> implements StoreWatch {
     CompletableFuture<Long> all = CompletableFuture.completedFuture(0L);
     for (StoreWatch watch : opened) {
       all = all.thenCombine(watch.begun(), (sum, index) -> opened.size() == 1 ? index : 0L);
-      watch.failure().thenAccept(this::fail);
+      watch.failure().whenComplete((reason, broken) -> fail(reason != null ? reason : broken));
     }
     all.whenComplete(this::begun);
   }

@@ -27,7 +27,12 @@ final class Listeners {
 
   /** Reports that this node was removed. The listeners stay, since it may be added again. */
   void removed(String reason) {
-    List.copyOf(bySession.values()).forEach(listener -> listener.unavailable(reason));
+    List.copyOf(bySession.values()).forEach(listener -> unavailable(listener, reason));
+  }
+
+  private static void unavailable(Broker.Listener listener, String reason) {
+    listener.lost(reason);
+    listener.unavailable(reason);
   }
 
   /** The sessions that are listened to. */
@@ -39,7 +44,7 @@ final class Listeners {
   void end(String reason) {
     List<Broker.Listener> told = List.copyOf(bySession.values());
     bySession.clear();
-    told.forEach(listener -> listener.unavailable(reason));
+    told.forEach(listener -> unavailable(listener, reason));
   }
 
   void tell(List<BrokerEffect> effects) {

@@ -131,11 +131,9 @@ public interface Broker extends AutoCloseable {
     void lost(String reason);
 
     /**
-     * As {@link #lost}, but waiting is in vain: the broker has stopped, or its node was removed from
-     * its group. Subscribers should learn the reason. May be called repeatedly.
+     * Follows {@link #lost} if waiting is in vain: the broker has stopped, or its node was removed
+     * from its group. Subscribers should learn the reason. May be called repeatedly.
      */
-    default void unavailable(String reason) {
-      lost(reason);
-    }
+    default void unavailable(String reason) {}
   }
 }

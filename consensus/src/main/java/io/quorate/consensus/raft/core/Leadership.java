@@ -12,7 +12,6 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.SortedSet;
 import java.util.TreeSet;
-import java.util.concurrent.TimeUnit;
 
 /**
  * One term of leading: replicates the log, commits, confirms that it still leads, and gives up when
@@ -223,7 +222,7 @@ public final class Leadership {
     if (!reply.success()) {
       return state.options.leaseNanos();
     }
-    long promisedNanos = TimeUnit.MILLISECONDS.toNanos(reply.hint());
+    long promisedNanos = reply.hint() * 1_000_000;
     return promisedNanos == 0
         ? 0
         : Math.max(0, state.options.leaseNanos() - CoreOptions.leaseNanos(promisedNanos));

@@ -236,7 +236,6 @@ final class BusSession implements Broker.Listener {
 
   @Override
   public void unavailable(String reason) {
-    lost(reason);
     bus.onLoop(
         () -> {
           if (!bus.isClosed()) {
