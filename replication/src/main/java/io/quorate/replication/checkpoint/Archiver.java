@@ -76,6 +76,9 @@ final class Archiver {
   /** True during a comparison, and during the pause after one that has failed. */
   private boolean isComparing;
 
+  /** True if a comparison was requested since the last one began. */
+  private boolean isComparisonDue;
+
   private final List<Waiter> waiters = new ArrayList<>();
 
   /** The last upload of each job, if it has failed and is not repeated. */
@@ -125,6 +128,7 @@ final class Archiver {
       return;
     }
     isComparing = true;
+    isComparisonDue = false;
     int served = uncompared.size();
     disk.call(uploading, archived::newestFirst)
         .whenComplete((ids, failure) -> releaseSaves())
@@ -150,7 +154,7 @@ final class Archiver {
     settle((key, upload) -> false);
     next();
     isComparing = false;
-    if (!uncompared.isEmpty()) {
+    if (isComparisonDue) {
       compare(0);
     }
   }
@@ -198,12 +202,11 @@ final class Archiver {
         (before, now) -> now.info.id().compareTo(before.info.id()) > 0 ? now : before);
   }
 
-  /** Uploads a pinned checkpoint that has never been archived, even if newer ones follow. */
-  void pinned(CheckpointInfo info) {
+  /** Uploads a pinned checkpoint, even if newer ones follow. */
+  private void pinned(CheckpointInfo info) {
     Upload newest = waiting.get(Retention.jobOf(info));
     boolean isNewest = newest != null && newest.info.id().equals(info.id());
     waiting.putIfAbsent(pinKey(info.id()), isNewest ? newest : new Upload(info, SaveProgress.NONE));
-    next();
   }
 
   void unpinned(CheckpointId id) {
@@ -214,6 +217,12 @@ final class Archiver {
   /** Completes {@code result} once the archive has this node's newest and pinned checkpoints. */
   void whenArchived(CompletableFuture<Void> result) {
     uncompared.add(result);
+    compareAgain();
+  }
+
+  /** Uploads the checkpoints that the archive lacks by now. */
+  void compareAgain() {
+    isComparisonDue = true;
     if (!isComparing) {
       compare(0);
     }

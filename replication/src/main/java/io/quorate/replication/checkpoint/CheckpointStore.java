@@ -104,9 +104,8 @@ public interface CheckpointStore extends AutoCloseable {
   CompletableFuture<Optional<CheckpointInfo>> latest();
 
   /**
-   * The newest checkpoint of {@code job}, for a store that several jobs share; here once the future
-   * completes. A newer one in the archive is downloaded. Unlike {@link #latest}, it asks no peers,
-   * and leaves the verification of shards on this node to {@link #read}.
+   * As {@link #latest}, for one job in a store that several jobs share. It asks no peers. The
+   * default implementation only searches {@link #list}.
    *
    * @param job the first word of the metadata {@code job}, which is the name of a training job
    */

@@ -1,6 +1,7 @@
 package io.quorate.replication.checkpoint;
 
 import io.quorate.core.storage.StorageException;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -53,9 +54,22 @@ final class Newest {
   }
 
   Here find() {
+    Here here = findAmong(files.committed());
+    if (here.good.isEmpty()) {
+      files.setAside().forEach(id -> here.problems.putIfAbsent(id, "it was set aside as damaged"));
+    }
+    return here;
+  }
+
+  /** As {@link #find}, for the checkpoints whose manifests name {@code job}. */
+  Here findOf(String job) {
+    return findAmong(Retention.byJob(files).getOrDefault(job, List.of()));
+  }
+
+  private Here findAmong(List<CheckpointId> newestFirst) {
     SortedMap<CheckpointId, String> problems = new TreeMap<>();
     SortedMap<CheckpointId, String> unreadable = new TreeMap<>();
-    for (CheckpointId id : files.committed()) {
+    for (CheckpointId id : newestFirst) {
       Verdict verdict = files.judge(id);
       if (verdict.isGood()) {
         return new Here(Optional.of(files.info(id)), problems, unreadable);
@@ -72,7 +86,6 @@ final class Newest {
         setAside(id);
       }
     }
-    files.setAside().forEach(id -> problems.putIfAbsent(id, "it was set aside as damaged"));
     return new Here(Optional.empty(), problems, unreadable);
   }
 

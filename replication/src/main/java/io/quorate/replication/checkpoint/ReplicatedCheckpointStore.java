@@ -258,15 +258,16 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   @Override
   public CompletableFuture<Optional<CheckpointInfo>> latestOf(String job) {
-    return CheckpointStore.super
-        .latestOf(job)
-        .thenCompose(
-            here ->
-                calls.begin(
-                    Calls.NO_LIMIT,
-                    result ->
-                        archived(here, Optional.of(job))
-                            .whenComplete((info, failure) -> finish(result, info, failure))));
+    required("job", job);
+    return calls.begin(
+        Calls.NO_LIMIT,
+        result ->
+            disk.call(directory, () -> new Newest(files, readOnly).findOf(job))
+                .thenCompose(
+                    here ->
+                        archived(here.good(), Optional.of(job))
+                            .thenApply(found -> here.requireUsable(options.directory(), found)))
+                .whenComplete((info, failure) -> finish(result, info, failure)));
   }
 
   private CompletableFuture<Optional<CheckpointInfo>> archived(
@@ -344,11 +345,9 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     return onDisk(
         () -> {
           requireWritable();
-          CheckpointInfo info = files.info(id);
+          files.info(id);
           files.pin(id);
-          if (!files.wasArchived(id)) {
-            archiver.ifPresent(its -> Disk.on(loop, () -> its.pinned(info)));
-          }
+          archiver.ifPresent(its -> Disk.on(loop, its::compareAgain));
           return null;
         });
   }

@@ -1,7 +1,6 @@
 package io.quorate.replication.checkpoint;
 
 import io.quorate.core.Environment;
-import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.StorageException;
 import java.io.IOException;
 import java.time.Duration;
@@ -65,12 +64,16 @@ final class Uploads {
         if (info.equals(here.get(0)) && isMissingAsNewest(info, isDeleted, ids)) {
           missing.newest.add(info);
         }
-        if (files.pinned(info.id()) && !isDeleted) {
+        if (files.pinned(info.id()) && (!isDeleted || isOwn(info))) {
           missing.pinned.add(info);
         }
       }
     }
     return missing;
+  }
+
+  private boolean isOwn(CheckpointInfo info) {
+    return info.id().origin().equals(environment.self());
   }
 
   private List<CheckpointInfo> readable(List<CheckpointId> ids) {
@@ -91,7 +94,7 @@ final class Uploads {
    */
   private boolean isMissingAsNewest(CheckpointInfo info, boolean isDeleted, List<CheckpointId> ids)
       throws IOException {
-    if (isDeleted && !info.id().origin().equals(environment.self())) {
+    if (isDeleted && !isOwn(info)) {
       return false;
     }
     for (CheckpointId id : ids) {
@@ -120,7 +123,11 @@ final class Uploads {
         log.error("archive has a different checkpoint with this id id={}", id);
         return false;
       }
-    } catch (CorruptionException e) {
+    } catch (StorageException e) {
+      Verdict verdict = files.judge(id);
+      if (verdict.isGood() || verdict.state() == Verdict.State.UNREADABLE) {
+        throw e;
+      }
       log.error("checkpoint is damaged on this node and is not archived id={}", id, e);
       return false;
     } catch (ArchiveFullException e) {

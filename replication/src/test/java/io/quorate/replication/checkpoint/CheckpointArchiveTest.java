@@ -851,9 +851,15 @@ class CheckpointArchiveTest {
       SimNode<CheckpointStore> trainer = node(simulation, "trainer");
       filesOf(trainer).writeChunk(save(simulation, trainer, 1).id(), "w", 0, new byte[] {99});
       archive.isDown = false;
-
       assertThatThrownBy(() -> simulation.await(trainer.service().whenArchived(), PATIENCE))
           .hasMessageContaining("save again");
+
+      archive.isDown = true;
+      CheckpointId incomplete = save(simulation, trainer, 2).id();
+      trainer.environment().storage().delete("checkpoints/" + incomplete + "/shard-w");
+      archive.isDown = false;
+      assertThatThrownBy(() -> simulation.await(trainer.service().whenArchived(), PATIENCE))
+          .hasMessageContaining(incomplete.toString());
     }
   }
 
@@ -888,7 +894,8 @@ class CheckpointArchiveTest {
   void a_job_finds_its_own_newest_checkpoint_in_an_archive_that_it_shares() {
     try (Simulation simulation = Simulation.seeded(40)) {
       CheckpointStore trainer = node(simulation, "trainer").service();
-      CheckpointStore reader = node(simulation, "reader").service();
+      SimNode<CheckpointStore> readerNode = node(simulation, "reader");
+      CheckpointStore reader = readerNode.service();
       Map<String, ShardSource> shards = Map.of("w", ShardSource.of(new byte[1]));
       for (int step = 1; step <= 2; step++) {
         for (String job : List.of("first", "second")) {
@@ -902,8 +909,24 @@ class CheckpointArchiveTest {
             simulation.await(StateShards.newestOf(reader, "first"), PATIENCE).orElseThrow();
         assertThat(StateShards.jobOf(found)).contains("first");
         assertThat(found.step()).isEqualTo(step);
+
+        filesOf(readerNode).writeChunk(found.id(), "w", 0, new byte[] {99});
+        assertThat(simulation.await(reader.latestOf("first"), PATIENCE)).contains(found);
+        assertThat(read(simulation, readerNode, found)).containsExactly(0);
       }
       assertThat(simulation.await(reader.latestOf("third"), PATIENCE)).isEmpty();
+    }
+  }
+
+  @Test
+  void a_checkpoint_that_is_pinned_after_its_deletion_in_the_archive_is_uploaded_again() {
+    try (Simulation simulation = Simulation.seeded(43)) {
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      saveSteps(simulation, trainer, 1, 5);
+      simulation.await(trainer.service().pin(new CheckpointId(1, NodeId.of("trainer"))), PATIENCE);
+      simulation.run(Duration.ofSeconds(1));
+
+      assertThat(archivedSequences()).containsExactly(1L, 3L, 4L, 5L);
     }
   }
 

@@ -9,6 +9,8 @@ import java.io.ByteArrayInputStream;
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.net.ConnectException;
+import java.net.SocketException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
@@ -21,6 +23,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -92,6 +95,9 @@ public final class S3Archive implements CheckpointArchive {
   private final String bucket;
   private final String manifests;
   private final String shards;
+
+  /** Folders without objects. MinIO lists those of deleted checkpoints in a versioned bucket. */
+  private final Set<CheckpointId> emptyFolders = new ConcurrentSkipListSet<>();
 
   /**
    * Stores checkpoints below {@code prefix}.
@@ -241,6 +247,12 @@ public final class S3Archive implements CheckpointArchive {
     try {
       send(() -> client.putObject(put -> put.bucket(bucket).key(key), body));
     } catch (SdkException e) {
+      if (isCutOff(e)) {
+        throw new IOException(
+            failure("put " + key, e).getMessage()
+                + "; if this repeats, check the server's free space and the proxy's size limit",
+            e);
+      }
       if (!(e instanceof S3Exception refused && lacksItsReason(refused))) {
         throw failure("put " + key, e);
       }
@@ -253,6 +265,13 @@ public final class S3Archive implements CheckpointArchive {
       throw new ArchiveFullException(
           "bucket " + bucket + " accepts an empty object but not " + key + "; check its quota", e);
     }
+  }
+
+  /** MinIO closes the connection if a piece does not fit its disks, and its answer is lost. */
+  private static boolean isCutOff(SdkException failure) {
+    Throwable cause = failure.getCause();
+    return (cause instanceof SocketException && !(cause instanceof ConnectException))
+        || (cause != null && cause.getClass() == IOException.class);
   }
 
   /**
@@ -452,7 +471,9 @@ public final class S3Archive implements CheckpointArchive {
                 .map(CommonPrefix::prefix)
                 .filter(prefix -> prefix.startsWith(shards) && !prefix.equals(shards))
                 .map(prefix -> prefix.substring(shards.length(), prefix.length() - 1)));
-    unfinished.removeAll(list());
+    emptyFolders.retainAll(new TreeSet<>(unfinished));
+    unfinished.removeAll(emptyFolders);
+    unfinished.removeAll(new TreeSet<>(list()));
     return unfinished;
   }
 
@@ -468,14 +489,17 @@ public final class S3Archive implements CheckpointArchive {
 
   private boolean isOlderThan(CheckpointId id, Duration age) throws IOException {
     List<ListObjectsV2Response> pages = pages(shards + id + "/", list -> {});
-    // An empty list does not tell the age of pieces that the next list may show.
-    return pages.stream().anyMatch(page -> !page.contents().isEmpty())
-        && pages.stream()
-            .allMatch(
-                page -> {
-                  Instant limit = serverTime(page).minus(age);
-                  return page.contents().stream()
-                      .allMatch(piece -> piece.lastModified().isBefore(limit));
-                });
+    if (pages.stream().allMatch(page -> page.contents().isEmpty())) {
+      // Not deleted: an empty list does not tell the age of pieces that the next list may show.
+      emptyFolders.add(id);
+      return false;
+    }
+    return pages.stream()
+        .allMatch(
+            page -> {
+              Instant limit = serverTime(page).minus(age);
+              return page.contents().stream()
+                  .allMatch(piece -> piece.lastModified().isBefore(limit));
+            });
   }
 }

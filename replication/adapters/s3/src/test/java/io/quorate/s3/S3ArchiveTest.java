@@ -50,6 +50,7 @@ import software.amazon.awssdk.awscore.exception.AwsErrorDetails;
 import software.amazon.awssdk.awscore.exception.AwsServiceException;
 import software.amazon.awssdk.core.SdkRequest;
 import software.amazon.awssdk.core.SdkResponse;
+import software.amazon.awssdk.core.exception.SdkClientException;
 import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.core.interceptor.Context;
 import software.amazon.awssdk.core.interceptor.ExecutionAttributes;
@@ -57,6 +58,7 @@ import software.amazon.awssdk.core.interceptor.ExecutionInterceptor;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.http.SdkHttpResponse;
 import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.CommonPrefix;
 import software.amazon.awssdk.services.s3.model.ListObjectsV2Request;
 import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
 import software.amazon.awssdk.services.s3.model.S3Exception;
@@ -280,6 +282,20 @@ class S3ArchiveTest {
         .hasMessageContaining("refused by the test");
     // A proxy's refusal of large requests must not cause deletions.
     assertThatThrownBy(writeRefusedSilently(null, false)).isExactlyInstanceOf(IOException.class);
+  }
+
+  @Test
+  void an_upload_that_is_cut_off_names_the_likely_causes_and_does_not_count_as_a_full_bucket() {
+    S3Client cut =
+        watched(
+            (method, arguments) -> {
+              throw SdkClientException.create("no answer", new IOException("broken pipe"));
+            });
+    CheckpointArchive archive = new S3Archive(cut, S3Server.BUCKET, "cut");
+
+    assertThatThrownBy(() -> writeShard(archive, new CheckpointId(1, NodeId.of("n"))))
+        .isExactlyInstanceOf(IOException.class)
+        .hasMessageContaining("free space");
   }
 
   private static ThrowingCallable writeRefusedSilently(String requestId, boolean refusesEmpty) {
@@ -705,5 +721,33 @@ class S3ArchiveTest {
     }
 
     assertThat(keysBelow("running/shards/")).hasSize(1);
+  }
+
+  @Test
+  void the_listed_folder_of_a_deleted_checkpoint_is_examined_once() throws Exception {
+    String folder = "versions/shards/" + new CheckpointId(1, NodeId.of("n")) + "/";
+    List<String> listed = new ArrayList<>();
+    ExecutionInterceptor versioned =
+        new ExecutionInterceptor() {
+          @Override
+          public SdkResponse modifyResponse(
+              Context.ModifyResponse context, ExecutionAttributes attributes) {
+            ListObjectsV2Request request = (ListObjectsV2Request) context.request();
+            listed.add(request.prefix());
+            return request.delimiter() == null
+                ? context.response()
+                : ((ListObjectsV2Response) context.response())
+                    .toBuilder()
+                        .commonPrefixes(CommonPrefix.builder().prefix(folder).build())
+                        .build();
+          }
+        };
+    try (S3Client client = server.connect(versioned)) {
+      CheckpointArchive archive = new S3Archive(client, S3Server.BUCKET, "versions");
+      archive.deleteUnfinished();
+      archive.deleteUnfinished();
+    }
+
+    assertThat(listed).containsOnlyOnce(folder);
   }
 }
