@@ -23,14 +23,13 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 
 /**
  * Compares the messages per second through the bus and through the bare clients, in turns against
- * one broker. Prints figures for publishing and reading, for each size of messages.
+ * one broker. Arguments: {@code publish} or {@code read}, and the sizes of messages in bytes.
  */
 public final class ThroughputComparison {
   private static final int ROUND_BYTES = 32 << 20;
 
   /**
-   * The fraction of all published messages that a round reads, so that joining a group costs
-   * little.
+   * A turn reads the messages of so many publishing turns, so that joining a group costs little.
    */
   private static final int READ_ROUNDS = 8;
 
@@ -100,16 +99,22 @@ public final class ThroughputComparison {
     subscription.unsubscribe().join();
   }
 
-  private void run() throws Exception {
+  private void run(String operation) throws Exception {
     bus.create(topic, KafkaBus.topicOptions()).join();
-    new Comparison(server.process, messages)
-        .print("publish " + topic, this::publishBare, this::publishByBus);
-    int[] groups = new int[1];
-    new Comparison(server.process, messages * READ_ROUNDS)
-        .print(
-            "read " + topic,
-            () -> readBare("t.bare" + groups[0]++),
-            () -> readByBus("bus" + groups[0]++));
+    if (operation.equals("publish")) {
+      new Comparison(server.process, messages)
+          .print("publish " + topic, this::publishBare, this::publishByBus);
+    } else {
+      for (int round = 0; round < READ_ROUNDS; round++) {
+        publishBare();
+      }
+      int[] groups = new int[1];
+      new Comparison(server.process, messages * READ_ROUNDS)
+          .print(
+              "read " + topic,
+              () -> readBare("t.bare" + groups[0]++),
+              () -> readByBus("bus" + groups[0]++));
+    }
     bus.close();
     clients.producer().close();
     clients.admin().close();
@@ -120,8 +125,8 @@ public final class ThroughputComparison {
     Path directory = Files.createTempDirectory("kafka");
     try (KafkaServer server = KafkaServer.start(directory);
         Environment node = Environment.real(EnvironmentOptions.of(NodeId.of("n"), "test"))) {
-      for (int bytes : new int[] {1 << 10, 16 << 10}) {
-        new ThroughputComparison(server, node, bytes).run();
+      for (int i = 1; i < args.length; i++) {
+        new ThroughputComparison(server, node, Integer.parseInt(args[i])).run(args[0]);
       }
     } finally {
       try (Stream<Path> files = Files.walk(directory)) {

@@ -31,14 +31,15 @@ public final class RedisLevel<V> implements SecondLevel<String, V> {
   /**
    * Reads the value and its remaining time atomically: between two commands another process could
    * write, and the old value would seem as young as the new one. A key of another type, such as a
-   * hash, counts as absent.
+   * hash, counts as absent. Each read sends and hashes the script, so it is short and encoded once.
    */
-  private static final String GET =
-      "local value = redis.pcall('GET', KEYS[1]) "
-          + "if type(value) == 'table' then "
-          + "if not string.find(value.err, 'WRONGTYPE') then return value end "
-          + "value = false end "
-          + "return {value, redis.call('PTTL', KEYS[1])}";
+  private static final byte[] GET =
+      ("local v=redis.pcall('GET',KEYS[1]) "
+              + "if type(v)=='table' then "
+              + "if not v.err:find('WRONGTYPE') then return v end "
+              + "v=false end "
+              + "return {v,redis.call('PTTL',KEYS[1])}")
+          .getBytes(StandardCharsets.US_ASCII);
 
   private static final long NANOS_PER_MILLI = 1_000_000;
   private static final char MAX_ASCII = 127;
