@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("campaign")
 class TopicMutantTest {
-  private static final int SEEDS = Integer.getInteger("topic.mutants.seeds", 40);
+  private static final int SEEDS = Integer.getInteger("topic.mutants.seeds", 60);
 
   /** With it all bugs are put in, and the table of what found them is printed; takes minutes. */
   private static final boolean ALL = Boolean.getBoolean("topic.mutants.all");
