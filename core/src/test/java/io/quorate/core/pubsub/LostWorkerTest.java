@@ -15,14 +15,17 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.RepeatedTest;
+import org.junit.jupiter.api.RepetitionInfo;
 
 /** Jobs that kill the process of their worker, on a broker of another node. */
 class LostWorkerTest {
+  private static final int SEEDS = 10;
   private static final NodeId HOST = NodeId.of("host");
   private static final Duration LIMIT = Duration.ofHours(2);
 
-  private final Simulation sim = Simulation.seeded(9);
+  private Simulation sim;
   private final SortedSet<String> done = new TreeSet<>();
   private final SortedMap<String, Integer> begun = new TreeMap<>();
   private final List<Gap> gaps = new ArrayList<>();
@@ -72,6 +75,11 @@ class LostWorkerTest {
     }
   }
 
+  @BeforeEach
+  void seed(RepetitionInfo repetition) {
+    sim = Simulation.seeded(repetition.getCurrentRepetition());
+  }
+
   private MessageBus bus(Environment environment) {
     environment.transport().setPeer(HOST, SimNode.addressOf(HOST));
     Broker broker = Broker.remote(environment, HOST, "main", Duration.ofSeconds(10));
@@ -114,18 +122,18 @@ class LostWorkerTest {
     assertThat(gaps).allMatch(gap -> gap.reason() == Gap.Reason.GIVEN_UP);
     assertThat(gaps.stream().distinct()).hasSize(4);
     assertThat(IntStream.of(7, 57, 107, 157).map(i -> begun.get("deadly " + i)))
-        // A new process may get the deliveries of the lost one before the broker has detected the
-        // loss.
-        .allMatch(times -> times >= 5 && times <= 10);
+        // An attempt may count although its process dies before it starts. And a new process may
+        // get the deliveries of the lost one before the broker has detected the loss.
+        .allMatch(times -> times >= 3 && times <= 15);
     sim.close();
   }
 
-  @Test
+  @RepeatedTest(SEEDS)
   void a_job_that_kills_its_worker_is_given_up_and_takes_no_others_with_it() {
     run(TopicOptions.of(TopicKind.DURABLE), 2, 1, SubscribeOptions.group("workers"));
   }
 
-  @Test
+  @RepeatedTest(SEEDS)
   void nor_does_it_where_several_workers_share_a_process() {
     run(
         TopicOptions.of(TopicKind.DURABLE),
@@ -134,7 +142,7 @@ class LostWorkerTest {
         SubscribeOptions.group("workers").acknowledgedByHand().withCredits(8));
   }
 
-  @Test
+  @RepeatedTest(SEEDS)
   void nor_where_the_time_to_acknowledge_is_shorter_than_the_lease() {
     Redelivery soon = Redelivery.defaults().withAckTimeout(Duration.ofSeconds(2));
     run(
@@ -145,7 +153,7 @@ class LostWorkerTest {
   }
 
   /** Otherwise the other messages would wait for it, one after the other. */
-  @Test
+  @RepeatedTest(SEEDS)
   void who_keeps_a_message_at_its_last_attempt_holds_up_others_no_longer_than_it_may() {
     Environment node = sim.<Environment>node(HOST, started -> started).environment();
     MessageBus bus =

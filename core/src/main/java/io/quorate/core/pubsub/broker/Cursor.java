@@ -406,7 +406,8 @@ final class Cursor extends Timed {
       back.forEach(message -> move(message, State.READY, NEVER));
     }
     if (owner != null && !givenUp.isEmpty()) {
-      long unheardMillis = owner.lostSinceMillis;
+      // A silent owner may be dead although its session has not ended yet.
+      long unheardMillis = Math.min(owner.lostSinceMillis, owner.session.heardMillis());
       givenUp.values().removeIf(at -> at < unheardMillis);
     }
     owner = to;

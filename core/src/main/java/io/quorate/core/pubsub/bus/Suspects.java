@@ -13,9 +13,9 @@ import java.util.concurrent.RejectedExecutionException;
 /**
  * Deliveries that have failed before, or must not fail again: each may crash its process. The
  * broker is notified before a subscriber starts one, so that it knows which delivery to blame. A
- * delivery on its last attempt starts only while subscribers work on no other such delivery, so
- * that a crash does not affect the others. It waits for them for up to their time limits. Owned by
- * the bus's loop.
+ * delivery on its last two attempts starts only while subscribers work on no other such delivery,
+ * so that a crash does not affect the others. It waits for them for up to their time limits. Owned
+ * by the bus's loop.
  */
 final class Suspects {
   /** A delivery that is to start, with the action that starts it. */
@@ -46,8 +46,8 @@ final class Suspects {
             begin.run();
             return;
           }
-          boolean last = delivery.attempt() >= most;
-          Waiting next = new Waiting(delivery, last, begin);
+          // Two attempts, since a message on its first attempt may crash the process during one.
+          Waiting next = new Waiting(delivery, delivery.attempt() >= most - 1, begin);
           waiting.add(next);
           admitNext();
           scheduleEndOfPatience(next);
