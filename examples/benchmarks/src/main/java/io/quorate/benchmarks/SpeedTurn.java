@@ -160,7 +160,10 @@ final class SpeedTurn {
       throws InterruptedException {
     boolean first = warm.isEmpty();
     if (warm.add(row.what())) {
-      ClosedLoop.run(256, first ? WARM_UP_SECONDS : MORE_SECONDS, operation);
+      // Small batches warm up the code that runs once for each batch.
+      for (int depth : new int[] {8, 256}) {
+        ClosedLoop.run(depth, (first ? WARM_UP_SECONDS : MORE_SECONDS) / 2, operation);
+      }
     }
   }
 
