@@ -15,6 +15,7 @@ import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.BiPredicate;
@@ -81,7 +82,7 @@ final class Archiver {
 
   private final List<Waiter> waiters = new ArrayList<>();
 
-  /** The last upload of each job, if it has failed and is not repeated. */
+  /** Uploads that have failed and are not repeated, under their keys in {@link #waiting}. */
   private final NavigableMap<String, CheckpointId> lost = new TreeMap<>();
 
   private boolean isDeletionFailing;
@@ -130,11 +131,11 @@ final class Archiver {
     isComparing = true;
     isComparisonDue = false;
     int served = uncompared.size();
-    disk.call(uploading, archived::newestFirst)
-        .whenComplete((ids, failure) -> releaseSaves())
-        .thenCompose(ids -> disk.call(uploading, () -> uploads.missingIn(ids, served > 0)))
+    // One task, so that no upload ends between the list and the comparison.
+    disk.call(uploading, () -> uploads.missingIn(archived.newestFirst(), served > 0))
         .whenComplete(
             (missing, failure) -> {
+              releaseSaves();
               if (failure == null) {
                 compared(missing, served);
               } else if (!closed) {
@@ -211,6 +212,7 @@ final class Archiver {
 
   void unpinned(CheckpointId id) {
     waiting.remove(pinKey(id));
+    lost.remove(pinKey(id));
     settle((key, upload) -> key.equals(pinKey(id)));
   }
 
@@ -238,9 +240,9 @@ final class Archiver {
         waiter.result.completeExceptionally(
             new RefusedException(
                 "checkpoints "
-                    + lost.values()
+                    + new TreeSet<>(lost.values())
                     + " are damaged or deleted on this node, or another writer has used their ids;"
-                    + " save again"));
+                    + " save again, and unpin those that are pinned"));
       }
     }
     waiters.removeIf(waiter -> waiter.result.isDone());
@@ -296,7 +298,11 @@ final class Archiver {
     } else if (isNewest) {
       lost.put(job, id);
     }
+    if (!isArchived && waiting.containsKey(pinKey(id))) {
+      lost.put(pinKey(id), id);
+    }
     if (isArchived) {
+      lost.remove(pinKey(id));
       upload.progress.archived(upload.info);
       deleteOld(upload.info);
     }

@@ -12,7 +12,8 @@ import java.util.List;
  * returns true. Failed calls are repeated later. Reading a missing object throws {@link
  * java.io.FileNotFoundException} or {@link java.nio.file.NoSuchFileException}: then the checkpoint
  * is damaged, and an older one is read. Writing to a full archive throws {@link
- * ArchiveFullException}. Any other {@link IOException} means that the archive cannot be reached.
+ * io.quorate.core.storage.NoSpaceException}: then old checkpoints are deleted. Any other {@link
+ * IOException} means that the archive cannot be reached.
  */
 public interface CheckpointArchive {
   /** Lists the checkpoints with a manifest, in any order. */

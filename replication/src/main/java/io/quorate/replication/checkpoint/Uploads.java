@@ -1,6 +1,7 @@
 package io.quorate.replication.checkpoint;
 
 import io.quorate.core.Environment;
+import io.quorate.core.storage.NoSpaceException;
 import io.quorate.core.storage.StorageException;
 import java.io.IOException;
 import java.time.Duration;
@@ -57,19 +58,27 @@ final class Uploads {
     for (Map.Entry<String, List<CheckpointId>> job : Retention.byJob(files).entrySet()) {
       List<CheckpointInfo> here = readable(job.getValue());
       for (CheckpointInfo info : here) {
-        if (ids.contains(info.id())) {
+        boolean isNewest = info.equals(here.get(0));
+        boolean isPinned = files.pinned(info.id());
+        if (!(isNewest || isPinned)
+            || (ids.contains(info.id()) && (!isRequested || isSameThere(info)))) {
           continue;
         }
         boolean isDeleted = !isRequested && files.wasArchived(info.id());
-        if (info.equals(here.get(0)) && isMissingAsNewest(info, isDeleted, ids)) {
+        if (isNewest && isMissingAsNewest(info, isDeleted, ids)) {
           missing.newest.add(info);
         }
-        if (files.pinned(info.id()) && (!isDeleted || isOwn(info))) {
+        if (isPinned && (!isDeleted || isOwn(info))) {
           missing.pinned.add(info);
         }
       }
     }
     return missing;
+  }
+
+  /** A listed id may belong to the checkpoint of another writer. */
+  private boolean isSameThere(CheckpointInfo info) throws IOException {
+    return files.wasArchived(info.id()) || archived.info(info.id()).equals(info);
   }
 
   private boolean isOwn(CheckpointInfo info) {
@@ -123,6 +132,9 @@ final class Uploads {
         log.error("archive has a different checkpoint with this id id={}", id);
         return false;
       }
+    } catch (NoSpaceException e) {
+      makeRoom(info);
+      throw e;
     } catch (StorageException e) {
       Verdict verdict = files.judge(id);
       if (verdict.isGood() || verdict.state() == Verdict.State.UNREADABLE) {
@@ -130,9 +142,6 @@ final class Uploads {
       }
       log.error("checkpoint is damaged on this node and is not archived id={}", id, e);
       return false;
-    } catch (ArchiveFullException e) {
-      makeRoom(info);
-      throw e;
     }
     nextDeletionNanos.remove(Retention.jobOf(info));
     files.markArchived(id);

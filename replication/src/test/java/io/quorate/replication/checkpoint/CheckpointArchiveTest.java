@@ -867,7 +867,6 @@ class CheckpointArchiveTest {
   void the_wait_for_the_archive_fails_if_the_id_is_taken_or_the_store_is_closed() {
     try (Simulation simulation = Simulation.seeded(39)) {
       SimNode<CheckpointStore> trainer = node(simulation, "trainer");
-      CheckpointStore store = trainer.service();
       simulation.run(Duration.ofSeconds(1));
       CheckpointId id = new CheckpointId(1, NodeId.of("trainer"));
       List<ShardInfo> shards = List.of(new ShardDigest().finish("w"));
@@ -875,6 +874,9 @@ class CheckpointArchiveTest {
           id + "/manifest",
           ManifestCodec.INSTANCE.encode(new CheckpointInfo(id, 9, 0, new TreeMap<>(), shards)));
       save(simulation, trainer, 1);
+      trainer.kill();
+      trainer.restart();
+      CheckpointStore store = trainer.service();
       assertThatThrownBy(() -> simulation.await(store.whenArchived(), PATIENCE))
           .hasCauseInstanceOf(RefusedException.class)
           .hasMessageContaining("save again");
@@ -915,6 +917,11 @@ class CheckpointArchiveTest {
         assertThat(read(simulation, readerNode, found)).containsExactly(0);
       }
       assertThat(simulation.await(reader.latestOf("third"), PATIENCE)).isEmpty();
+
+      // The newest checkpoint belongs to no job.
+      simulation.await(trainer.save(9, Map.of(), shards, SaveProgress.NONE), PATIENCE);
+      assertThat(simulation.await(StateShards.newestOf(trainer, "first"), PATIENCE).get().step())
+          .isEqualTo(2);
     }
   }
 
@@ -927,6 +934,24 @@ class CheckpointArchiveTest {
       simulation.run(Duration.ofSeconds(1));
 
       assertThat(archivedSequences()).containsExactly(1L, 3L, 4L, 5L);
+    }
+  }
+
+  @Test
+  void the_wait_for_the_archive_fails_until_a_damaged_pinned_checkpoint_is_unpinned() {
+    try (Simulation simulation = Simulation.seeded(44)) {
+      archive.isDown = true;
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      CheckpointId best = save(simulation, trainer, 1).id();
+      simulation.await(trainer.service().pin(best), PATIENCE);
+      save(simulation, trainer, 2);
+      filesOf(trainer).writeChunk(best, "w", 0, new byte[] {99});
+      archive.isDown = false;
+      assertThatThrownBy(() -> simulation.await(trainer.service().whenArchived(), PATIENCE))
+          .hasMessageContaining(best.toString());
+
+      simulation.await(trainer.service().unpin(best), PATIENCE);
+      simulation.await(trainer.service().whenArchived(), PATIENCE);
     }
   }
 

@@ -1,5 +1,6 @@
 package io.quorate.replication.checkpoint;
 
+import io.quorate.core.storage.NoSpaceException;
 import java.io.ByteArrayOutputStream;
 import java.io.FileNotFoundException;
 import java.io.IOException;
@@ -74,7 +75,7 @@ final class MemoryArchive implements CheckpointArchive {
 
   private void requireRoom(String name) throws IOException {
     if (objects.size() >= maxObjects && !objects.containsKey(name)) {
-      throw new ArchiveFullException("the archive is full", null);
+      throw new NoSpaceException("the archive is full", null);
     }
   }
 

@@ -1,6 +1,6 @@
 package io.quorate.s3;
 
-import io.quorate.replication.checkpoint.ArchiveFullException;
+import io.quorate.core.storage.NoSpaceException;
 import io.quorate.replication.checkpoint.CheckpointArchive;
 import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.ShardInfo;
@@ -138,10 +138,17 @@ public final class S3Archive implements CheckpointArchive {
   }
 
   private IOException failure(String what, SdkException cause) {
-    String message = "S3 cannot " + what + " in bucket " + bucket + ": " + cause.getMessage();
-    return cause instanceof S3Exception refused && isFull(refused)
-        ? new ArchiveFullException(message, cause)
-        : new IOException(message, cause);
+    return new IOException(
+        "S3 cannot " + what + " in bucket " + bucket + ": " + cause.getMessage(), cause);
+  }
+
+  /** Converts the failure of a write, or throws {@link NoSpaceException} for a full bucket. */
+  private IOException writeFailure(String what, SdkException cause) {
+    IOException failure = failure(what, cause);
+    if (cause instanceof S3Exception refused && isFull(refused)) {
+      throw new NoSpaceException(failure.getMessage(), cause);
+    }
+    return failure;
   }
 
   private static boolean isFull(S3Exception refused) {
@@ -254,15 +261,18 @@ public final class S3Archive implements CheckpointArchive {
             e);
       }
       if (!(e instanceof S3Exception refused && lacksItsReason(refused))) {
-        throw failure("put " + key, e);
+        throw writeFailure("put " + key, e);
       }
       // The refusal of an empty object has a reason. If there is none, only the size was refused.
-      call(
-          "put " + key,
-          () ->
-              client.putObject(
-                  put -> put.bucket(bucket).key(shards + id + PROBE), RequestBody.empty()));
-      throw new ArchiveFullException(
+      try {
+        send(
+            () ->
+                client.putObject(
+                    put -> put.bucket(bucket).key(shards + id + PROBE), RequestBody.empty()));
+      } catch (SdkException reason) {
+        throw writeFailure("put " + key, reason);
+      }
+      throw new NoSpaceException(
           "bucket " + bucket + " accepts an empty object but not " + key + "; check its quota", e);
     }
   }
@@ -381,7 +391,7 @@ public final class S3Archive implements CheckpointArchive {
       if (e.statusCode() == PRECONDITION_FAILED) {
         return false;
       }
-      throw failure("put manifest " + id + " with If-None-Match", e);
+      throw writeFailure("put manifest " + id + " with If-None-Match", e);
     } catch (SdkException e) {
       throw failure("put manifest " + id, e);
     }

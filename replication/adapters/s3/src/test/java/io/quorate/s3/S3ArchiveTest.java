@@ -7,7 +7,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.replication.checkpoint.ArchiveFullException;
+import io.quorate.core.storage.NoSpaceException;
 import io.quorate.replication.checkpoint.CheckpointArchive;
 import io.quorate.replication.checkpoint.CheckpointArchiveConformance;
 import io.quorate.replication.checkpoint.CheckpointId;
@@ -265,9 +265,8 @@ class S3ArchiveTest {
 
   @Test
   void an_exceeded_quota_differs_from_other_refusals() {
-    assertThatThrownBy(writeRefusedWith(403, "QuotaExceeded"))
-        .isInstanceOf(ArchiveFullException.class);
-    assertThatThrownBy(writeRefusedWith(507, null)).isInstanceOf(ArchiveFullException.class);
+    assertThatThrownBy(writeRefusedWith(403, "QuotaExceeded")).isInstanceOf(NoSpaceException.class);
+    assertThatThrownBy(writeRefusedWith(507, null)).isInstanceOf(NoSpaceException.class);
     assertThatThrownBy(writeRefusedWith(403, "AccessDenied"))
         .isExactlyInstanceOf(IOException.class);
   }
@@ -275,7 +274,7 @@ class S3ArchiveTest {
   @Test
   void a_refusal_without_a_reason_is_explained_by_the_upload_of_an_empty_object() {
     assertThatThrownBy(writeRefusedSilently("request", false))
-        .isInstanceOf(ArchiveFullException.class)
+        .isInstanceOf(NoSpaceException.class)
         .hasMessageContaining("check its quota");
     assertThatThrownBy(writeRefusedSilently("request", true))
         .isExactlyInstanceOf(IOException.class)

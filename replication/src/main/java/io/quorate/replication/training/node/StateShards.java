@@ -63,7 +63,7 @@ public final class StateShards {
         .latest()
         .thenCompose(
             newest ->
-                newest.flatMap(StateShards::jobOf).filter(name -> !name.equals(job)).isEmpty()
+                newest.isEmpty() || jobOf(newest.get()).equals(Optional.of(job))
                     ? CompletableFuture.completedFuture(newest)
                     : store.latestOf(job).thenApply(own -> own.or(() -> newest)));
   }
