@@ -11,9 +11,9 @@ import java.util.List;
  * <p>Methods may block. They are called by one thread at a time, unless {@link #isThreadSafe}
  * returns true. Failed calls are repeated later. Reading a missing object throws {@link
  * java.io.FileNotFoundException} or {@link java.nio.file.NoSuchFileException}: then the checkpoint
- * is damaged, and an older one is read. Writing to a full archive throws {@link
- * io.quorate.core.storage.NoSpaceException}: then old checkpoints are deleted. Any other {@link
- * IOException} means that the archive cannot be reached.
+ * is damaged, and an older one is read. Writing to a full archive throws an {@link IOException}
+ * whose cause is a {@link io.quorate.core.storage.NoSpaceException}: then old checkpoints are
+ * deleted. Any other {@code IOException} means that the archive cannot be reached.
  */
 public interface CheckpointArchive {
   /** Lists the checkpoints with a manifest, in any order. */

@@ -132,8 +132,10 @@ final class Uploads {
         log.error("archive has a different checkpoint with this id id={}", id);
         return false;
       }
-    } catch (NoSpaceException e) {
-      makeRoom(info);
+    } catch (IOException e) {
+      if (e.getCause() instanceof NoSpaceException) {
+        makeRoom(info);
+      }
       throw e;
     } catch (StorageException e) {
       Verdict verdict = files.judge(id);

@@ -75,7 +75,7 @@ final class MemoryArchive implements CheckpointArchive {
 
   private void requireRoom(String name) throws IOException {
     if (objects.size() >= maxObjects && !objects.containsKey(name)) {
-      throw new NoSpaceException("the archive is full", null);
+      throw new IOException(new NoSpaceException("the archive is full", null));
     }
   }
 

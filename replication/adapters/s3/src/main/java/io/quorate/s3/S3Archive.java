@@ -142,13 +142,15 @@ public final class S3Archive implements CheckpointArchive {
         "S3 cannot " + what + " in bucket " + bucket + ": " + cause.getMessage(), cause);
   }
 
-  /** Converts the failure of a write, or throws {@link NoSpaceException} for a full bucket. */
   private IOException writeFailure(String what, SdkException cause) {
     IOException failure = failure(what, cause);
-    if (cause instanceof S3Exception refused && isFull(refused)) {
-      throw new NoSpaceException(failure.getMessage(), cause);
-    }
-    return failure;
+    return cause instanceof S3Exception refused && isFull(refused)
+        ? full(failure.getMessage(), cause)
+        : failure;
+  }
+
+  private static IOException full(String message, SdkException cause) {
+    return new IOException(message, new NoSpaceException(message, cause));
   }
 
   private static boolean isFull(S3Exception refused) {
@@ -272,7 +274,7 @@ public final class S3Archive implements CheckpointArchive {
       } catch (SdkException reason) {
         throw writeFailure("put " + key, reason);
       }
-      throw new NoSpaceException(
+      throw full(
           "bucket " + bucket + " accepts an empty object but not " + key + "; check its quota", e);
     }
   }

@@ -265,22 +265,22 @@ class S3ArchiveTest {
 
   @Test
   void an_exceeded_quota_differs_from_other_refusals() {
-    assertThatThrownBy(writeRefusedWith(403, "QuotaExceeded")).isInstanceOf(NoSpaceException.class);
-    assertThatThrownBy(writeRefusedWith(507, null)).isInstanceOf(NoSpaceException.class);
-    assertThatThrownBy(writeRefusedWith(403, "AccessDenied"))
-        .isExactlyInstanceOf(IOException.class);
+    assertThatThrownBy(writeRefusedWith(403, "QuotaExceeded"))
+        .hasCauseInstanceOf(NoSpaceException.class);
+    assertThatThrownBy(writeRefusedWith(507, null)).hasCauseInstanceOf(NoSpaceException.class);
+    assertThatThrownBy(writeRefusedWith(403, "AccessDenied")).hasCauseInstanceOf(S3Exception.class);
   }
 
   @Test
   void a_refusal_without_a_reason_is_explained_by_the_upload_of_an_empty_object() {
     assertThatThrownBy(writeRefusedSilently("request", false))
-        .isInstanceOf(NoSpaceException.class)
+        .hasCauseInstanceOf(NoSpaceException.class)
         .hasMessageContaining("check its quota");
     assertThatThrownBy(writeRefusedSilently("request", true))
-        .isExactlyInstanceOf(IOException.class)
+        .hasCauseInstanceOf(S3Exception.class)
         .hasMessageContaining("refused by the test");
     // A proxy's refusal of large requests must not cause deletions.
-    assertThatThrownBy(writeRefusedSilently(null, false)).isExactlyInstanceOf(IOException.class);
+    assertThatThrownBy(writeRefusedSilently(null, false)).hasCauseInstanceOf(S3Exception.class);
   }
 
   @Test
