@@ -109,6 +109,7 @@ final class MavenCommand {
   private static boolean isReadSomewhere(String key) {
     return poms().stream()
             .anyMatch(pom -> Readme.text(pom).contains("${" + key + "}")
+                || Readme.text(pom).contains(" -D" + key + "=")
                 || Readme.text(pom).contains("<" + key + ">")
                 || Readme.text(pom).contains("<" + key + "/>"))
         || sources().stream().anyMatch(path -> Readme.text(path).contains("\"" + key + "\""));
