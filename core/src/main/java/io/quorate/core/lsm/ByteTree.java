@@ -34,7 +34,7 @@ public final class ByteTree<V> {
   /** Marks the nodes that were made after the last freeze; null in a frozen copy. */
   private Object owner;
 
-  /** Null in a frozen copy that was closed. */
+  /** Null in a frozen copy that was released. */
   private TreeNode root;
 
   private long size;

@@ -131,7 +131,7 @@ public interface Broker extends AutoCloseable {
     void lost(String reason);
 
     /**
-     * Follows {@link #lost} if waiting is in vain: the broker has stopped, or its node was removed
+     * Follows {@link #lost} if a retry cannot help: the broker has stopped, or its node was removed
      * from its group. Subscribers should learn the reason. May be called repeatedly.
      */
     default void unavailable(String reason) {}
