@@ -2,6 +2,9 @@ package io.quorate.core.sim;
 
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -16,7 +19,8 @@ import java.util.Set;
  * <p>Wing and Gong's search with Lowe's memory: for each object, operations are tried as the next
  * one in every order that their times allow; a set of operations done together with the state they
  * led to is never tried twice. An operation of unknown outcome may be put anywhere after its begin,
- * or nowhere.
+ * or nowhere. The operation that ends first is tried first: if a slow one is put too early, the
+ * contradiction may show only hundreds of operations later.
  *
  * <p>Cost: quick for histories whose concurrency is small, exponential in the worst case, hence
  * bounded: a search that takes too long is {@link Verdict#undecided}.
@@ -127,13 +131,15 @@ public final class Linearizability {
     }
   }
 
-  /** Stands behind the last entry. */
-  private static final Entry END = new Entry(-1, false, null);
+  private static final Comparator<Entry> BY_END =
+      Comparator.comparing(
+          entry -> entry.end == null ? null : entry.end.moment,
+          Comparator.nullsLast(History.Moment::compareTo));
 
   private record Configuration(BitSet done, Object state) {}
 
-  /** A step of the search: {@code free} if it was taken without looking at others. */
-  private record Move<S>(Entry entry, S before, boolean free) {}
+  /** A step of the search, and the operations that have not yet been tried in its place. */
+  private record Move<S>(Entry entry, S before, Iterator<Entry> others) {}
 
   private static final class Search<S, I, O> {
     private final Model<S, I, O> model;
@@ -178,33 +184,47 @@ public final class Linearizability {
     }
 
     boolean succeeds() {
-      Entry entry = head.next;
+      Iterator<Entry> choices = choices();
       while (unreturned > 0) {
-        if (entry == head.next) {
-          Entry free = freeMove();
-          if (free != null && advance(free, state, true)) {
-            entry = head.next;
-            continue;
-          }
-          if (free != null) {
-            entry = END;
-          }
+        if (isGivenUp()) {
+          return false;
         }
-        if (entry != null && entry.begin) {
-          Optional<S> after = step(entry);
-          if (isGivenUp()) {
-            return false;
-          }
-          entry = after.isPresent() && advance(entry, after.get(), false) ? head.next : entry.next;
+        if (choices.hasNext()) {
+          choices = advance(choices.next(), choices) ? choices() : choices;
         } else {
-          remember(entry);
-          entry = backtrack();
-          if (entry == null) {
+          remember();
+          if (order.isEmpty()) {
             return false;
           }
+          choices = backtrack();
         }
       }
       return true;
+    }
+
+    /** The operations to try as the next one. */
+    private Iterator<Entry> choices() {
+      if (unreturned == 0) {
+        return Collections.emptyIterator();
+      }
+      Entry free = freeMove();
+      if (free != null) {
+        return List.of(free).iterator();
+      }
+      List<Entry> begun = new ArrayList<>();
+      for (Entry entry = head.next; entry != null && entry.begin; entry = entry.next) {
+        begun.add(entry);
+      }
+      begun.sort(BY_END);
+      Entry urgent = begun.get(0);
+      if (step(state, urgent).isEmpty()) {
+        // The search continues with an operation that explains this one, if there is any.
+        begun.stream()
+            .filter(entry -> step(state, entry).flatMap(after -> step(after, urgent)).isPresent())
+            .findFirst()
+            .ifPresent(entry -> Collections.swap(begun, 0, begun.indexOf(entry)));
+      }
+      return begun.iterator();
     }
 
     /**
@@ -216,47 +236,47 @@ public final class Linearizability {
         History<I, O>.Call call = calls.get(entry.operation);
         if (entry.end != null
             && model.isReadOnly(call.input(), call.output().get())
-            && step(entry).isPresent()) {
+            && step(state, entry).isPresent()) {
           return entry;
         }
       }
       return null;
     }
 
-    /** Does the operation, unless that leads to where the search has been. */
-    private boolean advance(Entry entry, S after, boolean free) {
+    /** Does the operation, unless it contradicts the state or leads where the search has been. */
+    private boolean advance(Entry entry, Iterator<Entry> others) {
+      Optional<S> result = step(state, entry);
+      if (result.isEmpty()) {
+        return false;
+      }
+      S after = result.get();
       boolean useless = entry.end == null && after.equals(state);
       done.set(entry.operation);
       if (useless || !tried.add(new Configuration((BitSet) done.clone(), after))) {
         done.clear(entry.operation);
         return false;
       }
-      order.add(new Move<>(entry, state, free));
+      order.add(new Move<>(entry, state, others));
       state = after;
       take(entry);
       return true;
     }
 
-    /** Undoes up to the last choice that had others; the next of them, or null if there is none. */
-    private Entry backtrack() {
-      while (!order.isEmpty()) {
-        Move<S> undone = order.remove(order.size() - 1);
-        state = undone.before();
-        done.clear(undone.entry().operation);
-        putBack(undone.entry());
-        if (!undone.free()) {
-          return undone.entry().next == null ? END : undone.entry().next;
-        }
-      }
-      return null;
+    /** Undoes the last move, and returns the operations that remain to be tried in its place. */
+    private Iterator<Entry> backtrack() {
+      Move<S> undone = order.remove(order.size() - 1);
+      state = undone.before();
+      done.clear(undone.entry().operation);
+      putBack(undone.entry());
+      return undone.others();
     }
 
-    private Optional<S> step(Entry entry) {
+    private Optional<S> step(S before, Entry entry) {
       steps++;
       History<I, O>.Call call = calls.get(entry.operation);
       return call.output().isPresent()
-          ? model.step(state, call.input(), call.output().get())
-          : Optional.of(model.apply(state, call.input()));
+          ? model.step(before, call.input(), call.output().get())
+          : Optional.of(model.apply(before, call.input()));
     }
 
     private void take(Entry entry) {
@@ -275,10 +295,13 @@ public final class Linearizability {
       entry.relink();
     }
 
-    private void remember(Entry stuck) {
+    private void remember() {
       if (order.size() >= longest.size()) {
         longest = order.stream().map(move -> move.entry().operation).toList();
-        stuckAt = stuck == END ? null : stuck;
+        stuckAt = head.next;
+        while (stuckAt.begin) {
+          stuckAt = stuckAt.next;
+        }
       }
     }
 

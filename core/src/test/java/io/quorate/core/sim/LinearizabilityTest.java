@@ -72,6 +72,22 @@ class LinearizabilityTest {
   }
 
   @Test
+  void slow_writes_and_those_of_unknown_outcome_that_take_effect_late_need_few_steps() {
+    var slow = begin(write("slow"));
+    for (int i = 0; i < 30; i++) {
+      begin(write("unknown " + i)).unknown();
+    }
+    for (int i = 0; i < 30; i++) {
+      begin(write("known " + i)).returned(Register.Output.done());
+      begin(read()).returned(found("unknown " + i));
+    }
+    slow.returned(Register.Output.done());
+    begin(read()).returned(found("slow"));
+
+    Linearizability.check(Register.model(), history, 10_000).orThrow();
+  }
+
+  @Test
   void a_write_without_effect_must_not_be_seen() {
     begin(write("1")).hadNoEffect();
     begin(read()).returned(found("1"));
