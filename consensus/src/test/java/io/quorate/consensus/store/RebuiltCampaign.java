@@ -265,6 +265,11 @@ final class RebuiltCampaign implements AutoCloseable {
     group.nodes().forEach(SimNode::wipe);
     // Answers of the former cluster may still arrive.
     simulation.run(Duration.ofMillis(100 + random.nextInt(3_000)));
+    // A lost packet may be sent again even later, and its answer would count for the next cluster.
+    for (int guest = 0; guest < guests.size(); guest++) {
+      NodeId id = NodeId.of("guest" + guest);
+      MEMBERS.forEach(member -> simulation.network().breakConnections(id, member));
+    }
 
     history.check(Register.model());
     history = History.in(simulation);
