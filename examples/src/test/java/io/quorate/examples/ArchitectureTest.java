@@ -255,6 +255,7 @@ class ArchitectureTest {
           Map.entry("io.quorate.core.pubsub.bus.SubscriberCalls", "tells who calls from within"),
           Map.entry("io.quorate.core.storage.DirectoryStorage", "real files"),
           Map.entry("io.quorate.core.storage.DirectoryFile", "a real file"),
+          Map.entry("io.quorate.core.storage.Yielding", "yields the processor, without a result"),
           Map.entry("io.quorate.core.storage.OpenNames", "checks the names of real files"),
           Map.entry("io.quorate.core.storage.DirectoryFailure", "asks why a real file failed"),
           Map.entry("io.quorate.core.storage.FullDevice", "asks a full device what it says"),

@@ -8,7 +8,8 @@ import java.util.zip.CRC32C;
 /**
  * Writes a file from its beginning in large pieces, and computes its checksum. Syncs the file after
  * every megabyte: other files share the disk, and their syncs would otherwise wait for all
- * unwritten data. Closing it leaves the file open. Belongs to one thread at a time.
+ * unwritten data. Yields the processor often, see {@link Yielding}. Closing it leaves the file
+ * open. Belongs to one thread at a time.
  */
 public final class StorageOutput extends OutputStream {
   private static final int BUFFER_BYTES = 256 << 10;
@@ -17,6 +18,7 @@ public final class StorageOutput extends OutputStream {
   private final StorageFile file;
   private final CRC32C crc = new CRC32C();
   private final ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
+  private final Yielding yielding = new Yielding();
   private long flushedBytes;
   private long syncedBytes;
 
@@ -48,6 +50,7 @@ public final class StorageOutput extends OutputStream {
       int count = Math.min(buffer.remaining(), end - at);
       buffer.put(source, at, count);
       at += count;
+      yielding.wrote(bytes());
     }
   }
 
