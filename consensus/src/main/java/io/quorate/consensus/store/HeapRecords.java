@@ -23,7 +23,7 @@ final class HeapRecords implements Records {
   private Optional<RunFolder> source = Optional.empty();
 
   /** The records of the last snapshot. */
-  private Optional<View> captured = Optional.empty();
+  private Optional<ByteTree<Record>> captured = Optional.empty();
 
   private ByteTree<Record> records = new ByteTree<>(Record.FORMAT);
   private final Expiries expiries = new Expiries();
@@ -97,13 +97,15 @@ final class HeapRecords implements Records {
   @Override
   public Frozen snapshot(long index) {
     // Snapshots are taken one at a time, so the last one is over even if it was never written.
-    captured.ifPresent(View::close);
-    View view = freeze();
-    captured = Optional.of(view);
+    captured.ifPresent(ByteTree::release);
+    ByteTree<Record> copy = records.freeze();
+    captured = Optional.of(copy);
     Frozen frozen =
         out -> {
-          try (view) {
-            StoreSnapshot.write(out, index, view);
+          try {
+            StoreSnapshot.write(out, index, copy);
+          } finally {
+            copy.release();
           }
         };
     if (source.isEmpty()) {

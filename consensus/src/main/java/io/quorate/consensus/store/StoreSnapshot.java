@@ -26,6 +26,7 @@ import java.util.List;
 final class StoreSnapshot {
   static final int RECORDS = 1;
   static final int FILES = 2;
+  private static final int BLOCK_BYTES = 8 << 10;
 
   /** The files of a state that is on disk. */
   record Files(List<RunFile> records, List<RunFile> expiries) {
@@ -46,30 +47,27 @@ final class StoreSnapshot {
     return data;
   }
 
-  static void write(OutputStream out, long index, Records.View records) throws IOException {
+  static void write(OutputStream out, long index, ByteTree<Record> records) throws IOException {
     DataOutputStream data = begin(out, RECORDS, index);
-    // In the order of the keys: equal states have equal bytes.
     ByteWriter block = new ByteWriter();
-    List<IOException> failed = new ArrayList<>();
-    records.visit(
-        StoreMachine.lowest(),
-        null,
+    // In the order of the keys: equal states have equal bytes. For a record, see Record.CODEC.
+    records.visitEncoded(
         (key, record) -> {
-          block.int8(1).int32(key.length).bytes(key);
-          block.int32(record.value().length).bytes(record.value());
-          block.int64(record.version()).int64(record.expiryMillis());
-          try {
+          copy(key, key.remaining(), block.int8(1));
+          copy(record, record.varint(record.remaining(), "value"), block);
+          block.int64(record.varint()).int64(record.varint());
+          if (block.size() >= BLOCK_BYTES) {
             data.write(block.array(), 0, block.size());
             block.clear();
-          } catch (IOException e) {
-            failed.add(e);
           }
-          return failed.isEmpty();
         });
-    if (!failed.isEmpty()) {
-      throw failed.get(0);
-    }
-    data.writeByte(0);
+    block.int8(0);
+    data.write(block.array(), 0, block.size());
+  }
+
+  /** Copies the next {@code length} bytes of {@code in} behind their length. */
+  private static void copy(ByteReader in, int length, ByteWriter out) {
+    out.int32(length).bytes(in.array(), in.skip(length), length);
   }
 
   /** Reads the records of format {@link #RECORDS}. */

@@ -2,6 +2,7 @@ package io.quorate.core.lsm;
 
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -24,6 +25,9 @@ public final class ByteTree<V> {
 
   /** The header of a cell's array, and its share of a node that is two thirds full. */
   private static final int ENTRY_BYTES = 44;
+
+  /** A visitor that takes this many entries of a leaf will probably take the others too. */
+  private static final int SCAN_ITEMS = 2;
 
   private final ValueFormat<V> format;
   private final ByteWriter encoded = new ByteWriter(0);
@@ -48,6 +52,11 @@ public final class ByteTree<V> {
   public interface Visitor<V> {
     /** Returns whether to continue. */
     boolean visit(byte[] key, V value);
+  }
+
+  /** Receives entries as bytes, which are valid until the call returns. */
+  public interface EncodedVisitor {
+    void visit(ByteReader key, ByteReader value) throws IOException;
   }
 
   /** Creates an empty map. */
@@ -191,6 +200,40 @@ public final class ByteTree<V> {
     return visit(root(), from, to, visitor);
   }
 
+  /**
+   * Visits all entries in ascending order, with their values as the codec writes them. Unlike
+   * {@link #visit}, this makes no copies of small values.
+   */
+  public void visitEncoded(EncodedVisitor visitor) throws IOException {
+    visitEncoded(root(), new ByteWriter(), visitor);
+  }
+
+  private void visitEncoded(TreeNode node, ByteWriter large, EncodedVisitor visitor)
+      throws IOException {
+    touchCells(node, 0);
+    for (int at = 0; at < node.count; at++) {
+      byte[] cell = node.cells[at];
+      if (!node.leaf) {
+        visitEncoded(node.child(at), large, visitor);
+      } else if (Cells.hasValue(cell)) {
+        visitor.visit(Cells.keyReader(cell), Cells.value(cell));
+      } else {
+        large.clear();
+        format.codec().write(large, value(node, at));
+        visitor.visit(Cells.keyReader(cell), new ByteReader(large.array(), 0, large.size()));
+      }
+    }
+  }
+
+  /** Loads the cells of a leaf into the processor's cache, so that the waits for them overlap. */
+  private void touchCells(TreeNode node, int from) {
+    long sum = 0;
+    for (int at = from; node.leaf && at < node.count; at++) {
+      sum += Cells.touch(node.cells[at]);
+    }
+    touched = sum;
+  }
+
   /** The number of levels. */
   int height() {
     int height = 1;
@@ -218,7 +261,7 @@ public final class ByteTree<V> {
   @SuppressWarnings("unchecked") // The items of leaves are values.
   private V value(TreeNode leaf, int at) {
     byte[] cell = leaf.cells[at];
-    return Cells.hasValue(cell) ? format.codec().read(Cells.value(cell)) : (V) leaf.items[at];
+    return Cells.hasValue(cell) ? format.codec().read(Cells.value(cell)) : (V) leaf.item(at);
   }
 
   private long heapBytes(TreeNode leaf, int at) {
@@ -247,7 +290,7 @@ public final class ByteTree<V> {
   /** Returns a child of an own node, copied if it was shared. */
   private TreeNode ownChild(TreeNode node, int at) {
     if (isShared(node.child(at))) {
-      node.items[at] = new TreeNode(node.child(at), owner);
+      node.setItem(at, new TreeNode(node.child(at), owner));
     }
     return node.child(at);
   }
@@ -288,7 +331,7 @@ public final class ByteTree<V> {
     }
     bytes -= heapBytes(leaf, at);
     leaf.cells[at] = small ? Cells.of(key, encoded) : Cells.of(key);
-    leaf.items[at] = small ? null : value;
+    leaf.setItem(at, small ? null : value);
     bytes += heapBytes(leaf, at);
   }
 
@@ -330,20 +373,17 @@ public final class ByteTree<V> {
     for (int i = 0; i < right.count; i++) {
       // The first key of an inner node has no meaning; its bound is in the parent.
       boolean bound = i == 0 && !right.leaf;
-      left.add(bound ? node.cells[at + 1] : right.cells[i], right.items[i]);
+      left.add(bound ? node.cells[at + 1] : right.cells[i], right.item(i));
     }
     node.removeAt(at + 1);
   }
 
   private boolean visit(TreeNode node, byte[] from, byte[] to, Visitor<? super V> visitor) {
     int first = node.floor(from);
-    if (owner == null && node.leaf) {
-      // Frozen copies serve long scans, which will need all of these cells.
-      for (int at = first; at < node.count; at++) {
-        touched += Cells.touch(node.cells[at]);
-      }
-    }
     for (int at = first; at < node.count; at++) {
+      if (at == first + SCAN_ITEMS) {
+        touchCells(node, at);
+      }
       byte[] cell = node.cells[at];
       if ((node.leaf || at > 0) && to != null && Cells.compare(cell, to) >= 0) {
         return true;

@@ -69,6 +69,11 @@ final class Cells {
     return Arrays.copyOfRange(cell, KEY, keyEnd(cell));
   }
 
+  /** The key of {@code cell}, without a copy. */
+  static ByteReader keyReader(byte[] cell) {
+    return new ByteReader(cell, KEY, keyEnd(cell) - KEY);
+  }
+
   /** Compares the key of {@code cell} with {@code key}. */
   static int compare(byte[] cell, byte[] key) {
     return Arrays.compareUnsigned(cell, KEY, keyEnd(cell), key, 0, key.length);

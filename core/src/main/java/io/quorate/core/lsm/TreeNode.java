@@ -28,8 +28,11 @@ final class TreeNode {
   final boolean leaf;
   final byte[][] cells;
 
-  /** The children of an inner node. In a leaf: the values that are not in their cells. */
-  final Object[] items;
+  /**
+   * The children of an inner node. In a leaf: the values that are not in their cells. Null until
+   * there is one, so that most leaves have half as many references to move, copy and trace.
+   */
+  private Object[] items;
 
   int count;
 
@@ -46,7 +49,6 @@ final class TreeNode {
     this.leaf = leaf;
     this.prefixes = new long[MAX_ITEMS];
     this.cells = new byte[MAX_ITEMS][];
-    this.items = new Object[MAX_ITEMS];
   }
 
   TreeNode(TreeNode other, Object owner) {
@@ -54,7 +56,7 @@ final class TreeNode {
     this.leaf = other.leaf;
     this.prefixes = other.prefixes.clone();
     this.cells = other.cells.clone();
-    this.items = other.items.clone();
+    this.items = other.items == null ? null : other.items.clone();
     this.count = other.count;
     this.common = other.common;
     this.head = other.head;
@@ -62,6 +64,20 @@ final class TreeNode {
 
   TreeNode child(int at) {
     return (TreeNode) items[at];
+  }
+
+  /** The child or the value at {@code at}; null if the value is in its cell. */
+  Object item(int at) {
+    return items == null ? null : items[at];
+  }
+
+  void setItem(int at, Object item) {
+    if (items == null && item != null) {
+      items = new Object[MAX_ITEMS];
+    }
+    if (items != null) {
+      items[at] = item;
+    }
   }
 
   /** As {@link Arrays#binarySearch}: the place of {@code key}, or -1 minus the place for it. */
@@ -110,7 +126,7 @@ final class TreeNode {
     for (int i = 0; i < count; i += LINE_ITEMS) {
       sum += prefixes[i];
     }
-    return sum + cells.length + items.length;
+    return sum + cells.length + (items == null ? 0 : items.length);
   }
 
   /** Searches among keys with equal prefixes. */
@@ -154,10 +170,10 @@ final class TreeNode {
     // Keys that come in ascending order leave full nodes behind.
     int middle = at == count ? count : count / 2;
     for (int i = middle; i < count; i++) {
-      right.add(cells[i], items[i]);
+      right.add(cells[i], item(i));
+      setItem(i, null);
     }
     Arrays.fill(cells, middle, count, null);
-    Arrays.fill(items, middle, count, null);
     count = middle;
     narrow();
     if (at > middle || middle == MAX_ITEMS) {
@@ -171,7 +187,7 @@ final class TreeNode {
   void removeAt(int at) {
     move(at + 1, at);
     cells[count] = null;
-    items[count] = null;
+    setItem(count, null);
   }
 
   /** Eight bytes of a key that ends at {@code end}, as a signed number that sorts as keys do. */
@@ -203,7 +219,7 @@ final class TreeNode {
   /** Writes an item to the free place {@code at}, which already counts. */
   private void set(int at, byte[] cell, Object item) {
     cells[at] = cell;
-    items[at] = item;
+    setItem(at, item);
     int keyEnd = Cells.keyEnd(cell);
     int other = at == 0 ? 1 : 0;
     if (count == 1) {
@@ -245,7 +261,9 @@ final class TreeNode {
   private void move(int from, int to) {
     System.arraycopy(prefixes, from, prefixes, to, count - from);
     System.arraycopy(cells, from, cells, to, count - from);
-    System.arraycopy(items, from, items, to, count - from);
+    if (items != null) {
+      System.arraycopy(items, from, items, to, count - from);
+    }
     count += to - from;
   }
 }

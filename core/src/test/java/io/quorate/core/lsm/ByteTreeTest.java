@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.Codec;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -63,7 +64,8 @@ class ByteTreeTest {
   }
 
   @Test
-  void values_of_changing_sizes_are_overwritten_only_while_no_frozen_copy_is_open() {
+  void values_of_changing_sizes_are_overwritten_only_while_no_frozen_copy_is_open()
+      throws IOException {
     SplittableRandom random = new SplittableRandom(5);
     TreeMap<Integer, byte[]> model = new TreeMap<>();
     ByteTree<byte[]> map = new ByteTree<>(ARRAYS);
@@ -89,9 +91,12 @@ class ByteTreeTest {
   }
 
   private record Copy(ByteTree<byte[]> frozen, List<byte[]> values) {
-    void checkAndRelease() {
+    void checkAndRelease() throws IOException {
       List<byte[]> found = new ArrayList<>();
       frozen.visit(LOWEST, null, (key, value) -> found.add(value));
+      assertThat(Arrays.deepEquals(found.toArray(), values.toArray())).isTrue();
+      found.clear();
+      frozen.visitEncoded((key, value) -> found.add(ARRAYS.codec().read(value)));
       assertThat(Arrays.deepEquals(found.toArray(), values.toArray())).isTrue();
       frozen.release();
       // A second call must not count for another copy.
