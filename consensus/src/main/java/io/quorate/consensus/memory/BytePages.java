@@ -1,12 +1,16 @@
 package io.quorate.consensus.memory;
 
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
+import java.util.List;
 
 /**
  * Stores bytes that are added and released in order, in a few reused arrays. The garbage collector
  * moves these arrays once or twice and then leaves them in place, whereas it would copy many small
  * ones at each pause until they are released.
+ *
+ * <p>Contents are addressed by a place, a number that stands for the page and the offset in it.
  *
  * <p>Released bytes will be overwritten: readers must copy the bytes, or have the pages {@linkplain
  * #lend lent}.
@@ -33,8 +37,16 @@ public final class BytePages {
     }
   }
 
-  /** The pages in the order of their contents; the last one is being filled. */
-  private final Deque<Page> pages = new ArrayDeque<>();
+  /** The pages in the order of their contents. */
+  private final List<Page> pages = new ArrayList<>();
+
+  /** The last of {@link #pages}, which is being filled; null if there is none. */
+  private Page last;
+
+  /** The numbers of the first page and of the next new one. They may wrap around. */
+  private int firstNumber;
+
+  private int nextNumber;
 
   private final Deque<Page> free = new ArrayDeque<>();
 
@@ -47,22 +59,22 @@ public final class BytePages {
   }
 
   /**
-   * Reserves space at the end of {@link #last()}; returns its offset.
+   * Reserves space behind the present contents, and returns its place.
    *
    * @param position the position of the new contents; usually higher than earlier ones
    * @param retained the size of the present contents, which determines the size of new pages
    */
-  public int reserve(long position, int length, long retained) {
-    Page page = pages.peekLast();
-    if (page == null || page.bytes.length - page.used < length) {
+  public long reserve(long position, int length, long retained) {
+    if (last == null || last.bytes.length - last.used < length) {
       long size = Math.min(MAX_BYTES, Math.max(MIN_BYTES, retained / PARTS));
-      page = next(Math.max(length, (int) size));
-      pages.addLast(page);
+      last = next(Math.max(length, (int) size));
+      pages.add(last);
+      nextNumber++;
     }
-    int from = page.used;
-    page.used += length;
-    page.lastPosition = position;
-    return from;
+    long place = ((long) (nextNumber - 1) << Integer.SIZE) + last.used;
+    last.used += length;
+    last.lastPosition = position;
+    return place;
   }
 
   private Page next(int size) {
@@ -78,9 +90,15 @@ public final class BytePages {
     return new Page(size);
   }
 
-  /** The array of the last reservation. */
-  public byte[] last() {
-    return pages.getLast().bytes;
+  /** The array that contains {@code place}, which must not have been released. */
+  public byte[] array(long place) {
+    int number = (int) (place >> Integer.SIZE);
+    return (number == nextNumber - 1 ? last : pages.get(number - firstNumber)).bytes;
+  }
+
+  /** The offset of {@code place} in its array. */
+  public static int offset(long place) {
+    return (int) place;
   }
 
   /** Prevents the present contents from being overwritten, since they may be read at any time. */
@@ -90,13 +108,19 @@ public final class BytePages {
 
   /** Releases all contents up to {@code position}. */
   public void forget(long position) {
-    while (!pages.isEmpty() && pages.getFirst().lastPosition <= position) {
-      Page forgotten = pages.pollFirst();
+    int count = 0;
+    while (count < pages.size() && pages.get(count).lastPosition <= position) {
+      Page forgotten = pages.get(count++);
       if (forgotten.lent) {
         allocatedBytes -= forgotten.bytes.length;
       } else {
         free.addLast(forgotten);
       }
+    }
+    if (count > 0) {
+      pages.subList(0, count).clear();
+      firstNumber += count;
+      last = pages.isEmpty() ? null : last;
     }
   }
 

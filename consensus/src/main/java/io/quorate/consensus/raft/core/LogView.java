@@ -1,10 +1,12 @@
 package io.quorate.consensus.raft.core;
 
 import io.quorate.consensus.memory.BytePages;
+import io.quorate.consensus.memory.LongRows;
 import io.quorate.core.NodeId;
 import java.util.AbstractList;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -18,24 +20,39 @@ import java.util.TreeMap;
  * log, committed or not, and goes back with it when the log is truncated.
  */
 public final class LogView {
-  private static final int INITIAL_ENTRIES = 16;
+  /** The column for the place of an entry in {@link #pages}; unused if the entry is large. */
+  private static final int PLACE = 0;
+
+  private static final int LENGTH = 1;
 
   /** More entries at a time are read one by one, as they are used. */
   private static final int MANY_ENTRIES = 1024;
 
   private long baseIndex;
-  private long baseTerm;
   private long baseTimeMillis;
   private long lastIndex;
+  private long lastTimeMillis;
   private long bytes;
 
-  /** Encoded bytes of the entries that lie outside of {@link #pages}. */
-  private long largeBytes;
+  /** One row for each entry behind the base. */
+  private final LongRows rows = new LongRows(2);
 
+  private BytePages pages = new BytePages();
+
+  /** The entries that are too large for {@link #pages}, by index, and their encoded bytes. */
+  private final Map<Long, Entry> large = new HashMap<>();
+
+  private long largeBytes;
   private final LatestEntries latest = new LatestEntries();
 
-  private Columns ring = new Columns(INITIAL_ENTRIES);
-  private BytePages pages = new BytePages();
+  /** The terms by the index of their first entry; the lowest is at or below the base. */
+  private final TreeMap<Long, Long> terms = new TreeMap<>();
+
+  /** The last of {@link #terms}, which most entries in use belong to. */
+  private long lastTerm;
+
+  private long lastTermIndex;
+
   /** By the index at which each came into force; the lowest is at or below the base. */
   private final TreeMap<Long, Electorate> configurations = new TreeMap<>();
 
@@ -50,12 +67,15 @@ public final class LogView {
 
   /** Forgets everything and begins again behind {@code base}. */
   void reset(SnapshotMark base) {
-    ring = new Columns(INITIAL_ENTRIES);
+    rows.truncate(0);
+    large.clear();
     pages = new BytePages();
     baseIndex = base.index();
-    baseTerm = base.term();
     baseTimeMillis = base.timeMillis();
     lastIndex = baseIndex;
+    lastTimeMillis = baseTimeMillis;
+    terms.clear();
+    terms.put(baseIndex, base.term());
     bytes = 0;
     largeBytes = 0;
     latest.clear();
@@ -67,6 +87,8 @@ public final class LogView {
   private void enforceLast() {
     inForceIndex = configurations.lastKey();
     inForce = configurations.get(inForceIndex);
+    lastTermIndex = terms.lastKey();
+    lastTerm = terms.get(lastTermIndex);
   }
 
   public long baseIndex() {
@@ -78,11 +100,11 @@ public final class LogView {
   }
 
   long lastTerm() {
-    return termAt(lastIndex);
+    return lastTerm;
   }
 
   public long lastTimeMillis() {
-    return lastIndex == baseIndex ? baseTimeMillis : ring.times[slot(lastIndex)];
+    return lastTimeMillis;
   }
 
   /** Encoded bytes of all entries behind the base. */
@@ -92,26 +114,19 @@ public final class LogView {
 
   /** The term of the entry at {@code index}, or -1 if it is not known here. */
   long termAt(long index) {
-    if (index == baseIndex) {
-      return baseTerm;
+    if (index < baseIndex || index > lastIndex) {
+      return -1;
     }
-    return index < baseIndex || index > lastIndex ? -1 : ring.terms[slot(index)];
+    return index >= lastTermIndex ? lastTerm : terms.floorEntry(index).getValue();
   }
 
   Entry entry(long index) {
     return list(index, index + 1).get(0);
   }
 
-  /** Of a page a copy: pages are written again. */
-  private static Entry read(byte[] array, int from, int length) {
-    return BytePages.isLarge(length)
-        ? Entry.at(array, from)
-        : Entry.at(Arrays.copyOfRange(array, from, from + length), 0);
-  }
-
   /** Encoded bytes of the entry at {@code index}. */
   int length(long index) {
-    return ring.lengths[slot(index)];
+    return (int) rows.get(row(index), LENGTH);
   }
 
   void append(Entry entry) {
@@ -119,10 +134,12 @@ public final class LogView {
       throw new IllegalStateException(
           "term " + entry.term + " behind term " + lastTerm() + " at index " + (lastIndex + 1));
     }
-    if (lastIndex - baseIndex == ring.size) {
-      grow();
-    }
     lastIndex++;
+    lastTimeMillis = entry.timeMillis;
+    if (entry.term > lastTerm) {
+      terms.put(lastIndex, entry.term);
+      enforceLast();
+    }
     keep(entry);
     bytes += entry.length;
     if (entry.kind == Entry.CONFIGURATION) {
@@ -134,19 +151,21 @@ public final class LogView {
   private void keep(Entry entry) {
     if (BytePages.isLarge(entry.length)) {
       largeBytes += entry.length;
-      if (entry.array.length > 2 * entry.length) {
-        // The array of a whole batch would stay in memory with this entry.
-        byte[] copy = Arrays.copyOfRange(entry.array, entry.from, entry.from + entry.length);
-        ring.set(slot(lastIndex), entry, copy, 0);
-      } else {
-        ring.set(slot(lastIndex), entry, entry.array, entry.from);
-      }
+      // Without a copy, the array of a whole batch would stay in memory with this entry.
+      boolean shares = entry.array.length > 2 * entry.length;
+      large.put(lastIndex, shares ? copy(entry.array, entry.from, entry.length) : entry);
+      rows.add(0, entry.length);
     } else {
-      int from = pages.reserve(lastIndex, entry.length, bytes);
-      System.arraycopy(entry.array, entry.from, pages.last(), from, entry.length);
-      ring.set(slot(lastIndex), entry, pages.last(), from);
+      long place = pages.reserve(lastIndex, entry.length, bytes);
+      System.arraycopy(
+          entry.array, entry.from, pages.array(place), BytePages.offset(place), entry.length);
+      rows.add(place, entry.length);
     }
     latest.add(lastIndex, entry);
+  }
+
+  private static Entry copy(byte[] array, int from, int length) {
+    return Entry.at(Arrays.copyOfRange(array, from, from + length), 0);
   }
 
   /** Drops the entry at {@code index} and all behind it, and the configurations among them. */
@@ -156,6 +175,9 @@ public final class LogView {
       forget(lastIndex);
       lastIndex--;
     }
+    rows.truncate((int) (lastIndex - baseIndex));
+    lastTimeMillis = lastIndex == baseIndex ? baseTimeMillis : entry(lastIndex).timeMillis;
+    terms.tailMap(index, true).clear();
     configurations.tailMap(index, true).clear();
     enforceLast();
   }
@@ -165,17 +187,16 @@ public final class LogView {
     if (index <= baseIndex) {
       return;
     }
-    long newTerm = termAt(index);
-    long newTimeMillis = ring.times[slot(index)];
+    baseTimeMillis = entry(index).timeMillis;
     for (long i = baseIndex + 1; i <= index; i++) {
       forget(i);
     }
     configurations.headMap(configurations.floorKey(index), false).clear();
+    terms.headMap(terms.floorKey(index), false).clear();
+    rows.removeFirst((int) (index - baseIndex));
     pages.forget(index);
     latest.forget(index);
     baseIndex = index;
-    baseTerm = newTerm;
-    baseTimeMillis = newTimeMillis;
   }
 
   /**
@@ -203,9 +224,11 @@ public final class LogView {
     return behind;
   }
 
-  /** Entries of {@code [from, to)}. */
+  /** Entries of {@code [from, to)}, which are committed and will hardly be needed again. */
   List<Entry> range(long from, long to) {
-    return to - from > MANY_ENTRIES ? stretch(from, to) : list(from, to);
+    List<Entry> entries = to - from > MANY_ENTRIES ? stretch(from, to) : list(from, to);
+    latest.forget(to - 1);
+    return entries;
   }
 
   private List<Entry> list(long from, long to) {
@@ -223,22 +246,20 @@ public final class LogView {
 
   /** Adds the entry at {@code from} and those that lie behind it, by one copy. */
   private void addRun(long from, long to, List<Entry> entries) {
-    int slot = slot(from);
-    byte[] array = ring.arrays[slot];
-    int start = ring.from[slot];
-    int end = start + ring.lengths[slot];
-    if (BytePages.isLarge(ring.lengths[slot])) {
-      entries.add(Entry.at(array, start));
+    if (BytePages.isLarge(length(from))) {
+      entries.add(large.get(from));
       return;
     }
+    long start = place(from);
+    long end = start + length(from);
     for (long next = from + 1; next < to && latest.get(next) == null; next++) {
-      slot = slot(next);
-      if (ring.arrays[slot] != array || ring.from[slot] != end) {
+      if (BytePages.isLarge(length(next)) || place(next) != end) {
         break;
       }
-      end += ring.lengths[slot];
+      end += length(next);
     }
-    byte[] copy = Arrays.copyOfRange(array, start, end);
+    byte[] copy =
+        Arrays.copyOfRange(pages.array(start), BytePages.offset(start), BytePages.offset(end));
     for (int at = 0; at < copy.length; ) {
       Entry entry = Entry.at(copy, at);
       entries.add(entry);
@@ -254,15 +275,18 @@ public final class LogView {
     int[] starts = new int[count];
     int[] lengths = new int[count];
     for (int i = 0; i < count; i++) {
-      int slot = slot(from + i);
-      arrays[i] = ring.arrays[slot];
-      starts[i] = ring.from[slot];
-      lengths[i] = ring.lengths[slot];
+      long index = from + i;
+      lengths[i] = length(index);
+      boolean isLarge = BytePages.isLarge(lengths[i]);
+      arrays[i] = isLarge ? large.get(index).array : pages.array(place(index));
+      starts[i] = isLarge ? large.get(index).from : BytePages.offset(place(index));
     }
     return new AbstractList<>() {
       @Override
       public Entry get(int i) {
-        return read(arrays[i], starts[i], lengths[i]);
+        return BytePages.isLarge(lengths[i])
+            ? Entry.at(arrays[i], starts[i])
+            : copy(arrays[i], starts[i], lengths[i]);
       }
 
       @Override
@@ -275,25 +299,17 @@ public final class LogView {
   /** Gives back the memory that is kept for later entries. */
   public void trim() {
     pages.trim();
-    latest.clear();
+    rows.trim();
   }
 
   /** The memory that this log takes, about. */
   public long memoryBytes() {
-    return pages.allocatedBytes()
-        + latest.arraysBytes()
-        + largeBytes
-        + (long) ring.size * Columns.BYTES;
+    return pages.allocatedBytes() + latest.arraysBytes() + largeBytes + rows.allocatedBytes();
   }
 
   /** The first index at or before {@code index} of the run of entries that share its term. */
   long firstOfTerm(long index) {
-    long first = index;
-    long term = termAt(index);
-    while (first - 1 > baseIndex && termAt(first - 1) == term) {
-      first--;
-    }
-    return first;
+    return Math.min(index, Math.max(baseIndex + 1, terms.floorKey(index)));
   }
 
   /**
@@ -328,73 +344,28 @@ public final class LogView {
    * win.
    */
   boolean mayBeVoter(Member node, long commitIndex) {
-    return configurations
-        .tailMap(configurations.floorKey(commitIndex), true)
-        .values()
-        .stream()
+    return configurations.tailMap(configurations.floorKey(commitIndex), true).values().stream()
         .anyMatch(configuration -> configuration.votes(node));
   }
 
-  private int slot(long index) {
+  private long place(long index) {
+    return rows.get(row(index), PLACE);
+  }
+
+  private int row(long index) {
     if (index <= baseIndex || index > lastIndex) {
       throw new IndexOutOfBoundsException(
           "index " + index + " of a log of (" + baseIndex + ", " + lastIndex + "]");
     }
-    return (int) index & (ring.size - 1);
+    return (int) (index - baseIndex - 1);
   }
 
   private void forget(long index) {
-    int slot = slot(index);
-    bytes -= ring.lengths[slot];
-    if (BytePages.isLarge(ring.lengths[slot])) {
-      largeBytes -= ring.lengths[slot];
-    }
-    ring.arrays[slot] = null;
-  }
-
-  private void grow() {
-    Columns wider = new Columns(2 * ring.size);
-    for (long i = baseIndex + 1; i <= lastIndex; i++) {
-      wider.take(ring, slot(i), (int) i & (wider.size - 1));
-    }
-    ring = wider;
-  }
-
-  /** The data about each entry, in parallel arrays. */
-  private static final class Columns {
-    /** Of one entry. */
-    static final int BYTES = 36;
-
-    final int size;
-    final byte[][] arrays;
-    final int[] from;
-    final int[] lengths;
-    final long[] terms;
-    final long[] times;
-
-    Columns(int size) {
-      this.size = size;
-      this.arrays = new byte[size][];
-      this.from = new int[size];
-      this.lengths = new int[size];
-      this.terms = new long[size];
-      this.times = new long[size];
-    }
-
-    void set(int slot, Entry entry, byte[] array, int start) {
-      arrays[slot] = array;
-      from[slot] = start;
-      lengths[slot] = entry.length;
-      terms[slot] = entry.term;
-      times[slot] = entry.timeMillis;
-    }
-
-    void take(Columns other, int otherSlot, int slot) {
-      arrays[slot] = other.arrays[otherSlot];
-      from[slot] = other.from[otherSlot];
-      lengths[slot] = other.lengths[otherSlot];
-      terms[slot] = other.terms[otherSlot];
-      times[slot] = other.times[otherSlot];
+    int length = length(index);
+    bytes -= length;
+    if (BytePages.isLarge(length)) {
+      large.remove(index);
+      largeBytes -= length;
     }
   }
 }

@@ -1,11 +1,10 @@
 package io.quorate.consensus.raft.core;
 
+import io.quorate.consensus.memory.LongRows;
 import io.quorate.consensus.raft.core.Effect.Persist;
 import io.quorate.consensus.raft.core.Effect.Send;
 import io.quorate.core.NodeId;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
 
@@ -18,22 +17,22 @@ import java.util.Optional;
  * of life, and the last change of anything for the acknowledgement of entries.
  */
 public final class Outbox {
-  private static final class InFlight {
-    final long number;
-    final long issuedNanos;
-    /** Up to here it makes the log durable; falls when the log is truncated meanwhile. */
-    long lastIndex;
+  /** The index up to which a persist makes the log durable; falls if the log is truncated. */
+  private static final int LAST_INDEX = 0;
 
-    InFlight(long number, long lastIndex, long issuedNanos) {
-      this.number = number;
-      this.lastIndex = lastIndex;
-      this.issuedNanos = issuedNanos;
-    }
-  }
+  private static final int ISSUED_NANOS = 1;
 
-  private final List<Effect> before = new ArrayList<>();
-  private final List<Effect> after = new ArrayList<>();
-  private final Deque<InFlight> inFlight = new ArrayDeque<>();
+  /** Enough for a leader that replicates to four peers. */
+  private static final int USUAL_EFFECTS = 6;
+
+  /** The effects of this step; null if there is none. The first {@link #early} need no persist. */
+  private List<Effect> effects;
+
+  private int early;
+
+  /** The persists that are not durable yet; the last one has the number {@link #lastPersist}. */
+  private final LongRows inFlight = new LongRows(2);
+
   private long lastPersist;
   private long statePersist;
   private long storedPersist;
@@ -60,34 +59,49 @@ public final class Outbox {
 
   /** The time that the oldest persist in progress has been waiting; 0 if there is none. */
   long waitingNanos(long nowNanos) {
-    InFlight oldest = inFlight.peekFirst();
-    return oldest == null ? 0 : nowNanos - oldest.issuedNanos;
+    return inFlight.isEmpty() ? 0 : nowNanos - inFlight.get(0, ISSUED_NANOS);
   }
 
   void add(Effect effect) {
-    after.add(effect);
+    effects().add(effect);
+  }
+
+  private void addEarly(Effect effect) {
+    effects().add(early++, effect);
+  }
+
+  private List<Effect> effects() {
+    if (effects == null) {
+      effects = new ArrayList<>(USUAL_EFFECTS);
+    }
+    return effects;
+  }
+
+  /** The message that this step has sent last without waiting for its persist, or null. */
+  Message lastSent() {
+    return early > 0 && effects.get(early - 1) instanceof Send send ? send.message() : null;
   }
 
   /** For what rests on nothing that this node has to remember. */
   void sendNow(NodeId to, Message message) {
-    before.add(new Send(to, message, 0));
+    addEarly(new Send(to, message, 0));
   }
 
   /** For what rests on the term and the vote. */
   void sendAfterState(NodeId to, Message message) {
     if (stateChanged) {
-      after.add(new Send(to, message, lastPersist + 1));
+      add(new Send(to, message, lastPersist + 1));
     } else {
-      before.add(new Send(to, message, statePersist));
+      addEarly(new Send(to, message, statePersist));
     }
   }
 
   /** For what rests on the log. */
   void sendAfterAll(NodeId to, Message message) {
     if (changed()) {
-      after.add(new Send(to, message, lastPersist + 1));
+      add(new Send(to, message, lastPersist + 1));
     } else {
-      before.add(new Send(to, message, lastPersist));
+      addEarly(new Send(to, message, lastPersist));
     }
   }
 
@@ -110,7 +124,9 @@ public final class Outbox {
   /** The log no longer has {@code index} and what is behind it. */
   void truncatedFrom(long index) {
     storedIndex = Math.min(storedIndex, index - 1);
-    inFlight.forEach(persist -> persist.lastIndex = Math.min(persist.lastIndex, index - 1));
+    for (int row = 0; row < inFlight.size(); row++) {
+      inFlight.set(row, LAST_INDEX, Math.min(inFlight.get(row, LAST_INDEX), index - 1));
+    }
   }
 
   /** The log begins anew behind a durable snapshot. */
@@ -128,24 +144,23 @@ public final class Outbox {
   /** All persists up to {@code number} are durable. */
   void stored(long number) {
     storedPersist = Math.max(storedPersist, number);
-    while (!inFlight.isEmpty() && inFlight.peekFirst().number <= number) {
-      storedIndex = Math.max(storedIndex, inFlight.pollFirst().lastIndex);
+    while (!inFlight.isEmpty() && lastPersist - inFlight.size() < number) {
+      storedIndex = Math.max(storedIndex, inFlight.get(0, LAST_INDEX));
+      inFlight.removeFirst(1);
     }
   }
 
   /** The effects since the last call: what may leave at once, the persist, what rests on it. */
   List<Effect> drain(NodeState state) {
-    if (before.isEmpty() && after.isEmpty() && !changed()) {
+    if (effects == null && !changed()) {
       return List.of();
     }
-    List<Effect> effects = new ArrayList<>(before.size() + after.size() + 1);
-    effects.addAll(before);
     if (changed()) {
       lastPersist++;
       if (stateChanged) {
         statePersist = lastPersist;
       }
-      effects.add(
+      addEarly(
           new Persist(
               lastPersist,
               state.term,
@@ -154,16 +169,16 @@ public final class Outbox {
               fromIndex,
               entries));
       long lastIndex = fromIndex == 0 ? 0 : fromIndex + entries.size() - 1;
-      inFlight.addLast(new InFlight(lastPersist, lastIndex, state.nowNanos));
+      inFlight.add(lastIndex, state.nowNanos);
     }
-    effects.addAll(after);
-    before.clear();
-    after.clear();
+    List<Effect> drained = effects;
+    effects = null;
+    early = 0;
     stateChanged = false;
     reset = null;
     fromIndex = 0;
     entries = List.of();
-    return effects;
+    return drained;
   }
 
   private boolean changed() {

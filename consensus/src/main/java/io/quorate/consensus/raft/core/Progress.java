@@ -1,8 +1,7 @@
 package io.quorate.consensus.raft.core;
 
+import io.quorate.consensus.memory.LongRows;
 import io.quorate.core.NodeId;
-import java.util.ArrayDeque;
-import java.util.Deque;
 
 /** The state of one peer, as its leader knows it. */
 public final class Progress {
@@ -15,7 +14,8 @@ public final class Progress {
     SNAPSHOT
   }
 
-  private record Sent(long lastIndex, long bytes) {}
+  private static final int LAST_INDEX = 0;
+  private static final int BYTES = 1;
 
   final NodeId peer;
   /** In which birth it spoke last; 0 if it has not spoken in this term. */
@@ -42,7 +42,9 @@ public final class Progress {
   /** Requests without an answer since a newer snapshot has replaced {@link #snapshot}. */
   int chunkRepeats;
 
-  private final Deque<Sent> sent = new ArrayDeque<>();
+  /** The messages with entries that have no answer yet. */
+  private final LongRows sent = new LongRows(2);
+
   private long inFlightBytes;
 
   Progress(NodeId peer, long nextIndex) {
@@ -67,7 +69,7 @@ public final class Progress {
   }
 
   void sent(long lastIndex, long bytes) {
-    sent.addLast(new Sent(lastIndex, bytes));
+    sent.add(lastIndex, bytes);
     inFlightBytes += bytes;
     nextIndex = lastIndex + 1;
   }
@@ -75,8 +77,9 @@ public final class Progress {
   /** The peer has all up to {@code index}, durably. */
   void matched(long index) {
     matchIndex = Math.max(matchIndex, index);
-    while (!sent.isEmpty() && sent.peekFirst().lastIndex <= matchIndex) {
-      inFlightBytes -= sent.pollFirst().bytes;
+    while (!sent.isEmpty() && sent.get(0, LAST_INDEX) <= matchIndex) {
+      inFlightBytes -= sent.get(0, BYTES);
+      sent.removeFirst(1);
     }
     if (mode != Mode.REPLICATE) {
       mode = Mode.REPLICATE;
@@ -93,7 +96,7 @@ public final class Progress {
     snapshot = null;
     probing = false;
     nextIndex = Math.max(matchIndex + 1, index);
-    sent.clear();
+    sent.truncate(0);
     inFlightBytes = 0;
   }
 

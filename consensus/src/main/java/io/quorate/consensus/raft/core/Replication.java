@@ -25,9 +25,6 @@ public final class Replication {
   private Progress[] peers = {};
   private SnapshotId latestSnapshot;
   private long configurationIndex = -1;
-  /** The message sent last: peers that are in step are sent the same one. */
-  private Append latest;
-
   Replication(NodeState state, Rounds rounds, SnapshotId latestSnapshot) {
     this.state = state;
     this.rounds = rounds;
@@ -267,28 +264,25 @@ public final class Replication {
   /** Sends as many of the entries that the peer lacks as one message may hold. */
   private List<Entry> sendNext(Progress peer) {
     long prevIndex = peer.nextIndex - 1;
-    boolean same =
-        latest != null
-            && latest.prevIndex() == prevIndex
-            && latest.commitIndex() == state.commitIndex
-            && latest.round() == rounds.current()
-            && prevIndex + latest.entries().size() == state.log.lastIndex();
-    if (same) {
+    // Peers that are in step are sent the same message, which is encoded once.
+    if (state.out.lastSent() instanceof Append latest
+        && latest.prevIndex() == prevIndex
+        && latest.commitIndex() == state.commitIndex
+        && latest.round() == rounds.current()
+        && prevIndex + latest.entries().size() == state.log.lastIndex()) {
       state.out.sendNow(peer.peer, latest);
       return latest.entries();
     }
     List<Entry> entries = state.log.entries(peer.nextIndex, state.options.maxAppendBytes());
-    latest = sendAppend(peer, prevIndex, entries);
+    sendAppend(peer, prevIndex, entries);
     return entries;
   }
 
-  private Append sendAppend(Progress peer, long prevIndex, List<Entry> entries) {
+  private void sendAppend(Progress peer, long prevIndex, List<Entry> entries) {
     long prevTerm = prevIndex == 0 ? 0 : state.log.termAt(prevIndex);
-    Append append =
-        new Append(
-            state.term, prevIndex, prevTerm, state.commitIndex, rounds.current(), entries);
-    state.out.sendNow(peer.peer, append);
-    return append;
+    state.out.sendNow(
+        peer.peer,
+        new Append(state.term, prevIndex, prevTerm, state.commitIndex, rounds.current(), entries));
   }
 
   private void offerSnapshot(Progress peer) {

@@ -306,17 +306,16 @@ public final class Applier<C, R> {
   /** Runs waiting work for a limited time, so that other tasks on the same thread can run. */
   private void turn() {
     long endNanos = clock.getAsLong() + SLICE_NANOS;
-    while (failure == null && !paused && hasWork()) {
+    while (failure == null && !paused && (current != null || !waiting.isEmpty())) {
       if (!gate.tryEnter()) {
         // The reader that uses the state resumes this turn when it is done.
         return;
       }
-      Progress progress = runCurrent(endNanos);
+      Work work = current != null ? current : waiting.poll();
+      Progress progress = run(work, endNanos);
+      current = progress == Progress.GOES_ON ? work : null;
       if (progress != Progress.PAUSED && failure == null) {
         gate.leave();
-      }
-      if (progress != Progress.GOES_ON) {
-        current = null;
       }
       if (progress == Progress.PAUSED) {
         break;
@@ -335,16 +334,9 @@ public final class Applier<C, R> {
     }
   }
 
-  private boolean hasWork() {
-    if (current == null) {
-      current = waiting.poll();
-    }
-    return current != null;
-  }
-
-  private Progress runCurrent(long endNanos) {
+  private Progress run(Work work, long endNanos) {
     try {
-      return current.run(endNanos);
+      return work.run(endNanos);
     } catch (Throwable e) {
       stop("index " + (appliedIndex + 1) + " cannot be applied", e);
       return Progress.GOES_ON;

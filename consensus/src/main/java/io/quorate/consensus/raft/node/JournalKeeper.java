@@ -1,5 +1,6 @@
 package io.quorate.consensus.raft.node;
 
+import io.quorate.consensus.memory.LongRows;
 import io.quorate.consensus.raft.core.Effect;
 import io.quorate.consensus.raft.core.RaftCore;
 import io.quorate.consensus.raft.core.Replay;
@@ -19,19 +20,14 @@ public final class JournalKeeper {
   static final String FULL = "the disk is full";
   static final String BEHIND = "the disk cannot keep up with the writes";
 
-  /** A unit and the highest index it still contributes to the log. */
-  private static final class Unit {
-    final long number;
-    long lastIndex;
-
-    Unit(long number, long lastIndex) {
-      this.number = number;
-      this.lastIndex = lastIndex;
-    }
-  }
+  private static final int NUMBER = 0;
+  private static final int LAST_INDEX = 1;
 
   private Journal journal;
-  private final Deque<Unit> units = new ArrayDeque<>();
+
+  /** The number of each unit, and the highest index that it still contributes to the log. */
+  private final LongRows units = new LongRows(2);
+
   private final Deque<Effect.Persist> waiting = new ArrayDeque<>();
   /** Unit number minus persist number: the same for all persists of this life. */
   private long offset;
@@ -53,7 +49,7 @@ public final class JournalKeeper {
     offset = journal.lastUnit();
     if (offset > 0) {
       // One stands for all that was recovered: they go together, once a snapshot covers the last.
-      units.addLast(new Unit(offset, last));
+      units.add(offset, last);
       lastIndex = last;
     }
     if (replay.mustReset()) {
@@ -62,7 +58,7 @@ public final class JournalKeeper {
               0, replay.term(), Optional.ofNullable(replay.vote()), Optional.of(mark), 0,
               List.of());
       offset = journal.append(reset);
-      units.addLast(new Unit(offset, 0));
+      units.add(offset, 0);
     }
   }
 
@@ -121,11 +117,10 @@ public final class JournalKeeper {
 
   /** The log up to {@code index} is of no use any more. */
   void drop(long index) {
-    Unit newest = units.peekLast();
     long before = 0;
-    while (!units.isEmpty() && units.peekFirst() != newest
-        && units.peekFirst().lastIndex <= index) {
-      before = units.pollFirst().number + 1;
+    while (units.size() > 1 && units.get(0, LAST_INDEX) <= index) {
+      before = units.get(0, NUMBER) + 1;
+      units.removeFirst(1);
     }
     if (before > 0) {
       journal.dropBefore(before);
@@ -135,17 +130,22 @@ public final class JournalKeeper {
   private void note(Effect.Persist persist) {
     long last = 0;
     if (persist.reset().isPresent()) {
-      units.forEach(unit -> unit.lastIndex = 0);
+      limitUnits(0);
     }
     if (persist.fromIndex() > 0) {
       if (lastIndex >= persist.fromIndex()) {
-        for (Unit unit : units) {
-          unit.lastIndex = Math.min(unit.lastIndex, persist.fromIndex() - 1);
-        }
+        limitUnits(persist.fromIndex() - 1);
       }
       last = persist.fromIndex() + persist.entries().size() - 1;
       lastIndex = last;
     }
-    units.addLast(new Unit(persist.number() + offset, last));
+    units.add(persist.number() + offset, last);
+  }
+
+  /** Records that no earlier unit contributes entries behind {@code index}. */
+  private void limitUnits(long index) {
+    for (int row = 0; row < units.size(); row++) {
+      units.set(row, LAST_INDEX, Math.min(units.get(row, LAST_INDEX), index));
+    }
   }
 }

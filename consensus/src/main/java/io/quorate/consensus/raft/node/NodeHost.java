@@ -67,6 +67,7 @@ public final class NodeHost {
   /** Null until this node's previous host has ended. */
   private volatile Endpoint endpoint;
 
+  private final MessageEncoder encoder = new MessageEncoder();
   private final Ticker ticker;
   private final Pulse pulse;
   private final GroupMemory memory;
@@ -373,6 +374,11 @@ public final class NodeHost {
 
   Endpoint endpoint() {
     return endpoint;
+  }
+
+  /** For use on the loop only. */
+  MessageEncoder encoder() {
+    return encoder;
   }
 
   /** For use on the loop only. */

@@ -1,12 +1,8 @@
 package io.quorate.consensus.raft.node;
 
-import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.core.Effect;
-import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.Message;
-import io.quorate.consensus.raft.core.MessageCodec;
 import io.quorate.core.NodeId;
-import io.quorate.core.codec.ByteWriter;
 import java.util.ArrayDeque;
 import java.util.Deque;
 
@@ -20,11 +16,7 @@ public final class Sender {
   private final NodeHost host;
   private final long groupId;
   private final Contacts contacts;
-  private final ByteWriter wire = new ByteWriter(128);
   private final Deque<Held> held = new ArrayDeque<>();
-  /** The message encoded last, and its bytes: a leader often sends the same to several peers. */
-  private Message.Append latest;
-  private byte[] latestBytes;
   private long birth;
 
   Sender(NodeHost host, long groupId, Contacts contacts) {
@@ -58,33 +50,9 @@ public final class Sender {
   /** Forgets what is held back. */
   void close() {
     held.clear();
-    latest = null;
-    latestBytes = null;
   }
 
   void transmit(NodeId to, Message message) {
-    if (message instanceof Message.Append append) {
-      contacts.sent(to, host.endpoint().send(to, encoded(append)));
-      return;
-    }
-    beginMessage();
-    MessageCodec.INSTANCE.write(wire, message);
-    contacts.sent(to, host.endpoint().send(to, wire.toByteArray()));
-  }
-
-  private byte[] encoded(Message.Append append) {
-    if (append != latest) {
-      beginMessage();
-      MessageCodec.writeHead(wire, append);
-      latestBytes = Entry.behind(wire, append.entries());
-      latest = append;
-    }
-    return latestBytes;
-  }
-
-  private void beginMessage() {
-    wire.clear();
-    host.writeHeader(wire, groupId);
-    wire.int64(birth);
+    contacts.sent(to, host.endpoint().send(to, host.encoder().encode(groupId, birth, message)));
   }
 }

@@ -69,6 +69,9 @@ public final class Sessions<R> {
 
   private Session latest;
 
+  /** No session was used last before this log time. */
+  private long oldestMillis;
+
   Sessions(long timeoutMillis) {
     this.ownTimeoutMillis = timeoutMillis;
   }
@@ -128,8 +131,14 @@ public final class Sessions<R> {
   /** Forgets sessions that have not been used for the time-out. */
   void expire(long timeMillis) {
     long timeoutMillis = agreedTimeoutMillis > 0 ? agreedTimeoutMillis : ownTimeoutMillis;
-    Iterator<Session> oldest = sessions.values().iterator();
-    while (oldest.hasNext() && timeMillis - oldest.next().lastMillis > timeoutMillis) {
+    if (timeMillis - oldestMillis <= timeoutMillis) {
+      return;
+    }
+    for (Iterator<Session> oldest = sessions.values().iterator(); oldest.hasNext(); ) {
+      oldestMillis = oldest.next().lastMillis;
+      if (timeMillis - oldestMillis <= timeoutMillis) {
+        return;
+      }
       oldest.remove();
       latestId = 0;
     }
@@ -178,6 +187,7 @@ public final class Sessions<R> {
 
   void read(ByteReader in, Codec<R> codec) {
     sessions.clear();
+    oldestMillis = 0;
     latestId = 0;
     int count = in.count(4, "sessions");
     for (int i = 0; i < count; i++) {

@@ -18,6 +18,11 @@ class LogViewTest {
   /** Payloads by index, from 1; null where the log was compacted. */
   private final List<byte[]> expected = new ArrayList<>();
 
+  /** The term and the time of each entry, from index 0. */
+  private final List<Long> terms = new ArrayList<>(List.of(0L));
+
+  private final List<Long> times = new ArrayList<>(List.of(0L));
+
   private final LogView log =
       new LogView(SnapshotMark.initial(Electorate.of(List.of(NodeId.of("n1")))));
 
@@ -50,7 +55,13 @@ class LogViewTest {
         check(from, log.entries(from, random.nextInt(100_000)));
         check(from, List.of(log.entry(from)));
         check(log.baseIndex() + 1, log.range(log.baseIndex() + 1, from + 1));
+        assertThat(log.termAt(from)).isEqualTo(terms.get((int) from));
+        assertThat(log.firstOfTerm(from))
+            .isEqualTo(Math.max(log.baseIndex() + 1, terms.indexOf(terms.get((int) from))));
       }
+      assertThat(log.termAt(log.baseIndex())).isEqualTo(terms.get((int) log.baseIndex()));
+      assertThat(log.lastTerm()).isEqualTo(terms.get(terms.size() - 1));
+      assertThat(log.lastTimeMillis()).isEqualTo(times.get(times.size() - 1));
     }
     for (int i = 0; i < handedOut.size(); i++) {
       compare(handedOut.get(i), handedOutPayloads.get(i));
@@ -77,18 +88,22 @@ class LogViewTest {
   private void append(Random random) {
     List<Proposal> batch = new ArrayList<>();
     int count = 1 + random.nextInt(20);
+    long term = log.lastTerm() + (random.nextInt(4) == 0 ? 1 : 0);
+    long time = log.lastTimeMillis() + random.nextInt(3);
     for (int i = 0; i < count; i++) {
       byte[] payload = new byte[random.nextInt(random.nextInt(50) == 0 ? 100_000 : 300)];
       random.nextBytes(payload);
       batch.add(Proposal.command(payload));
       expected.add(payload);
+      terms.add(term);
+      times.add(time);
     }
-    Entry.encode(batch, 1, 0).forEach(log::append);
+    Entry.encode(batch, term, time).forEach(log::append);
   }
 
   private void truncate(long index) {
     log.truncateFrom(index);
-    expected.subList((int) index, expected.size()).clear();
+    List.of(expected, terms, times).forEach(all -> all.subList((int) index, all.size()).clear());
   }
 
   private void compact(long index) {
