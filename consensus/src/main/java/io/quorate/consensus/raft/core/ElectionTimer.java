@@ -96,8 +96,9 @@ public final class ElectionTimer {
     return heard && nowNanos - lastHeardNanos < options.electionTimeoutNanos();
   }
 
-  long deadlineNanos() {
-    return deadlineNanos;
+  /** The time without input that neither passes the deadline nor looks like a pause. */
+  long calmNanos(long nowNanos) {
+    return Math.min(options.electionTimeoutNanos() / 3, deadlineNanos - nowNanos);
   }
 
   boolean expired(long nowNanos) {

@@ -133,15 +133,15 @@ public final class RaftCore {
 
   /**
    * The time from the last input on in which this node needs no {@link Input.Tick}, unless there is
-   * other input. At most one heartbeat interval, and 0 or less during elections.
+   * other input. 0 or less during elections.
    */
   public long calmNanos() {
     if (state.leader == null) {
       return 0;
     }
-    long dueNanos =
-        leadership != null ? leadership.heartbeatDueNanos() : timer.deadlineNanos();
-    return Math.min(state.options.heartbeatNanos(), dueNanos - state.nowNanos);
+    return leadership != null
+        ? leadership.heartbeatDueNanos() - state.nowNanos
+        : timer.calmNanos(state.nowNanos);
   }
 
   /** While this node rests as a follower: the life of the leader's node that told it to. */

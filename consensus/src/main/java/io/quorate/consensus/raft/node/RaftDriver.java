@@ -29,8 +29,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.LongPredicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -67,16 +67,17 @@ public final class RaftDriver<C, R> implements Journal.Durable {
   private final Proposals<C, R> proposals;
   private final LeaderCalls calls;
   private final Rest rest;
+  private final WorkSchedule schedule;
   private final TimeEntries timeEntries = new TimeEntries();
   private RaftCore core;
   private boolean stopped;
-  private final BooleanSupplier tick = this::tick;
+  private final LongPredicate tick = this::tick;
 
   /** True while the {@link Ticker} calls this group. */
   private boolean ticking;
 
-  /** Until then, a group without callers needs no tick. */
-  private long calmUntilNanos;
+  /** True if commands or reads of this node may be waiting. */
+  private boolean called;
 
   private volatile OperationException failure;
 
@@ -103,6 +104,7 @@ public final class RaftDriver<C, R> implements Journal.Durable {
     this.calls = new LeaderCalls(this, contacts, options.electionTimeout().toNanos());
     this.sender = new Sender(host, group.id(), contacts);
     this.rest = new Rest(this, host);
+    this.schedule = new WorkSchedule(options);
     this.relay = new Relay<>(this, host, group);
     this.memory = host.memory().open();
     this.fullDisks = new FullDisks(this);
@@ -293,7 +295,7 @@ public final class RaftDriver<C, R> implements Journal.Durable {
       // A resting group has no ticks, so a snapshot that is due must be taken now.
       limitMemory();
     }
-    step(new Input.Receive(new Member(from, birth), message, nowNanos()));
+    step(new Input.Receive(new Member(from, birth), message, nowNanos));
     if (message instanceof Message.Append append && from.equals(core.leader().orElse(null))) {
       callers.freshness().heard(append.commitIndex(), nowNanos);
     } else if (message instanceof Message.AppendReply && core.mayRest()) {
@@ -351,6 +353,10 @@ public final class RaftDriver<C, R> implements Journal.Durable {
     }
     if (!stopped) {
       board.update(core);
+      if (input instanceof Input.Propose
+          || input instanceof Input.Receive i && i.message() instanceof Message.Append) {
+        schedule.postpone(input.nowNanos(), core.calmNanos(), !ticking);
+      }
       noteRest();
     }
   }
@@ -428,7 +434,7 @@ public final class RaftDriver<C, R> implements Journal.Durable {
 
   private void begin(RaftCore recovered) {
     core = recovered;
-    calmUntilNanos = nowNanos();
+    schedule.dueAt(nowNanos());
     sender.begin(core.member().birth());
     reserveConnections();
     contacts.heard(core.member().id(), core.member().birth(), nowNanos());
@@ -452,6 +458,12 @@ public final class RaftDriver<C, R> implements Journal.Durable {
 
   private void reserveConnections() {
     core.log().configuration().members().forEach(environment().transport()::reserveConnection);
+  }
+
+  /** Repeats and expires the commands and reads of this node at each tick, until none waits. */
+  void awaitCallers() {
+    called = true;
+    awake();
   }
 
   /** Has {@link #tick} called until the group is idle. */
@@ -483,28 +495,27 @@ public final class RaftDriver<C, R> implements Journal.Durable {
   }
 
   /** Does the work that is due; returns false if there will be none until {@link #awake}. */
-  boolean tick() {
-    boolean idle = callers.isIdle();
-    if (stopped || idle && (core == null || core.resting())) {
+  boolean tick(long nowNanos) {
+    if (called && !stopped) {
+      callers.expire();
+      callers.retry();
+      called = !callers.isIdle();
+    }
+    if (stopped || !called && (core == null || core.resting())) {
       ticking = false;
       return false;
     }
-    if (!idle || nowNanos() - calmUntilNanos >= 0) {
+    if (core != null && schedule.isDue(nowNanos)) {
       work();
     }
     return true;
   }
 
   private void work() {
-    callers.expire();
-    if (core == null) {
-      return;
-    }
     journal.retry();
     checkEligibility();
     removal.look(core.leader(), core.log().configuration());
     step(new Input.Tick(nowNanos()));
-    callers.retry();
     if (leads()) {
       confirmedNanos().ifPresent(callers.freshness()::contactAt);
       eligibility.handOverIfDue(core.log().configuration());
@@ -517,7 +528,7 @@ public final class RaftDriver<C, R> implements Journal.Durable {
       }
     }
     limitMemory();
-    calmUntilNanos = nowNanos() + core.calmNanos();
+    schedule.worked(nowNanos(), core.calmNanos());
   }
 
   private void limitMemory() {
@@ -622,6 +633,7 @@ public final class RaftDriver<C, R> implements Journal.Durable {
       applier.apply(e.firstIndex(), e.entries(), proposals.committed(e.firstIndex(), e.entries()));
       board.meters().committed(e.entries().size());
       snapshots.grew(e.bytes());
+      schedule.committed(e.bytes());
     } else if (effect instanceof Effect.Accepted e) {
       proposals.accepted(e.firstIndex(), e.term());
     } else if (effect instanceof Effect.Refused e) {
@@ -675,6 +687,7 @@ public final class RaftDriver<C, R> implements Journal.Durable {
     } else {
       proposals.leadershipLost();
     }
+    schedule.dueAt(nowNanos());
     callers.follow(now.leader());
   }
 

@@ -3,7 +3,7 @@ package io.quorate.consensus.raft.node;
 import io.quorate.core.EventLoop;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.BooleanSupplier;
+import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
 
 /**
@@ -18,7 +18,7 @@ final class Ticker {
   private final EventLoop loop;
   private final LongSupplier clock;
   private final long intervalNanos;
-  private List<BooleanSupplier> groups = new ArrayList<>();
+  private List<LongPredicate> groups = new ArrayList<>();
   private boolean running;
 
   Ticker(EventLoop loop, LongSupplier clock, long intervalNanos) {
@@ -32,12 +32,12 @@ final class Ticker {
   }
 
   /**
-   * Calls {@code group} now and at each interval, until a call returns false. The group must not be
-   * added again before that.
+   * Calls {@code group} with the time, now and at each interval, until a call returns false. The
+   * group must not be added again before that.
    */
-  void add(BooleanSupplier group) {
+  void add(LongPredicate group) {
     try {
-      call(group);
+      call(group, clock.getAsLong());
     } finally {
       if (!running && !groups.isEmpty()) {
         running = true;
@@ -49,11 +49,11 @@ final class Ticker {
   private void callAll() {
     long begunNanos = clock.getAsLong();
     RuntimeException failure = null;
-    List<BooleanSupplier> due = groups;
+    List<LongPredicate> due = groups;
     groups = new ArrayList<>(due.size());
-    for (BooleanSupplier group : due) {
+    for (LongPredicate group : due) {
       try {
-        call(group);
+        call(group, begunNanos);
       } catch (RuntimeException e) {
         failure = e;
       }
@@ -69,10 +69,10 @@ final class Ticker {
   }
 
   /** Calls {@code group}, and keeps it for the next round unless it returns false. */
-  private void call(BooleanSupplier group) {
+  private void call(LongPredicate group, long nowNanos) {
     boolean again = true;
     try {
-      again = group.getAsBoolean();
+      again = group.test(nowNanos);
     } finally {
       if (again) {
         groups.add(group);

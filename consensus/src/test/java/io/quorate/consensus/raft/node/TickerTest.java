@@ -21,7 +21,7 @@ class TickerTest {
   @Test
   void a_group_is_called_at_once_and_at_each_interval_until_it_has_no_work() {
     ticker.add(
-        () -> {
+        time -> {
           calls.add(nowNanos);
           return calls.size() < 3;
         });
@@ -35,13 +35,13 @@ class TickerTest {
   @Test
   void all_groups_share_one_timer_and_one_that_fails_stops_no_other() {
     ticker.add(
-        () -> {
+        time -> {
           if (nowNanos == 10) {
             throw new IllegalStateException("broken");
           }
           return true;
         });
-    ticker.add(() -> calls.add(nowNanos));
+    ticker.add(time -> calls.add(nowNanos));
     assertThat(timers).hasSize(1);
 
     assertThatThrownBy(() -> runTimers(1)).hasMessage("broken");
@@ -53,7 +53,7 @@ class TickerTest {
   @Test
   void slow_calls_leave_most_of_the_time_to_other_tasks() {
     ticker.add(
-        () -> {
+        time -> {
           calls.add(nowNanos);
           nowNanos += 100;
           return true;
