@@ -23,11 +23,13 @@ public final class Callers<C, R> implements Client.Routes<R>, ReadQueue.Asker {
   private final Client<C, R> client;
   private final ReadQueue reads;
   private final Freshness freshness;
+  private final GroupMemory memory;
   private Optional<NodeId> lastLeader = Optional.empty();
 
   Callers(RaftDriver<C, R> driver, NodeHost host, Group<C, R> group) {
     this.driver = driver;
     this.group = group;
+    this.memory = host.memory();
     RaftOptions options = host.options();
     this.client = new Client<>(this, host.loop(), group.commands(), group.isOwn(), options);
     this.reads = new ReadQueue(host.loop(), this, options.operationTimeout());
@@ -151,7 +153,7 @@ public final class Callers<C, R> implements Client.Routes<R>, ReadQueue.Asker {
 
   @Override
   public boolean freesMemory() {
-    return !group.readAnywhere();
+    return !group.readAnywhere() || memory.logsCanShrink();
   }
 
   @Override
@@ -181,6 +183,6 @@ public final class Callers<C, R> implements Client.Routes<R>, ReadQueue.Asker {
 
   @Override
   public void awake() {
-    driver.awake();
+    driver.awaitCallers();
   }
 }

@@ -104,7 +104,10 @@ public final class Client<C, R> {
     /** The memory for data of this process. */
     MemoryBudget budget();
 
-    /** Returns whether commands leave this heap again: the state is on disk or on other nodes. */
+    /**
+     * Returns whether a full heap gets room again by itself: the state is on disk or on other
+     * nodes, or snapshots will shorten the logs. Any thread.
+     */
     boolean freesMemory();
 
     /** A local problem, after a semicolon, to append to the error of a timeout; or nothing. */
@@ -341,7 +344,12 @@ public final class Client<C, R> {
 
   private void begin(List<Operation<R>> arrived) {
     arrived.forEach(operation -> operation.sequence = nextSequence++);
-    ready.addAll(arrived);
+    Optional<NodeId> leader = routes.leader();
+    if (ready.isEmpty() && session != 0 && leader.isPresent() && !isPaused(routes.nowNanos())) {
+      send(leader.get(), arrived);
+    } else {
+      ready.addAll(arrived);
+    }
     proceed();
   }
 
@@ -366,6 +374,10 @@ public final class Client<C, R> {
     }
     List<Operation<R>> sending = ready;
     ready = new ArrayList<>();
+    send(leader, sending);
+  }
+
+  private void send(NodeId leader, List<Operation<R>> sending) {
     Operation<R> oldest = operations.oldest();
     long lowest = oldest == null ? 0 : oldest.sequence;
     List<Proposal> batch = new ArrayList<>(sending.size());

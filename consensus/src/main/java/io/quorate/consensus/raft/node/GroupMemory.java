@@ -14,8 +14,14 @@ import java.util.Comparator;
 final class GroupMemory {
   private static final String LOGS = "logs of Raft groups";
 
-  /** The fraction of this budget for the logs of all groups in the process. */
-  private static final int PART_OF_LOGS = 4;
+  /** The logs of all groups in the process may take this part of the budget at most. */
+  private static final int LARGEST_PART = 4;
+
+  /** The part that they may take even if other data fills the budget. */
+  private static final int SMALLEST_PART = 16;
+
+  /** The least time between two searches for the longest log, which visit all groups. */
+  private static final long SEARCH_PAUSE_NANOS = 2_000_000;
 
   /** Log kept after a snapshot, for followers that are slightly behind. */
   private static final long MAX_RETAINED_BYTES = 4L << 20;
@@ -29,7 +35,10 @@ final class GroupMemory {
   /** Tracks the memory of the logs of all groups in the process. */
   private final MemoryBudget.Account logs;
 
+  private long nextSearchNanos;
+
   GroupMemory(Environment environment) {
+    this.nextSearchNanos = environment.clock().monotonicNanos();
     this.environment = environment;
     this.budget = MemoryBudget.of(environment);
     this.logs = budget.account(LOGS);
@@ -81,6 +90,11 @@ final class GroupMemory {
     return budget.isFull() ? budget.shortage() : "";
   }
 
+  /** Returns whether snapshots will free memory if the budget is full. Thread-safe. */
+  boolean logsCanShrink() {
+    return logs.useBytes() > budget.limitBytes() / SMALLEST_PART;
+  }
+
   /** The size of the log that each of {@code groups} may keep after its snapshot. */
   long retainedBytes(int groups) {
     return Math.min(MAX_RETAINED_BYTES, limitOfLogs() / 2 / Math.max(1, groups));
@@ -96,19 +110,29 @@ final class GroupMemory {
    * truncated.
    */
   void relieve(Collection<RaftDriver<?, ?>> groups) {
-    if (logs.useBytes() <= limitOfLogs()
-        || groups.stream().anyMatch(group -> group.snapshots().isTaking())) {
+    if (logs.useBytes() <= limitOfLogs()) {
       return;
     }
-    groups.stream()
-        .map(RaftDriver::snapshots)
-        .max(Comparator.comparingLong(Snapshots::grownBytes))
-        .ifPresent(longest -> longest.takeIfDue(retainedBytes(groups.size())));
+    long nowNanos = environment.clock().monotonicNanos();
+    if (nowNanos - nextSearchNanos < 0) {
+      return;
+    }
+    nextSearchNanos = nowNanos + SEARCH_PAUSE_NANOS;
+    if (groups.stream().noneMatch(group -> group.snapshots().isTaking())) {
+      groups.stream()
+          .map(RaftDriver::snapshots)
+          .max(Comparator.comparingLong(Snapshots::grownBytes))
+          .ifPresent(longest -> longest.takeIfDue(retainedBytes(groups.size())));
+    }
   }
 
-  /** Less while the budget is full, since data can take the place of logs. */
+  /**
+   * Half of the memory that other data leaves, within the bounds above. Logs grow into the other
+   * half while a snapshot is being written.
+   */
   private long limitOfLogs() {
-    long limitBytes = budget.limitBytes() / PART_OF_LOGS;
-    return budget.isFull() ? limitBytes / PART_OF_LOGS : limitBytes;
+    long limitBytes = budget.limitBytes();
+    long leftBytes = limitBytes - budget.usedBytes() + logs.useBytes();
+    return Math.max(limitBytes / SMALLEST_PART, Math.min(limitBytes / LARGEST_PART, leftBytes / 2));
   }
 }
