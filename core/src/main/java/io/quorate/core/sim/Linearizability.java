@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -212,8 +213,12 @@ public final class Linearizability {
         return List.of(free).iterator();
       }
       List<Entry> begun = new ArrayList<>();
+      // Equal operations that have begun and never end can take each other's place.
+      Set<I> unknown = new HashSet<>();
       for (Entry entry = head.next; entry != null && entry.begin; entry = entry.next) {
-        begun.add(entry);
+        if (entry.end != null || unknown.add(calls.get(entry.operation).input())) {
+          begun.add(entry);
+        }
       }
       begun.sort(BY_END);
       Entry urgent = begun.get(0);

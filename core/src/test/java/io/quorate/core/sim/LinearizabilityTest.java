@@ -88,6 +88,22 @@ class LinearizabilityTest {
   }
 
   @Test
+  void equal_writes_of_unknown_outcome_are_not_tried_in_all_their_combinations() {
+    for (int i = 0; i < 50; i++) {
+      begin(write("a")).unknown();
+      begin(write("b")).unknown();
+    }
+    begin(read()).returned(found("a"));
+    begin(read()).returned(found("b"));
+    begin(read()).returned(found("never written"));
+
+    Linearizability.Verdict verdict = Linearizability.check(Register.model(), history);
+
+    assertThat(verdict.linearizable()).isFalse();
+    assertThat(verdict.undecided()).isFalse();
+  }
+
+  @Test
   void a_write_without_effect_must_not_be_seen() {
     begin(write("1")).hadNoEffect();
     begin(read()).returned(found("1"));
