@@ -13,14 +13,16 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The checkpoints in an archive, by job. {@link #newestFirst}, {@link #highestSequence} and {@link
- * #info} are as thread-safe as the archive; the other methods belong to one thread at a time.
+ * The checkpoints in an archive, by job. {@link #newestFirst}, {@link #highestSequence}, {@link
+ * #info} and {@link #markIntact} are as thread-safe as the archive; the other methods belong to one
+ * thread at a time.
  */
 final class ArchivedCheckpoints {
   private static final Logger log = LoggerFactory.getLogger(ArchivedCheckpoints.class);
@@ -43,8 +45,8 @@ final class ArchivedCheckpoints {
    */
   private final Map<CheckpointId, Integer> deletions = new TreeMap<>();
 
-  /** The last checkpoint of each job that was uploaded here, or read and found intact. */
-  private final Map<String, CheckpointId> intact = new TreeMap<>();
+  /** Checkpoints of the last list that this store has uploaded, or read and found intact. */
+  private final Map<CheckpointId, CheckpointInfo> intact = new ConcurrentSkipListMap<>();
 
   /** The highest sequence in any list; 0 if all were empty, and -1 before the first. */
   private final AtomicLong highestSequence = new AtomicLong(-1);
@@ -59,6 +61,7 @@ final class ArchivedCheckpoints {
     List<CheckpointId> ids =
         archive.list().stream().distinct().sorted(Comparator.reverseOrder()).toList();
     highestSequence.accumulateAndGet(ids.isEmpty() ? 0 : ids.get(0).sequence(), Math::max);
+    intact.keySet().retainAll(new TreeSet<>(ids));
     return ids;
   }
 
@@ -83,7 +86,11 @@ final class ArchivedCheckpoints {
     try {
       info = ManifestCodec.INSTANCE.decode(manifest);
     } catch (MalformedException e) {
-      throw damaged("manifest of archived checkpoint " + id + " is damaged: " + e.getMessage());
+      throw damaged(
+          "manifest of archived checkpoint "
+              + id
+              + " is damaged; if this repeats, delete the manifest in the archive: "
+              + e.getMessage());
     }
     if (!info.id().equals(id)) {
       throw damaged("archived checkpoint " + id + " has the manifest of " + info.id());
@@ -103,8 +110,13 @@ final class ArchivedCheckpoints {
     } else if (!isStored(info)) {
       return false;
     }
-    intact.put(Retention.jobOf(info), info.id());
+    markIntact(info);
     return true;
+  }
+
+  /** Records that all shards of a checkpoint were uploaded or downloaded. */
+  void markIntact(CheckpointInfo info) {
+    intact.put(info.id(), info);
   }
 
   /** Compares with an existing manifest. A damaged one throws: it may be damaged in transit. */
@@ -213,7 +225,7 @@ final class ArchivedCheckpoints {
     List<IOException> failures = new ArrayList<>();
     List<CheckpointId> own = select(job, newestFirst(), failures);
     int newestIntact = 0;
-    while (newestIntact < own.size() - 1 && !isIntact(job, own.get(newestIntact))) {
+    while (newestIntact < own.size() - 1 && !isIntact(own.get(newestIntact))) {
       newestIntact++;
     }
     deletions.keySet().removeAll(own);
@@ -230,22 +242,36 @@ final class ArchivedCheckpoints {
   }
 
   /** Reads every byte of a checkpoint, unless it is known to be intact. */
-  private boolean isIntact(String job, CheckpointId id) throws IOException {
-    if (id.equals(intact.get(job))) {
+  private boolean isIntact(CheckpointId id) throws IOException {
+    if (intact.containsKey(id)) {
       return true;
     }
     try {
-      for (ShardInfo shard : info(id).shards()) {
+      CheckpointInfo info = info(id);
+      for (ShardInfo shard : info.shards()) {
         ShardDigest digest = new ShardDigest();
         archive.readShard(id, shard, digest);
         requireIntact(id, shard, digest.finish(shard.name()));
       }
+      markIntact(info);
+      return true;
     } catch (FileNotFoundException | NoSuchFileException | StorageException e) {
       log.error("archived checkpoint unusable id={}", id, e);
       return false;
     }
-    intact.put(job, id);
-    return true;
+  }
+
+  /**
+   * Returns whether a listed checkpoint is an intact copy of {@code local}. The id may belong to
+   * another writer, and a copy of the archive may lack objects. False if the read fails.
+   */
+  boolean hasIntact(CheckpointInfo local) {
+    try {
+      return isIntact(local.id()) && local.equals(intact.get(local.id()));
+    } catch (IOException e) {
+      log.warn("archived checkpoint not verified id={} reason={}", local.id(), e.toString());
+      return false;
+    }
   }
 
   /** Returns the ids that belong to {@code job}, and adds failed reads to {@code failures}. */

@@ -32,6 +32,10 @@ final class Archiver {
   private static final Logger log = LoggerFactory.getLogger(Archiver.class);
   private static final long RETRY_NANOS = 1_000_000_000L;
   private static final int MAX_DOUBLINGS = 4;
+
+  /** Attempts after which the wait for another store's download is logged. */
+  private static final int LOCKED_ATTEMPTS = 10;
+
   private static final long PATIENCE_NANOS = 5_000_000_000L;
   private static final long HOUR_NANOS = 3_600_000_000_000L;
   private static final String STEP = "checkpoint_archived_step";
@@ -49,7 +53,9 @@ final class Archiver {
   private final Executor downloading;
   private final Metrics metrics;
   private final String[] labels;
-  private volatile long archivedStep;
+
+  /** The archived checkpoint with the largest id; null before the first. Jobs upload in turns. */
+  private volatile CheckpointInfo newestArchived;
 
   /** Saves that wait for the first list, in their order, which becomes the order of their ids. */
   private final Queue<CompletableFuture<Void>> waitingSaves = new ArrayDeque<>();
@@ -85,6 +91,9 @@ final class Archiver {
   /** Uploads that have failed and are not repeated, under their keys in {@link #waiting}. */
   private final NavigableMap<String, CheckpointId> lost = new TreeMap<>();
 
+  /** Running deletions. Waiters wait for them, or a job that saves once would never delete. */
+  private int deletions;
+
   private boolean isDeletionFailing;
   private boolean closed;
 
@@ -113,8 +122,8 @@ final class Archiver {
         archive.isThreadSafe() ? environment.blockingExecutor(name + "-download") : uploading;
     this.metrics = environment.metrics();
     this.labels = new String[] {"directory", options.directory()};
-    metrics.describe(STEP, "Step of the last save that was archived here since the start.");
-    metrics.gauge(STEP, () -> archivedStep, labels);
+    metrics.describe(STEP, "Step of the newest checkpoint that was archived here since the start.");
+    metrics.gauge(STEP, () -> newestArchived == null ? 0 : newestArchived.step(), labels);
     // Saves do not wait longer for an archive that hangs.
     loop.schedule(PATIENCE_NANOS, this::releaseSaves);
     compare(0);
@@ -132,14 +141,15 @@ final class Archiver {
     isComparisonDue = false;
     int served = uncompared.size();
     // One task, so that no upload ends between the list and the comparison.
-    disk.call(uploading, () -> uploads.missingIn(archived.newestFirst(), served > 0))
+    watch("comparison", uploading, () -> uploads.missingIn(archived.newestFirst(), served > 0))
         .whenComplete(
             (missing, failure) -> {
               releaseSaves();
               if (failure == null) {
                 compared(missing, served);
               } else if (!closed) {
-                log.warn("checkpoint archive does not answer", Failures.cause(failure));
+                String reason = Failures.cause(failure).toString();
+                log.warn("cannot read the checkpoint archive, will retry reason={}", reason);
                 loop.schedule(pauseNanos(attempts), () -> compare(attempts + 1));
               }
             });
@@ -158,6 +168,17 @@ final class Archiver {
     if (isComparisonDue) {
       compare(0);
     }
+  }
+
+  /** Runs {@code work}, and logs a warning if it has not ended after an hour. */
+  private <T> CompletableFuture<T> watch(String task, Executor executor, Disk.Work<T> work) {
+    CompletableFuture<T> result = disk.call(executor, work);
+    if (!closed) {
+      String text = "checkpoint archive has taken an hour; check the client's time-out task={}";
+      EventLoop.Timer overdue = loop.schedule(HOUR_NANOS, () -> log.warn(text, task));
+      result.whenComplete((value, failure) -> overdue.cancel());
+    }
+    return result;
   }
 
   private static long pauseNanos(int failures) {
@@ -191,7 +212,10 @@ final class Archiver {
 
   /** Uploads a checkpoint that is complete on this node. */
   void saved(CheckpointInfo info, SaveProgress progress) {
-    add(new Upload(info, progress));
+    Upload upload = new Upload(info, progress);
+    // A comparison may have found the checkpoint on the disk first, without its listener.
+    waiting.replaceAll((key, other) -> other.info.equals(info) ? upload : other);
+    add(upload);
     next();
   }
 
@@ -234,9 +258,12 @@ final class Archiver {
   private void settle(BiPredicate<String, Upload> hasEnded) {
     for (Waiter waiter : List.copyOf(waiters)) {
       waiter.needed.entrySet().removeIf(entry -> hasEnded.test(entry.getKey(), entry.getValue()));
-      if (waiter.needed.isEmpty() && lost.isEmpty()) {
+      if (!waiter.needed.isEmpty() || deletions > 0) {
+        continue;
+      }
+      if (lost.isEmpty()) {
         waiter.result.complete(null);
-      } else if (waiter.needed.isEmpty()) {
+      } else {
         waiter.result.completeExceptionally(
             new RefusedException(
                 "checkpoints "
@@ -263,14 +290,9 @@ final class Archiver {
     isUploading = true;
     busy.hold(id);
     boolean isNewest = upload.equals(waiting.get(Retention.jobOf(upload.info)));
-    EventLoop.Timer overdue =
-        loop.schedule(
-            HOUR_NANOS,
-            () -> log.warn("upload has taken an hour; check the client's time-out id={}", id));
-    disk.call(uploading, () -> uploads.upload(upload.info))
+    watch("upload of " + id, uploading, () -> uploads.upload(upload.info))
         .whenComplete(
             (isArchived, failure) -> {
-              overdue.cancel();
               busy.release(id);
               if (failure != null) {
                 String reason = Failures.cause(failure).toString();
@@ -279,9 +301,17 @@ final class Archiver {
                 return;
               }
               failures = 0;
-              ended(upload, isNewest, isArchived);
+              ended(withListener(upload), isNewest, isArchived);
               proceed();
             });
+  }
+
+  /** Returns the entry that {@link #saved} has put in the place of a running upload, if any. */
+  private Upload withListener(Upload upload) {
+    return waiting.values().stream()
+        .filter(other -> other.info.equals(upload.info) && other.progress != SaveProgress.NONE)
+        .findFirst()
+        .orElse(upload);
   }
 
   /**
@@ -293,7 +323,9 @@ final class Archiver {
     CheckpointId id = upload.info.id();
     String job = Retention.jobOf(upload.info);
     if (isNewest && isArchived) {
-      archivedStep = upload.info.step();
+      if (newestArchived == null || id.compareTo(newestArchived.id()) > 0) {
+        newestArchived = upload.info;
+      }
       lost.remove(job);
     } else if (isNewest) {
       lost.put(job, id);
@@ -320,7 +352,8 @@ final class Archiver {
 
   /** Runs after the checkpoint was reported: the right to delete may be missing. */
   private void deleteOld(CheckpointInfo uploaded) {
-    disk.call(uploading, () -> uploads.deleteOld(uploaded))
+    deletions++;
+    watch("deletion", uploading, () -> uploads.deleteOld(uploaded))
         .whenComplete(
             (done, failure) -> {
               if (failure != null && !isDeletionFailing && !closed) {
@@ -329,6 +362,8 @@ final class Archiver {
                     Failures.cause(failure));
               }
               isDeletionFailing = failure != null;
+              deletions--;
+              settle((key, upload) -> false);
             });
   }
 
@@ -336,18 +371,22 @@ final class Archiver {
   CompletableFuture<Optional<CheckpointInfo>> newerThan(
       Optional<CheckpointInfo> local, Optional<String> job) {
     CompletableFuture<Optional<CheckpointInfo>> result = new CompletableFuture<>();
-    download(() -> downloads.newerThan(local, job), result);
+    download(() -> downloads.newerThan(local, job), result, 0);
     return result;
   }
 
-  private <T> void download(Disk.Work<T> work, CompletableFuture<T> result) {
-    disk.call(downloading, work)
+  private <T> void download(Disk.Work<T> work, CompletableFuture<T> result, long attempts) {
+    watch("download", downloading, work)
         .whenComplete(
             (found, failure) -> {
               if (failure == null) {
                 result.complete(found);
               } else if (isLocked(Failures.cause(failure)) && !closed) {
-                loop.schedule(RETRY_NANOS, () -> download(work, result));
+                if (attempts == LOCKED_ATTEMPTS) {
+                  String reason = Failures.cause(failure).getMessage();
+                  log.warn("download waits for another store in this directory reason={}", reason);
+                }
+                loop.schedule(RETRY_NANOS, () -> download(work, result, attempts + 1));
               } else {
                 result.completeExceptionally(
                     new RefusedException(

@@ -220,7 +220,16 @@ final class CheckpointFiles {
    * @throws StorageException if it cannot be read, or is of a newer release
    */
   CheckpointInfo info(CheckpointId id) {
-    String path = path(id) + "/" + MANIFEST;
+    return readManifest(id, MANIFEST);
+  }
+
+  /** As {@link #info}, for a checkpoint that was set aside. */
+  CheckpointInfo setAsideInfo(CheckpointId id) {
+    return readManifest(id, BAD);
+  }
+
+  private CheckpointInfo readManifest(CheckpointId id, String name) {
+    String path = path(id) + "/" + name;
     try (StorageFile file = storage.openToRead(path)) {
       if (file.size() > MAX_MANIFEST_BYTES) {
         throw new CorruptionException(path, 0, "a manifest of " + file.size() + " bytes");

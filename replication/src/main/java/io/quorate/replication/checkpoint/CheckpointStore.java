@@ -82,8 +82,9 @@ public interface CheckpointStore extends AutoCloseable {
   /**
    * Completes once running saves have ended, and the archive has the pinned checkpoints of this
    * node and the newest of each job. Wait for it before a job on a temporary disk ends. It stays
-   * pending while the archive is unavailable. Archived shards are not read again. Without an
-   * archive it only waits for the saves.
+   * pending while the archive is unavailable, and until old checkpoints are deleted there or their
+   * deletion has failed. A checkpoint that was archived before this store was opened is read back
+   * once, and uploaded again if it is damaged. Without an archive it only waits for the saves.
    *
    * <p>Fails as a running save does. Fails with {@link io.quorate.core.RefusedException} if the
    * store is closed first, or if one of these checkpoints cannot be uploaded, for example because

@@ -143,6 +143,7 @@ final class Downloads {
             shard,
             files.writeShard(id, shard.name(), out -> archive.readShard(id, shard, out)));
       }
+      archived.markIntact(info);
       files.markArchived(id);
       files.commit(info);
     } catch (IOException | RuntimeException | Error e) {

@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -54,16 +55,31 @@ final class Newest {
   }
 
   Here find() {
-    Here here = findAmong(files.committed());
+    return find(id -> true);
+  }
+
+  private Here find(Predicate<CheckpointId> isWanted) {
+    Here here = findAmong(files.committed().stream().filter(isWanted).toList());
     if (here.good.isEmpty()) {
-      files.setAside().forEach(id -> here.problems.putIfAbsent(id, "it was set aside as damaged"));
+      files.setAside().stream()
+          .filter(isWanted)
+          .forEach(id -> here.problems.putIfAbsent(id, "it was set aside as damaged"));
     }
     return here;
   }
 
-  /** As {@link #find}, for the checkpoints whose manifests name {@code job}. */
+  /** As {@link #find()}, without the checkpoints whose manifests name another job. */
   Here findOf(String job) {
-    return findAmong(Retention.byJob(files).getOrDefault(job, List.of()));
+    return find(id -> mayBelongTo(job, id));
+  }
+
+  private boolean mayBelongTo(String job, CheckpointId id) {
+    try {
+      CheckpointInfo info = files.isCommitted(id) ? files.info(id) : files.setAsideInfo(id);
+      return Retention.jobOf(info).equals(job);
+    } catch (StorageException e) {
+      return true;
+    }
   }
 
   private Here findAmong(List<CheckpointId> newestFirst) {

@@ -51,7 +51,8 @@ final class Uploads {
   /**
    * Returns the checkpoints to upload to an archive that has {@code ids}, newest first.
    *
-   * @param isRequested true if the user waits for them; then deleted ones are uploaded again
+   * @param isRequested true if the user waits for them; then deleted and damaged ones are uploaded
+   *     again
    */
   Missing missingIn(List<CheckpointId> ids, boolean isRequested) throws IOException {
     Missing missing = new Missing(new ArrayList<>(), new ArrayList<>());
@@ -61,7 +62,7 @@ final class Uploads {
         boolean isNewest = info.equals(here.get(0));
         boolean isPinned = files.pinned(info.id());
         if (!(isNewest || isPinned)
-            || (ids.contains(info.id()) && (!isRequested || isSameThere(info)))) {
+            || (ids.contains(info.id()) && (!isRequested || archived.hasIntact(info)))) {
           continue;
         }
         boolean isDeleted = !isRequested && files.wasArchived(info.id());
@@ -74,11 +75,6 @@ final class Uploads {
       }
     }
     return missing;
-  }
-
-  /** A listed id may belong to the checkpoint of another writer. */
-  private boolean isSameThere(CheckpointInfo info) throws IOException {
-    return files.wasArchived(info.id()) || archived.info(info.id()).equals(info);
   }
 
   private boolean isOwn(CheckpointInfo info) {

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
+import io.quorate.core.EventLoop;
+import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.sim.SimNode;
@@ -952,6 +954,125 @@ class CheckpointArchiveTest {
 
       simulation.await(trainer.service().unpin(best), PATIENCE);
       simulation.await(trainer.service().whenArchived(), PATIENCE);
+    }
+  }
+
+  @Test
+  void the_wait_for_the_archive_includes_the_deletion_of_old_checkpoints() {
+    try (Simulation simulation = Simulation.seeded(45)) {
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      saveSteps(simulation, trainer, 1, 3);
+      archive.beforeWrite = () -> simulation.takeTime(Duration.ofSeconds(1));
+      archive.beforeDelete = () -> simulation.takeTime(Duration.ofMinutes(1));
+      save(simulation, trainer, 4);
+      CompletableFuture<Void> archived = trainer.service().whenArchived();
+      simulation.run(Duration.ofSeconds(30));
+      assertThat(archived).isNotDone();
+
+      simulation.await(archived, PATIENCE);
+      assertThat(archivedSequences()).containsExactly(2L, 3L, 4L);
+    }
+  }
+
+  @Test
+  void the_wait_for_the_archive_repairs_a_checkpoint_of_an_earlier_run_and_reads_it_once() {
+    try (Simulation simulation = Simulation.seeded(46)) {
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      CheckpointInfo saved = save(simulation, trainer, 1);
+      simulation.await(trainer.service().whenArchived(), PATIENCE);
+      assertThat(archive.downloads).isZero();
+      archive.objects.keySet().removeIf(name -> !name.endsWith("/manifest"));
+      trainer.kill();
+      trainer.restart();
+      simulation.await(trainer.service().whenArchived(), PATIENCE);
+      simulation.await(trainer.service().whenArchived(), PATIENCE);
+
+      CheckpointStore reader = node(simulation, "reader").service();
+      assertThat(simulation.await(reader.latest(), PATIENCE)).contains(saved);
+      simulation.await(reader.whenArchived(), PATIENCE);
+      assertThat(archive.downloads).isEqualTo(2);
+    }
+  }
+
+  @Test
+  void a_save_is_reported_as_archived_even_if_a_comparison_finds_it_on_the_disk_first() {
+    try (Simulation simulation = Simulation.seeded(47)) {
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      CheckpointInfo info = save(simulation, trainer, 1);
+      simulation.await(trainer.service().whenArchived(), PATIENCE);
+      archive.objects.clear();
+      archive.beforeWrite = () -> simulation.takeTime(Duration.ofSeconds(10));
+      Environment environment = trainer.environment();
+      EventLoop loop = environment.eventLoop("checkpoints");
+      Archiver archiver =
+          new Archiver(environment, CheckpointOptions.in("other"), loop, archive, filesOf(trainer));
+      List<CheckpointInfo> archived = new ArrayList<>();
+      SaveProgress progress =
+          new SaveProgress() {
+            @Override
+            public void archived(CheckpointInfo info) {
+              archived.add(info);
+            }
+          };
+      simulation.run(Duration.ofSeconds(5));
+      loop.execute(() -> archiver.saved(info, progress));
+      simulation.run(Duration.ofMinutes(1));
+
+      assertThat(archived).containsExactly(info);
+    }
+  }
+
+  private static long archivedStep(SimNode<CheckpointStore> node) {
+    return ((MetricsRegistry) node.environment().metrics())
+        .value("checkpoint_archived_step", "directory", "checkpoints");
+  }
+
+  @Test
+  void the_archived_step_stays_behind_during_an_outage_and_then_is_that_of_the_last_save() {
+    try (Simulation simulation = Simulation.seeded(48)) {
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      assertThat(archivedStep(trainer)).isZero();
+      saveSteps(simulation, trainer, 1, 2);
+      archive.isDown = true;
+      saveSteps(simulation, trainer, 3, 3);
+      // The uploads of these jobs end in another order than their saves.
+      Map<String, ShardSource> shards = Map.of("w", ShardSource.of(new byte[1]));
+      int step = 10;
+      for (String job : List.of("c", "a", "d", "b")) {
+        simulation.await(
+            trainer.service().save(step++, Map.of("job", job), shards, SaveProgress.NONE),
+            PATIENCE);
+      }
+      assertThat(archivedStep(trainer)).isEqualTo(2);
+
+      archive.isDown = false;
+      simulation.await(trainer.service().whenArchived(), PATIENCE);
+      assertThat(archivedStep(trainer)).isEqualTo(13);
+    }
+  }
+
+  @Test
+  void a_job_whose_only_checkpoint_is_damaged_never_looks_like_a_new_job() {
+    try (Simulation simulation = Simulation.seeded(49)) {
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      CheckpointStore store = trainer.service();
+      Map<String, ShardSource> shards = Map.of("w", ShardSource.of(new byte[1]));
+      archive.refusedId = "0";
+      CheckpointId id =
+          simulation
+              .await(store.save(1, Map.of("job", "first"), shards, SaveProgress.NONE), PATIENCE)
+              .id();
+      filesOf(trainer).writeChunk(id, "w", 0, new byte[] {99});
+      for (int start = 0; start < 2; start++) {
+        assertThatThrownBy(() -> simulation.await(store.latestOf("first"), PATIENCE))
+            .hasCauseInstanceOf(UnreadableCheckpointsException.class);
+      }
+      assertThat(simulation.await(store.latestOf("second"), PATIENCE)).isEmpty();
+
+      // A damaged manifest may belong to any job.
+      trainer.environment().storage().replace("checkpoints/" + id + "/manifest", new byte[1]);
+      assertThatThrownBy(() -> simulation.await(store.latestOf("first"), PATIENCE))
+          .hasCauseInstanceOf(UnreadableCheckpointsException.class);
     }
   }
 

@@ -49,6 +49,9 @@ final class MemoryArchive implements CheckpointArchive {
   /** Runs before each shard is written. */
   Runnable beforeWrite = () -> {};
 
+  /** Runs before each deletion of a checkpoint. */
+  Runnable beforeDelete = () -> {};
+
   boolean isThreadSafe;
 
   /** Runs before the next shard is read. */
@@ -161,6 +164,7 @@ final class MemoryArchive implements CheckpointArchive {
   @Override
   public void delete(CheckpointId id) throws IOException {
     call();
+    beforeDelete.run();
     if (keepsManifests) {
       throw new IOException("no right to delete");
     }

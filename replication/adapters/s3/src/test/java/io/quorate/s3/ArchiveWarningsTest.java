@@ -1,0 +1,147 @@
+package io.quorate.s3;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.Simulation;
+import io.quorate.replication.checkpoint.CheckpointArchive;
+import io.quorate.replication.checkpoint.CheckpointId;
+import io.quorate.replication.checkpoint.CheckpointOptions;
+import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.checkpoint.SaveProgress;
+import io.quorate.replication.checkpoint.ShardInfo;
+import io.quorate.replication.checkpoint.ShardSource;
+import java.io.ByteArrayOutputStream;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Tests the warnings about a slow archive, on virtual time. */
+class ArchiveWarningsTest {
+  private static final Duration PATIENCE = Duration.ofHours(5);
+
+  private final PrintStream original = System.err;
+  private final ByteArrayOutputStream logged = new ByteArrayOutputStream();
+  private final Simulation simulation = Simulation.seeded(1);
+  private final SlowArchive archive = new SlowArchive();
+
+  /** Keeps manifests only. Each call takes the time that {@link #durations} has for it. */
+  private final class SlowArchive implements CheckpointArchive {
+    final Map<String, Duration> durations = new TreeMap<>();
+    private final Map<CheckpointId, byte[]> manifests = new TreeMap<>();
+
+    private void call(String name) {
+      simulation.takeTime(durations.getOrDefault(name, Duration.ofMillis(1)));
+    }
+
+    @Override
+    public List<CheckpointId> list() {
+      call("list");
+      return List.copyOf(manifests.keySet());
+    }
+
+    @Override
+    public void writeShard(CheckpointId id, ShardInfo shard, ShardSource source) {
+      call("writeShard");
+    }
+
+    @Override
+    public boolean writeManifest(CheckpointId id, byte[] manifest) {
+      return manifests.putIfAbsent(id, manifest) == null;
+    }
+
+    @Override
+    public byte[] readManifest(CheckpointId id) {
+      return manifests.get(id);
+    }
+
+    @Override
+    public void readShard(CheckpointId id, ShardInfo shard, OutputStream out) {}
+
+    @Override
+    public void delete(CheckpointId id) {
+      manifests.remove(id);
+    }
+
+    @Override
+    public void deleteUnfinished() {
+      call("deleteUnfinished");
+    }
+  }
+
+  @BeforeEach
+  void captureLog() {
+    System.setErr(new PrintStream(logged, true, StandardCharsets.UTF_8));
+  }
+
+  @AfterEach
+  void close() {
+    System.setErr(original);
+    simulation.close();
+  }
+
+  private String log() {
+    return logged.toString(StandardCharsets.UTF_8);
+  }
+
+  private SimNode<CheckpointStore> node(String id) {
+    return simulation.node(
+        NodeId.of(id),
+        environment ->
+            CheckpointStore.open(environment, CheckpointOptions.in("checkpoints"), archive));
+  }
+
+  private void saveAndWait(CheckpointStore store) {
+    store.save(1, Map.of(), Map.of("w", ShardSource.of(new byte[0])), SaveProgress.NONE);
+    simulation.await(store.whenArchived(), PATIENCE);
+  }
+
+  @Test
+  void an_upload_is_logged_once_if_it_takes_more_than_an_hour() {
+    CheckpointStore store = node("trainer").service();
+    archive.durations.put("writeShard", Duration.ofMinutes(59));
+    saveAndWait(store);
+    simulation.run(Duration.ofHours(2));
+    assertThat(log()).isEmpty();
+
+    archive.durations.put("writeShard", Duration.ofMinutes(61));
+    saveAndWait(store);
+    assertThat(log()).containsOnlyOnce("task=upload of 000000000002-trainer").contains("time-out");
+  }
+
+  @Test
+  void other_calls_are_logged_too_if_they_take_more_than_an_hour() {
+    CheckpointStore store = node("trainer").service();
+    archive.durations.put("deleteUnfinished", Duration.ofMinutes(61));
+    saveAndWait(store);
+    assertThat(log()).contains("task=deletion");
+
+    archive.durations.put("list", Duration.ofMinutes(61));
+    simulation.await(store.latest(), PATIENCE);
+    assertThat(log()).contains("task=download");
+    simulation.await(store.whenArchived(), PATIENCE);
+    assertThat(log()).contains("task=comparison");
+  }
+
+  @Test
+  void a_download_that_waits_for_another_store_is_logged_once() {
+    saveAndWait(node("trainer").service());
+    SimNode<CheckpointStore> reader = node("reader");
+    String directory = "checkpoints/000000000001-trainer";
+    reader.environment().storage().createDirectories(directory);
+    reader.environment().storage().lock(directory + "/saving");
+    var latest = reader.service().latest();
+    simulation.run(Duration.ofMinutes(1));
+
+    assertThat(latest).isNotDone();
+    assertThat(log()).containsOnlyOnce("download waits for another store").contains(directory);
+  }
+}
