@@ -263,11 +263,23 @@ final class ArchivedCheckpoints {
 
   /**
    * Returns whether a listed checkpoint is an intact copy of {@code local}. The id may belong to
-   * another writer, and a copy of the archive may lack objects. False if the read fails.
+   * another writer, and the archive may have lost objects. False if a shard cannot be read.
+   *
+   * @throws IOException if the manifest cannot be read: an upload would not replace it
    */
-  boolean hasIntact(CheckpointInfo local) {
+  boolean hasIntact(CheckpointInfo local) throws IOException {
+    if (local.equals(intact.get(local.id()))) {
+      return true;
+    }
     try {
-      return isIntact(local.id()) && local.equals(intact.get(local.id()));
+      if (!info(local.id()).equals(local)) {
+        return false;
+      }
+    } catch (FileNotFoundException | NoSuchFileException e) {
+      return false;
+    }
+    try {
+      return isIntact(local.id());
     } catch (IOException e) {
       log.warn("archived checkpoint not verified id={} reason={}", local.id(), e.toString());
       return false;

@@ -87,7 +87,10 @@ final class Uploads {
       try {
         infos.add(files.info(id));
       } catch (StorageException e) {
-        log.warn("checkpoint not archivable id={}", id, e);
+        // A collection may have deleted the checkpoint meanwhile.
+        if (files.isCommitted(id)) {
+          log.warn("checkpoint not archivable id={}", id, e);
+        }
       }
     }
     return infos;

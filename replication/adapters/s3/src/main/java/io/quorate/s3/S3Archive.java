@@ -72,6 +72,7 @@ public final class S3Archive implements CheckpointArchive {
   private static final int FORBIDDEN = 403;
   private static final int NOT_FOUND = 404;
   private static final int PRECONDITION_FAILED = 412;
+  private static final int TOO_LARGE = 413;
   private static final int INSUFFICIENT_STORAGE = 507;
 
   /** The error codes of Ceph, MinIO and NooBaa for a full bucket. Amazon S3 has no quotas. */
@@ -102,10 +103,15 @@ public final class S3Archive implements CheckpointArchive {
   /**
    * Stores checkpoints below {@code prefix}.
    *
+   * @param bucket a bucket's name, or the ARN of an access point
    * @param prefix identifies one training job, such as {@code "models/letters"}; without a trailing
    *     slash
    */
   public S3Archive(S3Client client, String bucket, String prefix) {
+    if (bucket.isEmpty() || (bucket.contains("/") && !bucket.startsWith("arn:"))) {
+      throw new IllegalArgumentException(
+          "bucket must be a name without \"s3://\" and slashes, or an ARN, was \"" + bucket + "\"");
+    }
     if (prefix.isEmpty() || prefix.startsWith("/") || prefix.endsWith("/")) {
       throw new IllegalArgumentException(
           "prefix must neither be empty nor begin or end with a slash, was \"" + prefix + "\"");
@@ -244,6 +250,10 @@ public final class S3Archive implements CheckpointArchive {
             (index, piece, length) -> {
               String key = pieceKey(id, shard, index);
               mayBeThere[0] = mayBeThere[0] && isThere(key, piece, length);
+              if (mayBeThere[0] && index == 0 && hasManifest(id)) {
+                // A repair. The server may still report the checksum of a piece that it has lost.
+                mayBeThere[0] = false;
+              }
               if (!mayBeThere[0]) {
                 putPiece(id, key, bodyOf(piece, length));
               }
@@ -256,10 +266,11 @@ public final class S3Archive implements CheckpointArchive {
     try {
       send(() -> client.putObject(put -> put.bucket(bucket).key(key), body));
     } catch (SdkException e) {
-      if (isCutOff(e)) {
+      if (isCutOff(e) || (e instanceof S3Exception large && large.statusCode() == TOO_LARGE)) {
         throw new IOException(
             failure("put " + key, e).getMessage()
-                + "; if this repeats, check the server's free space and the proxy's size limit",
+                + "; if this repeats, check the server's free space, and that any proxy accepts"
+                + " requests of 33 MiB",
             e);
       }
       if (!(e instanceof S3Exception refused && lacksItsReason(refused))) {

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Tests the warnings about a slow archive, on virtual time. */
+/** Tests the warnings of a store with an archive, on virtual time. */
 class ArchiveWarningsTest {
   private static final Duration PATIENCE = Duration.ofHours(5);
 
@@ -36,6 +36,7 @@ class ArchiveWarningsTest {
   /** Keeps manifests only. Each call takes the time that {@link #durations} has for it. */
   private final class SlowArchive implements CheckpointArchive {
     final Map<String, Duration> durations = new TreeMap<>();
+    Runnable beforeRead = () -> {};
     private final Map<CheckpointId, byte[]> manifests = new TreeMap<>();
 
     private void call(String name) {
@@ -64,7 +65,9 @@ class ArchiveWarningsTest {
     }
 
     @Override
-    public void readShard(CheckpointId id, ShardInfo shard, OutputStream out) {}
+    public void readShard(CheckpointId id, ShardInfo shard, OutputStream out) {
+      beforeRead.run();
+    }
 
     @Override
     public void delete(CheckpointId id) {
@@ -100,7 +103,11 @@ class ArchiveWarningsTest {
   }
 
   private void saveAndWait(CheckpointStore store) {
-    store.save(1, Map.of(), Map.of("w", ShardSource.of(new byte[0])), SaveProgress.NONE);
+    saveAndWait(store, "job");
+  }
+
+  private void saveAndWait(CheckpointStore store, String job) {
+    store.save(1, Map.of("job", job), Map.of("w", ShardSource.of(new byte[0])), SaveProgress.NONE);
     simulation.await(store.whenArchived(), PATIENCE);
   }
 
@@ -129,6 +136,21 @@ class ArchiveWarningsTest {
     assertThat(log()).contains("task=download");
     simulation.await(store.whenArchived(), PATIENCE);
     assertThat(log()).contains("task=comparison");
+  }
+
+  @Test
+  void a_checkpoint_that_is_collected_during_a_comparison_causes_no_warning() {
+    SimNode<CheckpointStore> trainer = node("trainer");
+    saveAndWait(trainer.service(), "first");
+    saveAndWait(trainer.service(), "first");
+    saveAndWait(trainer.service(), "second");
+    trainer.kill();
+    trainer.restart();
+    archive.beforeRead =
+        () -> trainer.environment().storage().delete("checkpoints/000000000001-trainer/manifest");
+    simulation.await(trainer.service().whenArchived(), PATIENCE);
+
+    assertThat(log()).isEmpty();
   }
 
   @Test

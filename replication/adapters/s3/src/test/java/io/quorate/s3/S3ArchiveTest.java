@@ -297,6 +297,37 @@ class S3ArchiveTest {
         .hasMessageContaining("free space");
   }
 
+  @Test
+  void a_refusal_of_large_requests_names_the_size_that_a_proxy_must_accept() {
+    assertThatThrownBy(writeRefusedWith(413, null))
+        .hasCauseInstanceOf(S3Exception.class)
+        .hasMessageContaining("33 MiB");
+  }
+
+  @Test
+  void a_path_is_not_accepted_as_a_bucket() {
+    for (String bucket : List.of("", "s3://models", "models/", "models/letters")) {
+      assertThatThrownBy(() -> new S3Archive(server.client(), bucket, "job"))
+          .isInstanceOf(IllegalArgumentException.class)
+          .hasMessageContaining('"' + bucket + '"');
+    }
+    new S3Archive(server.client(), "arn:aws:s3:us-east-1:123456789012:accesspoint/a", "job");
+  }
+
+  @Test
+  void a_repair_replaces_pieces_even_if_the_server_reports_the_right_checksum() throws Exception {
+    List<String> calls = new ArrayList<>();
+    CheckpointArchive archive =
+        new S3Archive(watched((method, arguments) -> calls.add(method)), S3Server.BUCKET, "repair");
+    CheckpointId id = new CheckpointId(1, NodeId.of("n"));
+    writeShard(archive, id);
+    archive.writeManifest(id, new byte[1]);
+    calls.clear();
+    writeShard(archive, id);
+
+    assertThat(calls).contains("putObject");
+  }
+
   private static ThrowingCallable writeRefusedSilently(String requestId, boolean refusesEmpty) {
     S3Client refusing =
         watched(
