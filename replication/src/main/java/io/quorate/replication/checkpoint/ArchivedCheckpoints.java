@@ -204,15 +204,26 @@ final class ArchivedCheckpoints {
     String job = Retention.jobOf(uploaded);
     List<CheckpointId> ids = newestFirst();
     List<IOException> failures = new ArrayList<>();
-    select(job, ids, failures).stream().skip(keepLast).forEach(id -> deletions.putIfAbsent(id, 0));
+    List<CheckpointId> own = select(job, ids, failures);
+    own.stream().skip(keepLast).forEach(old -> deletions.putIfAbsent(old, 0));
     // A checkpoint may have been pinned since its deletion failed.
-    deletions.keySet().removeIf(id -> isPinned.test(id) && ids.contains(id));
-    if (deletions.containsKey(uploaded.id())) {
+    deletions.keySet().removeIf(old -> isPinned.test(old) && ids.contains(old));
+    CheckpointId id = uploaded.id();
+    CheckpointId newest = own.isEmpty() ? id : own.get(0);
+    if (deletions.containsKey(id)) {
       log.warn(
           "deleting a checkpoint right after its upload because the archive has newer ones; check"
               + " whether another node saves the same job id={} newest={}",
-          uploaded.id(),
-          ids.stream().findFirst().orElse(uploaded.id()));
+          id,
+          newest);
+    } else if (newest.compareTo(id) > 0
+        && !newest.origin().equals(id.origin())
+        && !isPinned.test(id)) {
+      log.warn(
+          "another node has archived a newer checkpoint of this job, from which a restart will"
+              + " resume; stop one of the writers and save again id={} newest={}",
+          id,
+          newest);
     }
     continueDeletions(failures);
   }

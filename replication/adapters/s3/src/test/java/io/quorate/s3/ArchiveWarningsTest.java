@@ -154,6 +154,22 @@ class ArchiveWarningsTest {
   }
 
   @Test
+  void a_save_that_is_older_than_that_of_another_writer_is_logged_and_the_next_one_is_newer() {
+    CheckpointStore replacement = node("replacement").service();
+    simulation.run(Duration.ofSeconds(1));
+    CheckpointStore former = node("former").service();
+    saveAndWait(former);
+    saveAndWait(former);
+    assertThat(log()).isEmpty();
+
+    saveAndWait(replacement);
+    saveAndWait(replacement);
+    assertThat(log())
+        .containsOnlyOnce("another node")
+        .contains("id=000000000001-replacement newest=000000000002-former");
+  }
+
+  @Test
   void a_download_that_waits_for_another_store_is_logged_once() {
     saveAndWait(node("trainer").service());
     SimNode<CheckpointStore> reader = node("reader");
