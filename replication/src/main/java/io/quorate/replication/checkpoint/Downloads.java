@@ -101,8 +101,8 @@ final class Downloads {
     if (!id.equals(lastReported) && files.wasArchived(id)) {
       lastReported = id;
       log.warn(
-          "the newest checkpoint on this node is no longer in the archive; delete its directory if"
-              + " it must not be used id={}",
+          "the archive lacks the newest checkpoint of this node; if it was deleted there on"
+              + " purpose, delete its directory too id={}",
           id);
     }
   }

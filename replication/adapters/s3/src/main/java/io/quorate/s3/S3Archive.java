@@ -12,12 +12,15 @@ import java.io.OutputStream;
 import java.net.ConnectException;
 import java.net.SocketException;
 import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.format.DateTimeFormatter;
 import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -319,9 +322,6 @@ public final class S3Archive implements CheckpointArchive {
    * unfinished.
    */
   private boolean isThere(String key, byte[] piece, int length) {
-    CRC32 crc = new CRC32();
-    crc.update(piece, 0, length);
-    byte[] checksum = ByteBuffer.allocate(Integer.BYTES).putInt((int) crc.getValue()).array();
     try {
       HeadObjectResponse found =
           send(
@@ -329,11 +329,28 @@ public final class S3Archive implements CheckpointArchive {
                   client.headObject(
                       head -> head.bucket(bucket).key(key).checksumMode(ChecksumMode.ENABLED)));
       return Long.valueOf(length).equals(found.contentLength())
-          && Base64.getEncoder().encodeToString(checksum).equals(found.checksumCRC32())
+          && hasChecksum(found, piece, length)
           && found.lastModified() != null
           && found.lastModified().isAfter(serverTime(found).minus(FRESH));
     } catch (SdkException e) {
       // Another upload is harmless, and reports the problem.
+      return false;
+    }
+  }
+
+  /** Without the client's checksums, the ETag is used. It is the MD5 unless KMS encrypts. */
+  private static boolean hasChecksum(HeadObjectResponse found, byte[] piece, int length) {
+    if (found.checksumCRC32() != null) {
+      CRC32 crc = new CRC32();
+      crc.update(piece, 0, length);
+      byte[] checksum = ByteBuffer.allocate(Integer.BYTES).putInt((int) crc.getValue()).array();
+      return Base64.getEncoder().encodeToString(checksum).equals(found.checksumCRC32());
+    }
+    try {
+      MessageDigest md5 = MessageDigest.getInstance("MD5");
+      md5.update(piece, 0, length);
+      return ('"' + HexFormat.of().formatHex(md5.digest()) + '"').equals(found.eTag());
+    } catch (NoSuchAlgorithmException e) {
       return false;
     }
   }

@@ -406,6 +406,31 @@ class S3ArchiveTest {
     assertThat(out.toByteArray()).isEqualTo(bytes);
   }
 
+  @Test
+  void an_upload_resumes_even_if_the_server_reports_no_checksums() throws Exception {
+    List<String> requests = new ArrayList<>();
+    ExecutionInterceptor withoutChecksums =
+        new ExecutionInterceptor() {
+          @Override
+          public SdkHttpResponse modifyHttpResponse(
+              Context.ModifyHttpResponse context, ExecutionAttributes attributes) {
+            requests.add(context.httpRequest().method().name());
+            return context.httpResponse().toBuilder().removeHeader("x-amz-checksum-crc32").build();
+          }
+        };
+    try (S3Client client = server.connect(withoutChecksums)) {
+      CheckpointArchive archive = new S3Archive(client, S3Server.BUCKET, "etag");
+      CheckpointId id = new CheckpointId(1, NodeId.of("n"));
+      ShardInfo shard = writeShard(archive, id);
+      writeShard(archive, id);
+      assertThat(requests).containsOnlyOnce("PUT");
+
+      requests.clear();
+      archive.writeShard(id, shard, ShardSource.of(new byte[] {99}));
+      assertThat(requests).containsOnlyOnce("PUT");
+    }
+  }
+
   private Environment node(String disk) {
     return Environment.real(
         EnvironmentOptions.of(NodeId.of("trainer"), "test")
