@@ -9,8 +9,6 @@ import java.io.ByteArrayInputStream;
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.net.ConnectException;
-import java.net.SocketException;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -23,7 +21,6 @@ import java.util.Base64;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
-import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentSkipListSet;
@@ -32,7 +29,6 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import java.util.zip.CRC32;
-import software.amazon.awssdk.awscore.exception.AwsErrorDetails;
 import software.amazon.awssdk.core.exception.SdkClientException;
 import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.core.sync.RequestBody;
@@ -71,20 +67,9 @@ public final class S3Archive implements CheckpointArchive {
 
   private static final String PROBE = "/probe";
 
-  private static final int BAD_REQUEST = 400;
   private static final int FORBIDDEN = 403;
   private static final int NOT_FOUND = 404;
   private static final int PRECONDITION_FAILED = 412;
-  private static final int TOO_LARGE = 413;
-  private static final int INSUFFICIENT_STORAGE = 507;
-
-  /** The error codes of Ceph, MinIO and NooBaa for a full bucket. Amazon S3 has no quotas. */
-  private static final List<String> FULL =
-      List.of(
-          "QuotaExceeded",
-          "XMinioAdminBucketQuotaExceeded",
-          "XMinioStorageFull",
-          "ObjectQuotaExceeded");
 
   /** Objects older than this are uploaded again, since they may be deleted as unfinished. */
   private static final Duration FRESH = Duration.ofDays(1);
@@ -153,17 +138,13 @@ public final class S3Archive implements CheckpointArchive {
 
   private IOException writeFailure(String what, SdkException cause) {
     IOException failure = failure(what, cause);
-    return cause instanceof S3Exception refused && isFull(refused)
+    return cause instanceof S3Exception refused && Refusals.isFull(refused)
         ? full(failure.getMessage(), cause)
         : failure;
   }
 
   private static IOException full(String message, SdkException cause) {
     return new IOException(message, new NoSpaceException(message, cause));
-  }
-
-  private static boolean isFull(S3Exception refused) {
-    return refused.statusCode() == INSUFFICIENT_STORAGE || FULL.contains(codeOf(refused));
   }
 
   @Override
@@ -269,14 +250,14 @@ public final class S3Archive implements CheckpointArchive {
     try {
       send(() -> client.putObject(put -> put.bucket(bucket).key(key), body));
     } catch (SdkException e) {
-      if (isCutOff(e) || (e instanceof S3Exception large && large.statusCode() == TOO_LARGE)) {
+      if (Refusals.isCutOff(e) || Refusals.isTooLarge(e)) {
         throw new IOException(
             failure("put " + key, e).getMessage()
                 + "; if this repeats, check the server's free space, and that any proxy accepts"
                 + " requests of 33 MiB",
             e);
       }
-      if (!(e instanceof S3Exception refused && lacksItsReason(refused))) {
+      if (!(e instanceof S3Exception refused && Refusals.lacksItsReason(refused))) {
         throw writeFailure("put " + key, e);
       }
       // The refusal of an empty object has a reason. If there is none, only the size was refused.
@@ -291,29 +272,6 @@ public final class S3Archive implements CheckpointArchive {
       throw full(
           "bucket " + bucket + " accepts an empty object but not " + key + "; check its quota", e);
     }
-  }
-
-  /** MinIO closes the connection if a piece does not fit its disks, and its answer is lost. */
-  private static boolean isCutOff(SdkException failure) {
-    Throwable cause = failure.getCause();
-    return (cause instanceof SocketException && !(cause instanceof ConnectException))
-        || (cause != null && cause.getClass() == IOException.class);
-  }
-
-  /**
-   * The JDK's HTTP client discards the body of a refusal that precedes the upload ({@code Expect:
-   * 100-continue}). A refusal by a proxy has no request id.
-   */
-  private static boolean lacksItsReason(S3Exception refused) {
-    return (refused.statusCode() == BAD_REQUEST || refused.statusCode() == FORBIDDEN)
-        && refused.requestId() != null
-        && codeOf(refused).isEmpty();
-  }
-
-  private static String codeOf(S3Exception refused) {
-    return Optional.ofNullable(refused.awsErrorDetails())
-        .map(AwsErrorDetails::errorCode)
-        .orElse("");
   }
 
   /**
