@@ -22,7 +22,7 @@ final class Downloads {
   private final ArchivedCheckpoints archived;
   private final CheckpointFiles files;
 
-  /** The last checkpoint that was reported as deleted; null before the first. */
+  /** The last checkpoint that was reported as differing from the archive; null before the first. */
   private CheckpointId lastReported;
 
   Downloads(CheckpointArchive archive, ArchivedCheckpoints archived, CheckpointFiles files) {
@@ -90,7 +90,21 @@ final class Downloads {
       return id.compareTo(local.id()) > 0;
     }
     try {
-      return files.wasArchived(local.id()) && !archived.info(local.id()).equals(local);
+      CheckpointInfo other = archived.info(id);
+      if (other.equals(local)) {
+        return false;
+      }
+      boolean isReplaced = files.wasArchived(id);
+      if (!isReplaced && !id.equals(lastReported)) {
+        lastReported = id;
+        log.warn(
+            "the archive has a different checkpoint with this id; using the one on this node, delete"
+                + " its directory to use the archived one id={} step={} archivedStep={}",
+            id,
+            local.step(),
+            other.step());
+      }
+      return isReplaced;
     } catch (IOException | StorageException e) {
       log.debug("archived manifest not compared id={}", local.id(), e);
       return false;

@@ -9,7 +9,7 @@ import software.amazon.awssdk.awscore.exception.AwsErrorDetails;
 import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
-/** Classifies the failures of uploads, which servers and proxies report in different ways. */
+/** Classifies the failures of requests, which servers and proxies report in different ways. */
 final class Refusals {
   private static final int BAD_REQUEST = 400;
   private static final int FORBIDDEN = 403;
@@ -28,6 +28,11 @@ final class Refusals {
 
   static boolean isFull(S3Exception refused) {
     return refused.statusCode() == INSUFFICIENT_STORAGE || FULL.contains(codeOf(refused));
+  }
+
+  /** As the answer to a list, this means that the server took the bucket's name for a key. */
+  static boolean isMissingKey(SdkException failure) {
+    return failure instanceof S3Exception refused && codeOf(refused).equals("NoSuchKey");
   }
 
   /** A proxy limits the size of requests. */

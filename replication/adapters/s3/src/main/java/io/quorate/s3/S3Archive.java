@@ -123,17 +123,13 @@ public final class S3Archive implements CheckpointArchive {
   }
 
   /** Converts the client's exceptions, which are unchecked and do not name the operation. */
-  private <T> T call(String what, Supplier<T> request) throws IOException {
-    try {
-      return send(request);
-    } catch (SdkException e) {
-      throw failure(what, e);
-    }
-  }
-
   private IOException failure(String what, SdkException cause) {
     return new IOException(
         "S3 cannot " + what + " in bucket " + bucket + ": " + cause.getMessage(), cause);
+  }
+
+  private IOException failure(String what, SdkException cause, String remedy) {
+    return new IOException(failure(what, cause).getMessage() + "; " + remedy, cause);
   }
 
   private IOException writeFailure(String what, SdkException cause) {
@@ -183,14 +179,20 @@ public final class S3Archive implements CheckpointArchive {
   private List<ListObjectsV2Response> pages(
       String prefix, Consumer<ListObjectsV2Request.Builder> settings) throws IOException {
     Set<String> tokens = new TreeSet<>();
-    return call(
-        "list " + prefix,
-        () ->
-            client
-                .listObjectsV2Paginator(list -> settings.accept(list.bucket(bucket).prefix(prefix)))
-                .stream()
-                .map(page -> requireListing(page, tokens))
-                .toList());
+    Consumer<ListObjectsV2Request.Builder> request =
+        list -> settings.accept(list.bucket(bucket).prefix(prefix));
+    try {
+      return send(
+          () ->
+              client.listObjectsV2Paginator(request).stream()
+                  .map(page -> requireListing(page, tokens))
+                  .toList());
+    } catch (SdkException e) {
+      if (Refusals.isMissingKey(e)) {
+        throw failure("list " + prefix, e, "check that the endpoint does not contain the bucket");
+      }
+      throw failure("list " + prefix, e);
+    }
   }
 
   /** The client reads any page with status 200 as an empty list, and training would start over. */
@@ -251,11 +253,10 @@ public final class S3Archive implements CheckpointArchive {
       send(() -> client.putObject(put -> put.bucket(bucket).key(key), body));
     } catch (SdkException e) {
       if (Refusals.isCutOff(e) || Refusals.isTooLarge(e)) {
-        throw new IOException(
-            failure("put " + key, e).getMessage()
-                + "; if this repeats, check the server's free space, and that any proxy accepts"
-                + " requests of 33 MiB",
-            e);
+        throw failure(
+            "put " + key,
+            e,
+            "if this repeats, check the server's free space, and that any proxy accepts 33 MiB");
       }
       if (!(e instanceof S3Exception refused && Refusals.lacksItsReason(refused))) {
         throw writeFailure("put " + key, e);

@@ -170,6 +170,24 @@ class ArchiveWarningsTest {
   }
 
   @Test
+  void latest_logs_once_that_the_archive_has_a_different_checkpoint_with_the_same_id() {
+    SimNode<CheckpointStore> trainer = node("trainer");
+    saveAndWait(trainer.service());
+    CheckpointStore offline =
+        CheckpointStore.open(trainer.environment(), CheckpointOptions.in("earlier"));
+    Map<String, ShardSource> shards = Map.of("w", ShardSource.of(new byte[1]));
+    var unsent = simulation.await(offline.save(7, Map.of(), shards, SaveProgress.NONE), PATIENCE);
+    offline.close();
+    CheckpointStore store =
+        CheckpointStore.open(trainer.environment(), CheckpointOptions.in("earlier"), archive);
+
+    for (int call = 0; call < 2; call++) {
+      assertThat(simulation.await(store.latest(), PATIENCE)).contains(unsent);
+    }
+    assertThat(log()).containsOnlyOnce("id=000000000001-trainer step=7 archivedStep=1");
+  }
+
+  @Test
   void a_download_that_waits_for_another_store_is_logged_once() {
     saveAndWait(node("trainer").service());
     SimNode<CheckpointStore> reader = node("reader");

@@ -305,6 +305,20 @@ class S3ArchiveTest {
   }
 
   @Test
+  void a_list_that_is_answered_like_a_missing_object_points_to_the_endpoint() {
+    AwsErrorDetails details = AwsErrorDetails.builder().errorCode("NoSuchKey").build();
+    S3Client refusing =
+        watched(
+            (method, arguments) -> {
+              throw S3Exception.builder().statusCode(404).awsErrorDetails(details).build();
+            });
+
+    assertThatThrownBy(new S3Archive(refusing, S3Server.BUCKET, "endpoint")::list)
+        .isExactlyInstanceOf(IOException.class)
+        .hasMessageContaining("endpoint does not contain the bucket");
+  }
+
+  @Test
   void a_path_is_not_accepted_as_a_bucket() {
     for (String bucket : List.of("", "s3://models", "models/", "models/letters")) {
       assertThatThrownBy(() -> new S3Archive(server.client(), bucket, "job"))
