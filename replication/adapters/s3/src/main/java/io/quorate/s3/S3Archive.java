@@ -9,18 +9,14 @@ import java.io.ByteArrayInputStream;
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.nio.ByteBuffer;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.format.DateTimeFormatter;
 import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
-import java.util.Base64;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentSkipListSet;
@@ -28,7 +24,6 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-import java.util.zip.CRC32;
 import software.amazon.awssdk.core.exception.SdkClientException;
 import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.core.sync.RequestBody;
@@ -249,29 +244,39 @@ public final class S3Archive implements CheckpointArchive {
   }
 
   private void putPiece(CheckpointId id, String key, RequestBody body) throws IOException {
+    if (put(key, key, body).isEmpty()) {
+      return;
+    }
+    // The refusal of an empty object has a reason. If there is none, only the size was refused,
+    // unless the cause was temporary.
+    Optional<S3Exception> refusal = put(key, shards + id + PROBE, RequestBody.empty());
+    if (refusal.isPresent()) {
+      throw failure("put " + key, refusal.get());
+    }
+    refusal = put(key, key, body);
+    if (refusal.isPresent()) {
+      throw full(
+          "bucket " + bucket + " accepts an empty object but not " + key + "; check its quota",
+          refusal.get());
+    }
+  }
+
+  /** Returns a refusal that lacks its reason, and throws all other failures for {@code piece}. */
+  private Optional<S3Exception> put(String piece, String key, RequestBody body) throws IOException {
     try {
       send(() -> client.putObject(put -> put.bucket(bucket).key(key), body));
+      return Optional.empty();
     } catch (SdkException e) {
       if (Refusals.isCutOff(e) || Refusals.isTooLarge(e)) {
         throw failure(
-            "put " + key,
+            "put " + piece,
             e,
             "if this repeats, check the server's free space, and that any proxy accepts 33 MiB");
       }
-      if (!(e instanceof S3Exception refused && Refusals.lacksItsReason(refused))) {
-        throw writeFailure("put " + key, e);
+      if (e instanceof S3Exception refused && Refusals.lacksItsReason(refused)) {
+        return Optional.of(refused);
       }
-      // The refusal of an empty object has a reason. If there is none, only the size was refused.
-      try {
-        send(
-            () ->
-                client.putObject(
-                    put -> put.bucket(bucket).key(shards + id + PROBE), RequestBody.empty()));
-      } catch (SdkException reason) {
-        throw writeFailure("put " + key, reason);
-      }
-      throw full(
-          "bucket " + bucket + " accepts an empty object but not " + key + "; check its quota", e);
+      throw writeFailure("put " + piece, e);
     }
   }
 
@@ -288,28 +293,11 @@ public final class S3Archive implements CheckpointArchive {
                   client.headObject(
                       head -> head.bucket(bucket).key(key).checksumMode(ChecksumMode.ENABLED)));
       return Long.valueOf(length).equals(found.contentLength())
-          && hasChecksum(found, piece, length)
+          && Checksums.match(found, piece, length)
           && found.lastModified() != null
           && found.lastModified().isAfter(serverTime(found).minus(FRESH));
     } catch (SdkException e) {
       // Another upload is harmless, and reports the problem.
-      return false;
-    }
-  }
-
-  /** Without the client's checksums, the ETag is used. It is the MD5 unless KMS encrypts. */
-  private static boolean hasChecksum(HeadObjectResponse found, byte[] piece, int length) {
-    if (found.checksumCRC32() != null) {
-      CRC32 crc = new CRC32();
-      crc.update(piece, 0, length);
-      byte[] checksum = ByteBuffer.allocate(Integer.BYTES).putInt((int) crc.getValue()).array();
-      return Base64.getEncoder().encodeToString(checksum).equals(found.checksumCRC32());
-    }
-    try {
-      MessageDigest md5 = MessageDigest.getInstance("MD5");
-      md5.update(piece, 0, length);
-      return ('"' + HexFormat.of().formatHex(md5.digest()) + '"').equals(found.eTag());
-    } catch (NoSuchAlgorithmException e) {
       return false;
     }
   }

@@ -284,6 +284,22 @@ class S3ArchiveTest {
   }
 
   @Test
+  void a_single_refusal_without_a_reason_does_not_count_as_a_full_bucket() throws Exception {
+    int[] puts = {0};
+    S3Client refusingOnce =
+        watched(
+            (method, arguments) -> {
+              if (method.equals("putObject") && puts[0]++ == 0) {
+                throw S3Exception.builder().statusCode(400).requestId("request").build();
+              }
+            });
+    CheckpointArchive archive = new S3Archive(refusingOnce, S3Server.BUCKET, "refused-once");
+    writeShard(archive, new CheckpointId(1, NodeId.of("n")));
+
+    assertThat(keysBelow("refused-once/shards/000000000001-n/w")).hasSize(1);
+  }
+
+  @Test
   void an_upload_that_is_cut_off_names_the_likely_causes_and_does_not_count_as_a_full_bucket() {
     S3Client cut =
         watched(
