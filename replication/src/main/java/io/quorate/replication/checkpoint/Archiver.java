@@ -32,6 +32,7 @@ final class Archiver {
   private static final Logger log = LoggerFactory.getLogger(Archiver.class);
   private static final long RETRY_NANOS = 1_000_000_000L;
   private static final int MAX_DOUBLINGS = 4;
+  private static final int MAX_RESUMPTIONS = 5;
 
   /** Attempts after which the wait for another store's download is logged. */
   private static final int LOCKED_ATTEMPTS = 10;
@@ -286,24 +287,42 @@ final class Archiver {
     }
     lastKey = Optional.ofNullable(waiting.higherKey(lastKey)).orElseGet(waiting::firstKey);
     Upload upload = waiting.get(lastKey);
-    CheckpointId id = upload.info.id();
     isUploading = true;
-    busy.hold(id);
-    boolean isNewest = upload.equals(waiting.get(Retention.jobOf(upload.info)));
+    busy.hold(upload.info.id());
+    attempt(upload, upload.equals(waiting.get(Retention.jobOf(upload.info))));
+  }
+
+  private void attempt(Upload upload, boolean isNewest) {
+    CheckpointId id = upload.info.id();
     watch("upload of " + id, uploading, () -> uploads.upload(upload.info))
         .whenComplete(
             (isArchived, failure) -> {
-              busy.release(id);
               if (failure != null) {
                 String reason = Failures.cause(failure).toString();
                 log.warn("checkpoint not archived id={} reason={}", id, reason);
-                loop.schedule(pauseNanos(failures++), this::proceed);
+                loop.schedule(pauseNanos(failures++), () -> afterPause(upload, isNewest));
                 return;
               }
               failures = 0;
               ended(withListener(upload), isNewest, isArchived);
-              proceed();
+              proceed(id);
             });
+  }
+
+  /**
+   * Resumes a failed upload a few times even if a newer save has replaced it. Otherwise, on an
+   * unreliable link, each failure would start a new upload and none would end. A caller of {@link
+   * #whenArchived} may have little time, and gets the newest checkpoint at once.
+   */
+  private void afterPause(Upload upload, boolean isNewest) {
+    boolean isReplaced =
+        isNewest && waiting.values().stream().noneMatch(other -> other.info.equals(upload.info));
+    boolean isAwaited = !waiters.isEmpty() || !uncompared.isEmpty();
+    if (isReplaced && failures <= MAX_RESUMPTIONS && !isAwaited && !closed) {
+      attempt(upload, true);
+    } else {
+      proceed(upload.info.id());
+    }
   }
 
   /** Returns the entry that {@link #saved} has put in the place of a running upload, if any. */
@@ -345,7 +364,8 @@ final class Archiver {
     settle(hasEnded);
   }
 
-  private void proceed() {
+  private void proceed(CheckpointId ended) {
+    busy.release(ended);
     isUploading = false;
     next();
   }

@@ -140,6 +140,7 @@ class CheckpointArchiveTest {
       assertThatThrownBy(() -> simulation.await(trainer.service().latest(), PATIENCE))
           .hasCauseInstanceOf(RefusedException.class)
           .hasMessageContaining("the archive is down");
+      simulation.run(Duration.ofMinutes(1));
       archive.isDown = false;
       simulation.run(Duration.ofMinutes(2));
 
@@ -778,6 +779,7 @@ class CheckpointArchiveTest {
         simulation.await(trainer.service().pin(save(simulation, trainer, 3).id()), PATIENCE);
         simulation.await(trainer.service().unpin(formerBest), PATIENCE);
         saveSteps(simulation, trainer, 4, 5);
+        simulation.run(Duration.ofMinutes(1));
         if (restarts) {
           trainer.kill();
           trainer.restart();
@@ -1019,6 +1021,30 @@ class CheckpointArchiveTest {
       simulation.run(Duration.ofMinutes(1));
 
       assertThat(archived).containsExactly(info);
+    }
+  }
+
+  @Test
+  void an_interrupted_upload_is_resumed_although_newer_saves_follow_unless_a_caller_waits() {
+    for (boolean waits : new boolean[] {false, true}) {
+      try (Simulation simulation = Simulation.seeded(50)) {
+        archive.objects.clear();
+        SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+        simulation.run(Duration.ofSeconds(1));
+        archive.isDown = true;
+        for (int step = 1; step <= 5; step++) {
+          save(simulation, trainer, step);
+          simulation.run(Duration.ofSeconds(1));
+          simulation.await(trainer.service().collect(), PATIENCE);
+        }
+        archive.isDown = false;
+        if (waits) {
+          trainer.service().whenArchived();
+        }
+        simulation.run(Duration.ofMinutes(1));
+
+        assertThat(archivedSequences()).isEqualTo(waits ? List.of(5L) : List.of(1L, 5L));
+      }
     }
   }
 
