@@ -10,17 +10,19 @@ final class SaveFigures implements AutoCloseable {
   private final String[] labels;
   private final Metrics.Counter saved;
   private final Metrics.Counter failed;
-  private volatile long newestStep;
+
+  /** The saved checkpoint with the largest id; null before the first. Saves end in any order. */
+  private volatile CheckpointInfo newest;
 
   SaveFigures(Metrics metrics, String directory) {
     this.metrics = metrics;
     this.labels = new String[] {"directory", directory};
     metrics.describe("checkpoint_saves_total", "Checkpoints that were saved here.");
     metrics.describe("checkpoint_save_failures_total", "Checkpoints that could not be saved.");
-    metrics.describe(NEWEST, "Step of the last checkpoint that was saved here since the start.");
+    metrics.describe(NEWEST, "Step of the newest checkpoint that was saved here since the start.");
     this.saved = metrics.counter("checkpoint_saves_total", labels);
     this.failed = metrics.counter("checkpoint_save_failures_total", labels);
-    metrics.gauge(NEWEST, () -> newestStep, labels);
+    metrics.gauge(NEWEST, () -> newest == null ? 0 : newest.step(), labels);
   }
 
   /** Records the end of a save, with {@code info}, or null if it has failed. */
@@ -28,7 +30,9 @@ final class SaveFigures implements AutoCloseable {
     if (info == null) {
       failed.increment();
     } else {
-      newestStep = info.step();
+      if (newest == null || info.id().compareTo(newest.id()) > 0) {
+        newest = info;
+      }
       saved.increment();
     }
   }

@@ -443,7 +443,8 @@ class CheckpointArchiveTest {
   void an_earlier_save_that_ends_last_does_not_replace_a_later_one_that_waits_for_its_upload() {
     try (Simulation simulation = Simulation.seeded(19)) {
       archive.isDown = true;
-      CheckpointStore store = node(simulation, "trainer").service();
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      CheckpointStore store = trainer.service();
       Map<String, ShardSource> many = new TreeMap<>();
       for (int i = 0; i < 50; i++) {
         many.put("w" + i, ShardSource.of(new byte[1]));
@@ -457,6 +458,7 @@ class CheckpointArchiveTest {
       simulation.run(Duration.ofMinutes(1));
 
       assertThat(archive.objects).containsKey(newest.id() + "/manifest");
+      assertThat(gauge(trainer, "checkpoint_newest_step")).isEqualTo(2);
     }
   }
 
@@ -1049,8 +1051,11 @@ class CheckpointArchiveTest {
   }
 
   private static long archivedStep(SimNode<CheckpointStore> node) {
-    return ((MetricsRegistry) node.environment().metrics())
-        .value("checkpoint_archived_step", "directory", "checkpoints");
+    return gauge(node, "checkpoint_archived_step");
+  }
+
+  private static long gauge(SimNode<CheckpointStore> node, String name) {
+    return ((MetricsRegistry) node.environment().metrics()).value(name, "directory", "checkpoints");
   }
 
   @Test
