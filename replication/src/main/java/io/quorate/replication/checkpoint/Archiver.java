@@ -47,7 +47,7 @@ final class Archiver {
   private final ArchivedCheckpoints archived;
   private final Uploads uploads;
   private final Downloads downloads;
-  private final Busy busy;
+  private final CheckpointFiles files;
   private final EventLoop loop;
   private final Disk disk;
   private final Executor uploading;
@@ -77,6 +77,9 @@ final class Archiver {
 
   /** Uploads that have failed since the last successful one. */
   private int failures;
+
+  /** Attempts of the current upload since a newer save has replaced it. */
+  private int resumptions;
 
   /** Calls of {@link #whenArchived} that wait for the next comparison of disk and archive. */
   private final List<CompletableFuture<Void>> uncompared = new ArrayList<>();
@@ -115,7 +118,7 @@ final class Archiver {
     this.archived = new ArchivedCheckpoints(archive, options.keepLast());
     this.uploads = new Uploads(archive, archived, files, environment);
     this.downloads = new Downloads(archive, archived, files);
-    this.busy = files.busy();
+    this.files = files;
     this.loop = loop;
     this.disk = new Disk(loop);
     this.uploading = environment.blockingExecutor(name + "-archive");
@@ -288,15 +291,19 @@ final class Archiver {
     lastKey = Optional.ofNullable(waiting.higherKey(lastKey)).orElseGet(waiting::firstKey);
     Upload upload = waiting.get(lastKey);
     isUploading = true;
-    busy.hold(upload.info.id());
+    resumptions = 0;
+    files.busy().reserve(upload.info.id());
     attempt(upload, upload.equals(waiting.get(Retention.jobOf(upload.info))));
   }
 
   private void attempt(Upload upload, boolean isNewest) {
     CheckpointId id = upload.info.id();
+    files.busy().hold(id);
     watch("upload of " + id, uploading, () -> uploads.upload(upload.info))
         .whenComplete(
             (isArchived, failure) -> {
+              // Only reserved during a pause: a save on a full disk may need the space.
+              files.busy().release(id);
               if (failure != null) {
                 String reason = Failures.cause(failure).toString();
                 log.warn("checkpoint not archived id={} reason={}", id, reason);
@@ -305,7 +312,7 @@ final class Archiver {
               }
               failures = 0;
               ended(withListener(upload), isNewest, isArchived);
-              proceed(id);
+              proceed(upload);
             });
   }
 
@@ -318,11 +325,19 @@ final class Archiver {
     boolean isReplaced =
         isNewest && waiting.values().stream().noneMatch(other -> other.info.equals(upload.info));
     boolean isAwaited = !waiters.isEmpty() || !uncompared.isEmpty();
-    if (isReplaced && failures <= MAX_RESUMPTIONS && !isAwaited && !closed) {
-      attempt(upload, true);
-    } else {
-      proceed(upload.info.id());
+    if (!isReplaced || resumptions++ == MAX_RESUMPTIONS || isAwaited || closed) {
+      proceed(upload);
+      return;
     }
+    disk.call(uploading, () -> files.isCommitted(upload.info.id()))
+        .whenComplete(
+            (isHere, failure) -> {
+              if (failure == null && isHere && !closed) {
+                attempt(upload, true);
+              } else {
+                proceed(upload);
+              }
+            });
   }
 
   /** Returns the entry that {@link #saved} has put in the place of a running upload, if any. */
@@ -364,8 +379,8 @@ final class Archiver {
     settle(hasEnded);
   }
 
-  private void proceed(CheckpointId ended) {
-    busy.release(ended);
+  private void proceed(Upload ended) {
+    files.busy().unreserve(ended.info.id());
     isUploading = false;
     next();
   }

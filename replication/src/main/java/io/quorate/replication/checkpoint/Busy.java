@@ -9,6 +9,17 @@ import java.util.TreeSet;
 final class Busy {
   private final Map<CheckpointId, Integer> holders = new TreeMap<>();
 
+  /** Checkpoints that a collection leaves, but that a save on a full disk may delete. */
+  private final Set<CheckpointId> reserved = new TreeSet<>();
+
+  synchronized void reserve(CheckpointId id) {
+    reserved.add(id);
+  }
+
+  synchronized void unreserve(CheckpointId id) {
+    reserved.remove(id);
+  }
+
   synchronized void hold(CheckpointId id) {
     holders.merge(id, 1, Integer::sum);
   }
@@ -21,8 +32,10 @@ final class Busy {
     return holders.containsKey(id);
   }
 
-  /** A copy. */
+  /** Returns a copy of the held and the reserved checkpoints. */
   synchronized Set<CheckpointId> all() {
-    return new TreeSet<>(holders.keySet());
+    Set<CheckpointId> all = new TreeSet<>(holders.keySet());
+    all.addAll(reserved);
+    return all;
   }
 }

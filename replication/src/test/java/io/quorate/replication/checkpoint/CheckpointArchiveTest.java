@@ -501,7 +501,7 @@ class CheckpointArchiveTest {
       assertThat(archived).isEmpty();
 
       archive.storedManifest = manifest -> manifest;
-      simulation.run(Duration.ofMinutes(1));
+      simulation.run(Duration.ofMinutes(2));
       assertThat(archived).containsExactly(2L);
     }
   }
@@ -1047,6 +1047,26 @@ class CheckpointArchiveTest {
 
         assertThat(archivedSequences()).isEqualTo(waits ? List.of(5L) : List.of(1L, 5L));
       }
+    }
+  }
+
+  @Test
+  void an_upload_that_waits_for_its_retry_leaves_its_disk_space_to_a_save() {
+    try (Simulation simulation = Simulation.seeded(51)) {
+      SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+      simulation.run(Duration.ofSeconds(1));
+      trainer.disk().capacityBytes(250_000);
+      archive.isDown = true;
+      Map<String, ShardSource> shards = Map.of("w", ShardSource.of(new byte[100_000]));
+      for (int step = 1; step <= 4; step++) {
+        simulation.await(
+            trainer.service().save(step, Map.of(), shards, SaveProgress.NONE), PATIENCE);
+        simulation.run(Duration.ofSeconds(5));
+      }
+      archive.isDown = false;
+      simulation.run(Duration.ofMinutes(1));
+
+      assertThat(archivedStep(trainer)).isEqualTo(4);
     }
   }
 
