@@ -98,8 +98,8 @@ final class Downloads {
       if (!isReplaced && !id.equals(lastReported)) {
         lastReported = id;
         log.warn(
-            "the archive has a different checkpoint with this id; using the one on this node, delete"
-                + " its directory to use the archived one id={} step={} archivedStep={}",
+            "the archive has a different checkpoint with this id; using the one on this node,"
+                + " delete its directory to use the archived one id={} step={} archivedStep={}",
             id,
             local.step(),
             other.step());
