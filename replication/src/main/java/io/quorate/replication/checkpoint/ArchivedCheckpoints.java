@@ -274,11 +274,13 @@ final class ArchivedCheckpoints {
 
   /**
    * Returns whether a listed checkpoint is an intact copy of {@code local}. The id may belong to
-   * another writer, and the archive may have lost objects. False if a shard cannot be read.
+   * another writer, and the archive may have lost objects.
    *
+   * @param isOwn true if this node has saved the checkpoint. Then a shard that cannot be read
+   *     counts as damaged. Other nodes may lack the right to upload, and get the exception
    * @throws IOException if the manifest cannot be read: an upload would not replace it
    */
-  boolean hasIntact(CheckpointInfo local) throws IOException {
+  boolean hasIntact(CheckpointInfo local, boolean isOwn) throws IOException {
     if (local.equals(intact.get(local.id()))) {
       return true;
     }
@@ -292,6 +294,9 @@ final class ArchivedCheckpoints {
     try {
       return isIntact(local.id());
     } catch (IOException e) {
+      if (!isOwn) {
+        throw e;
+      }
       log.warn("archived checkpoint not verified id={} reason={}", local.id(), e.toString());
       return false;
     }

@@ -62,7 +62,8 @@ final class Uploads {
         boolean isNewest = info.equals(here.get(0));
         boolean isPinned = files.pinned(info.id());
         if (!(isNewest || isPinned)
-            || (ids.contains(info.id()) && (!isRequested || archived.hasIntact(info)))) {
+            || (ids.contains(info.id())
+                && (!isRequested || archived.hasIntact(info, isOwn(info))))) {
           continue;
         }
         boolean isDeleted = !isRequested && files.wasArchived(info.id());

@@ -1070,6 +1070,24 @@ class CheckpointArchiveTest {
     }
   }
 
+  @Test
+  void a_reader_that_may_not_upload_repeats_a_verification_that_has_failed() {
+    try (Simulation simulation = Simulation.seeded(52)) {
+      archiveSteps(simulation, 1);
+      SimNode<CheckpointStore> reader = node(simulation, "reader");
+      simulation.await(reader.service().latest(), PATIENCE);
+      reader.kill();
+      reader.restart();
+      archive.refusedId = "0";
+      archive.beforeRead = () -> archive.isDown = true;
+      CompletableFuture<Void> archived = reader.service().whenArchived();
+      simulation.run(Duration.ofSeconds(10));
+      archive.isDown = false;
+
+      simulation.await(archived, PATIENCE);
+    }
+  }
+
   private static long archivedStep(SimNode<CheckpointStore> node) {
     return gauge(node, "checkpoint_archived_step");
   }
