@@ -1,5 +1,6 @@
 package io.quorate.consensus.memory;
 
+import java.lang.ref.SoftReference;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -50,7 +51,10 @@ public final class BytePages {
 
   private final Deque<Page> free = new ArrayDeque<>();
 
-  /** The total length of all pages, used and free. */
+  /** Free pages of the largest size that the garbage collector may take at any time. */
+  private final Deque<SoftReference<Page>> spare = new ArrayDeque<>(0);
+
+  /** The total length of all pages, used and free, but not spare. */
   private long allocatedBytes;
 
   /** Returns whether {@code length} bytes should stay in their original array. */
@@ -87,6 +91,13 @@ public final class BytePages {
       allocatedBytes -= used.bytes.length;
     }
     allocatedBytes += size;
+    while (size == MAX_BYTES && !spare.isEmpty()) {
+      Page kept = spare.pollLast().get();
+      if (kept != null) {
+        kept.used = 0;
+        return kept;
+      }
+    }
     return new Page(size);
   }
 
@@ -124,10 +135,23 @@ public final class BytePages {
     }
   }
 
-  /** Frees the memory of unused pages. */
+  /**
+   * Stops counting the unused pages. The largest ones are used again unless the heap needs their
+   * memory, since allocating them makes the garbage collector work.
+   */
+  public void release() {
+    for (Page page = free.pollFirst(); page != null; page = free.pollFirst()) {
+      allocatedBytes -= page.bytes.length;
+      if (page.bytes.length == MAX_BYTES) {
+        spare.addLast(new SoftReference<>(page));
+      }
+    }
+  }
+
+  /** Frees the memory of all unused pages. */
   public void trim() {
-    free.forEach(page -> allocatedBytes -= page.bytes.length);
-    free.clear();
+    release();
+    spare.clear();
   }
 
   /** The memory of this object, including unused pages. */

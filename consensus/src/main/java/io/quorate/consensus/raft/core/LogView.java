@@ -296,8 +296,14 @@ public final class LogView {
     };
   }
 
+  /** Leaves the memory that is kept for later entries to other data, if that needs it. */
+  public void release() {
+    pages.release();
+    rows.trim();
+  }
+
   /** Gives back the memory that is kept for later entries. */
-  public void trim() {
+  void trim() {
     pages.trim();
     rows.trim();
   }

@@ -304,7 +304,7 @@ public final class Snapshots<C, R> {
       latest = stored;
       compact();
       if (host.memory().isScarce()) {
-        driver.log().trim();
+        driver.log().release();
       }
       deleteOlder();
       if (frozen instanceof OwnFrozen own) {
