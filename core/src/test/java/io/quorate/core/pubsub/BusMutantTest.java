@@ -139,7 +139,7 @@ class BusMutantTest {
           bug(
               "a lost subscription goes on behind what it had not handled",
               "bus.Places",
-              "unsettled.stream().mapToLong(Long::longValue).min().orElse(next);",
+              "unsettled.isEmpty() ? next : unsettled.firstKey();",
               "next;"),
           bug(
               "a lost subscription goes on behind what was held back",

@@ -10,7 +10,7 @@ import java.util.function.BiConsumer;
  * Each operation then costs O(1) if the keys are consecutive, otherwise O(log n), and allocates
  * nothing. Values must not be null. Not thread-safe.
  */
-final class AscendingMap<V> {
+public final class AscendingMap<V> {
   private long[] keys = {};
 
   /** Null for a removed key, which keeps its slot until the arrays are full. */
@@ -22,16 +22,16 @@ final class AscendingMap<V> {
   private int end;
   private int size;
 
-  int size() {
+  public int size() {
     return size;
   }
 
-  boolean isEmpty() {
+  public boolean isEmpty() {
     return size == 0;
   }
 
   /** The lowest key of a map that is not empty. */
-  long firstKey() {
+  public long firstKey() {
     return keys[first];
   }
 
@@ -41,7 +41,7 @@ final class AscendingMap<V> {
     return slot < 0 ? null : value(slot);
   }
 
-  void put(long key, V value) {
+  public void put(long key, V value) {
     if (end == keys.length) {
       makeRoom();
     }
@@ -62,7 +62,7 @@ final class AscendingMap<V> {
   }
 
   /** Removes {@code key} and returns its value, or null if it has none. */
-  V remove(long key) {
+  public V remove(long key) {
     int slot = find(key);
     V removed = slot < 0 ? null : value(slot);
     if (removed != null) {
@@ -76,7 +76,7 @@ final class AscendingMap<V> {
   }
 
   /** Visits the present entries in the order of their keys; {@code visitor} may change the map. */
-  void forEach(BiConsumer<Long, ? super V> visitor) {
+  public void forEach(BiConsumer<Long, ? super V> visitor) {
     for (long key : Arrays.copyOfRange(keys, first, end)) {
       V value = get(key);
       if (value != null) {

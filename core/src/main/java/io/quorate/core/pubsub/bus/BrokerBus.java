@@ -84,6 +84,9 @@ public final class BrokerBus implements MessageBus {
   /** The subscription with new deliveries for which it has not been woken; usually null. */
   private BusSubscription receiving;
 
+  /** The time at which the present run of deliveries has arrived. */
+  private long receivingNanos;
+
   private long nextNumber;
   private boolean begunToClose;
   private long lastWordsNanos = LAST_WORDS_NANOS;
@@ -269,9 +272,10 @@ public final class BrokerBus implements MessageBus {
       if (receiving == null || receiving.number != deliver.subscription()) {
         heardAll();
         receiving = subscriptions.get(deliver.subscription());
+        receivingNanos = nowNanos();
       }
       if (receiving != null) {
-        receiving.heard(deliver);
+        receiving.heard(deliver, receivingNanos);
       }
     } else if (effect instanceof BrokerEffect.Missed missed) {
       withSubscription(missed.subscription(), to -> to.heard(missed.gap()));

@@ -170,7 +170,7 @@ final class BusSubscription implements Subscription {
   }
 
   /** On the loop: queues a delivery. Call {@link #schedule} afterwards. */
-  void heard(BrokerEffect.Deliver effect) {
+  void heard(BrokerEffect.Deliver effect, long now) {
     if (effect.tag() <= lastTag) {
       // Repeated after a resume; the delivery is in the queue or settled.
       return;
@@ -186,7 +186,6 @@ final class BusSubscription implements Subscription {
               Long.MAX_VALUE,
               Gap.Reason.BROKER_LOST));
     }
-    long now = bus.nowNanos();
     if (upkeep.handedAgain(effect, now)) {
       return;
     }

@@ -4,10 +4,9 @@ import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.Gap;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.TopicKind;
+import io.quorate.core.pubsub.broker.AscendingMap;
 import io.quorate.core.pubsub.broker.BrokerEffectCodec;
 import io.quorate.core.pubsub.broker.Limits;
-import java.util.LinkedHashSet;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
@@ -26,15 +25,15 @@ final class Places {
     /** Nothing below it is held back at the broker. */
     long heldFrom = BrokerEffectCodec.NOTHING_SAID;
 
-    /** Below {@link #next}, and not handled; in the order of arrival. */
-    final Set<Long> unsettled = new LinkedHashSet<>();
+    /** The sequences below {@link #next} that are not handled. The values have no meaning. */
+    AscendingMap<Boolean> unsettled = new AscendingMap<>();
 
     Spot(long next) {
       this.next = next;
     }
 
     long floor() {
-      long arrived = unsettled.stream().mapToLong(Long::longValue).min().orElse(next);
+      long arrived = unsettled.isEmpty() ? next : unsettled.firstKey();
       return Math.min(arrived, heldFrom);
     }
   }
@@ -95,10 +94,10 @@ final class Places {
     spot.next = Math.max(spot.next, message.sequence() + 1);
     spot.heldFrom = message.heldFrom();
     if (message.kind() != TopicKind.MEMORY) {
-      spot.unsettled.add(message.sequence());
+      spot.unsettled.put(message.sequence(), true);
     }
     if (spot.unsettled.size() > MAX_UNSETTLED) {
-      spot.unsettled.remove(spot.unsettled.iterator().next());
+      spot.unsettled.remove(spot.unsettled.firstKey());
     }
     return lostFrom;
   }
@@ -108,7 +107,12 @@ final class Places {
     Place place = places.get(gap.topic());
     Spot spot = place == null ? null : place.spots.get(gap.partition());
     if (spot != null) {
-      spot.unsettled.removeIf(each -> gap.fromSequence() <= each && each < gap.toSequence());
+      spot.unsettled.forEach(
+          (each, present) -> {
+            if (gap.fromSequence() <= each && each < gap.toSequence()) {
+              spot.unsettled.remove(each);
+            }
+          });
       if (gap.fromSequence() <= spot.heldFrom && spot.heldFrom < gap.toSequence()) {
         spot.heldFrom = gap.toSequence();
       }
@@ -140,7 +144,7 @@ final class Places {
                 spots.put(partition, new StartPosition.Spot(spot.floor(), spot.next));
                 spot.next = place.atMostOnce ? spot.next : spot.floor();
                 spot.heldFrom = BrokerEffectCodec.NOTHING_SAID;
-                spot.unsettled.clear();
+                spot.unsettled = new AscendingMap<>();
               });
           topics.put(topic, new StartPosition.Place(place.epoch, spots));
         });
