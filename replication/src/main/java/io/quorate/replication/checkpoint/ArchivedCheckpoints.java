@@ -11,6 +11,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -38,6 +39,9 @@ final class ArchivedCheckpoints {
 
   /** Job of each checkpoint in the archive whose manifest was read. */
   private final Map<CheckpointId, String> jobs = new TreeMap<>();
+
+  /** Checkpoints in the archive whose unusable manifest was logged. */
+  private final Set<CheckpointId> reported = new TreeSet<>();
 
   /**
    * Attempts to delete checkpoints that may still have objects. The manifest is deleted first, so
@@ -183,7 +187,14 @@ final class ArchivedCheckpoints {
     if (job == null) {
       try {
         job = Retention.jobOf(info(id));
-      } catch (FileNotFoundException | NoSuchFileException | StorageException e) {
+      } catch (FileNotFoundException | NoSuchFileException e) {
+        return UNREADABLE;
+      } catch (StorageException e) {
+        if (reported.add(id)) {
+          log.warn(
+              "archived checkpoint is not deleted while its manifest is unusable reason={}",
+              e.getMessage());
+        }
         // Not remembered: the next download may be intact.
         return UNREADABLE;
       }
@@ -305,7 +316,9 @@ final class ArchivedCheckpoints {
   /** Returns the ids that belong to {@code job}, and adds failed reads to {@code failures}. */
   private List<CheckpointId> select(
       String job, List<CheckpointId> ids, List<IOException> failures) {
-    jobs.keySet().retainAll(new TreeSet<>(ids));
+    Set<CheckpointId> listed = new TreeSet<>(ids);
+    jobs.keySet().retainAll(listed);
+    reported.retainAll(listed);
     List<CheckpointId> own = new ArrayList<>();
     for (CheckpointId id : ids) {
       try {

@@ -74,8 +74,11 @@ final class Downloads {
     }
     if (local.isEmpty() && !damaged.isEmpty()) {
       throw new IOException(
-          "all its checkpoints are damaged; if no proxy alters the downloads, delete them in the"
-              + " archive to start without one: "
+          (ofOtherJobs.isEmpty()
+                  ? "all its checkpoints are damaged"
+                  : "it has no intact checkpoint of this job, and the following are damaged")
+              + "; if no proxy alters the downloads, delete them in the archive to start without"
+              + " one: "
               + damaged);
     }
     if (local.isPresent() && !ids.contains(local.get().id())) {

@@ -1,6 +1,7 @@
 package io.quorate.s3;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.sim.SimNode;
@@ -185,6 +186,30 @@ class ArchiveWarningsTest {
       assertThat(simulation.await(store.latest(), PATIENCE)).contains(unsent);
     }
     assertThat(log()).containsOnlyOnce("id=000000000001-trainer step=7 archivedStep=1");
+  }
+
+  @Test
+  void a_checkpoint_that_is_not_deleted_because_of_its_damaged_manifest_is_logged_once() {
+    CheckpointStore store = node("trainer").service();
+    archive.manifests.put(CheckpointId.parse("000000000001-former"), new byte[7]);
+    for (int save = 0; save < 5; save++) {
+      saveAndWait(store);
+    }
+
+    assertThat(archive.manifests).hasSize(4);
+    assertThat(log()).containsOnlyOnce("000000000001-former").contains("delete the manifest");
+  }
+
+  @Test
+  void a_damaged_manifest_does_not_make_latest_call_the_checkpoints_of_other_jobs_damaged() {
+    saveAndWait(node("trainer").service(), "first");
+    archive.manifests.put(CheckpointId.parse("000000000001-former"), new byte[7]);
+    CheckpointStore store = node("newcomer").service();
+
+    assertThatThrownBy(() -> simulation.await(store.latestOf("second"), PATIENCE))
+        .hasMessageContaining("no intact checkpoint of this job")
+        .hasMessageContaining("000000000001-former")
+        .hasMessageNotContaining("all its checkpoints");
   }
 
   @Test
