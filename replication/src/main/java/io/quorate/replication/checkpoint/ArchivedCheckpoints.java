@@ -35,6 +35,7 @@ final class ArchivedCheckpoints {
   private static final String UNREADABLE = " ";
 
   private final CheckpointArchive archive;
+  private final Transfers transfers;
   private final int keepLast;
 
   /** Job of each checkpoint in the archive whose manifest was read. */
@@ -55,9 +56,14 @@ final class ArchivedCheckpoints {
   /** The highest sequence in any list; 0 if all were empty, and -1 before the first. */
   private final AtomicLong highestSequence = new AtomicLong(-1);
 
-  ArchivedCheckpoints(CheckpointArchive archive, int keepLast) {
+  ArchivedCheckpoints(CheckpointArchive archive, Transfers transfers, int keepLast) {
     this.archive = archive;
+    this.transfers = transfers;
     this.keepLast = keepLast;
+  }
+
+  Transfers transfers() {
+    return transfers;
   }
 
   List<CheckpointId> newestFirst() throws IOException {
@@ -272,7 +278,7 @@ final class ArchivedCheckpoints {
       CheckpointInfo info = info(id);
       for (ShardInfo shard : info.shards()) {
         ShardDigest digest = new ShardDigest();
-        archive.readShard(id, shard, digest);
+        transfers.download(id, shard, digest);
         requireIntact(id, shard, digest.finish(shard.name()));
       }
       markIntact(info);

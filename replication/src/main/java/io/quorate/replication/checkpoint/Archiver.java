@@ -115,7 +115,8 @@ final class Archiver {
       CheckpointArchive archive,
       CheckpointFiles files) {
     String name = Text.nameOfPath(options.directory());
-    this.archived = new ArchivedCheckpoints(archive, options.keepLast());
+    Transfers transfers = new Transfers(archive, environment.clock());
+    this.archived = new ArchivedCheckpoints(archive, transfers, options.keepLast());
     this.uploads = new Uploads(archive, archived, files, environment);
     this.downloads = new Downloads(archive, archived, files);
     this.files = files;
@@ -441,6 +442,7 @@ final class Archiver {
   /** Checkpoints that are not archived yet follow after the next start. */
   void close() {
     closed = true;
+    archived.transfers().close();
     metrics.remove(STEP, labels);
     List<CheckpointId> ids =
         waiting.values().stream().map(upload -> upload.info.id()).distinct().toList();

@@ -158,7 +158,8 @@ final class Downloads {
         ArchivedCheckpoints.requireIntact(
             id,
             shard,
-            files.writeShard(id, shard.name(), out -> archive.readShard(id, shard, out)));
+            files.writeShard(
+                id, shard.name(), out -> archived.transfers().download(id, shard, out)));
       }
       archived.markIntact(info);
       files.markArchived(id);

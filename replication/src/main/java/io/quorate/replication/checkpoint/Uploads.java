@@ -125,7 +125,7 @@ final class Uploads {
     }
     try {
       for (ShardInfo shard : info.shards()) {
-        archive.writeShard(id, shard, out -> files.copy(id, shard, out));
+        archived.transfers().upload(id, shard, out -> files.copy(id, shard, out));
       }
       if (!archived.commit(info)) {
         // Saved by another node of this name, or by this one before it lost its disk.

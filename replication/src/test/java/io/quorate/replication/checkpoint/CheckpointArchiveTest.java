@@ -898,6 +898,61 @@ class CheckpointArchiveTest {
     }
   }
 
+  /** Returns a trainer whose next transfer waits for a deletion that takes {@code duration}. */
+  private SimNode<CheckpointStore> delayedTrainer(Simulation simulation, Duration duration) {
+    SimNode<CheckpointStore> trainer = node(simulation, "trainer");
+    saveSteps(simulation, trainer, 1, 3);
+    archive.beforeDelete = () -> simulation.takeTime(duration);
+    save(simulation, trainer, 4);
+    simulation.run(Duration.ofMillis(200));
+    archive.beforeDelete = () -> {};
+    return trainer;
+  }
+
+  @Test
+  void an_upload_does_not_run_long_after_close_and_follows_when_the_store_is_opened_again() {
+    try (Simulation simulation = Simulation.seeded(41)) {
+      SimNode<CheckpointStore> trainer = delayedTrainer(simulation, Duration.ofSeconds(10));
+      CheckpointId id = save(simulation, trainer, 5).id();
+      trainer.service().close();
+      simulation.run(PATIENCE);
+      assertThat(archive.objects).doesNotContainKey(id + "/manifest");
+
+      CheckpointStore reopened =
+          CheckpointStore.open(trainer.environment(), CheckpointOptions.in("checkpoints"), archive);
+      simulation.await(reopened.whenArchived(), PATIENCE);
+      assertThat(archive.objects).containsKey(id + "/manifest");
+    }
+  }
+
+  @Test
+  void an_upload_may_still_end_shortly_after_close() {
+    try (Simulation simulation = Simulation.seeded(42)) {
+      SimNode<CheckpointStore> trainer = delayedTrainer(simulation, Duration.ofSeconds(1));
+      CheckpointId id = save(simulation, trainer, 5).id();
+      assertThat(archive.objects).doesNotContainKey(id + "/manifest");
+      trainer.service().close();
+      simulation.run(PATIENCE);
+
+      assertThat(archive.objects).containsKey(id + "/manifest");
+    }
+  }
+
+  @Test
+  void a_download_does_not_run_long_after_close_and_leaves_no_files() {
+    try (Simulation simulation = Simulation.seeded(43)) {
+      SimNode<CheckpointStore> trainer = delayedTrainer(simulation, Duration.ofSeconds(10));
+      CheckpointId id = save(simulation, node(simulation, "other"), 5).id();
+      trainer.service().latest();
+      simulation.run(Duration.ofSeconds(1));
+      trainer.service().close();
+      simulation.run(PATIENCE);
+
+      assertThat(archive.downloads).isZero();
+      assertThat(trainer.environment().storage().list("checkpoints")).doesNotContain(id.toString());
+    }
+  }
+
   @Test
   void a_job_finds_its_own_newest_checkpoint_in_an_archive_that_it_shares() {
     try (Simulation simulation = Simulation.seeded(40)) {
