@@ -44,7 +44,7 @@ import org.junit.jupiter.api.Timeout;
  * What more nodes bring, in a cost model on virtual time: each message that arrives at a node, and
  * each operation that it is given, costs it the same share of its processor, and the busiest node
  * decides what the cluster can do. Prints the table of {@code replication/FIGURES.md}; {@code
- * -Dfigures.keys=2000} gives its size.
+ * -Dfigures.keys} sets the number of keys.
  */
 @Timeout(3_600)
 @Tag("campaign")
@@ -55,7 +55,7 @@ class ScalingFiguresTest {
   private static final double COST_MICROS = 10;
   private static final int CALL_MILLIS = 10;
 
-  private final int keys = Integer.getInteger("figures.keys", 150);
+  private final int keys = Integer.getInteger("figures.keys", 600);
   private final Simulation sim =
       Simulation.of(SimulationOptions.seeded(5).withMaxEvents(1_000_000_000));
   private final PlacementRegister register = PlacementRegister.inProcess();
