@@ -16,6 +16,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -413,10 +414,15 @@ class StaleCacheTest {
             .clock(() -> nowNanos[0])
             .build();
     real.put("k", "old");
-    nowNanos[0] = 61 * SECOND;
 
-    assertThat(real.value("k")).isCompletedWithValue("old");
-    assertThat(interrupted.join()).isEqualTo("interrupted");
+    // On a busy machine a load may time out before its thread has started, and is then skipped.
+    for (int second = 61; second < 120 && !interrupted.isDone(); second += 2) {
+      nowNanos[0] = second * SECOND;
+      assertThat(real.value("k")).isCompletedWithValue("old");
+      interrupted.copy().completeOnTimeout("", 1, TimeUnit.SECONDS).get();
+    }
+
+    assertThat(interrupted).isCompletedWithValue("interrupted");
   }
 
   @Test
