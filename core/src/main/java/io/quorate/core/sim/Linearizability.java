@@ -4,7 +4,6 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collections;
 import java.util.Comparator;
-import java.util.HashSet;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -214,7 +213,7 @@ public final class Linearizability {
       }
       List<Entry> begun = new ArrayList<>();
       // Equal operations that have begun and never end can take each other's place.
-      Set<I> unknown = new HashSet<>();
+      Set<I> unknown = new LinkedHashSet<>();
       for (Entry entry = head.next; entry != null && entry.begin; entry = entry.next) {
         if (entry.end != null || unknown.add(calls.get(entry.operation).input())) {
           begun.add(entry);
