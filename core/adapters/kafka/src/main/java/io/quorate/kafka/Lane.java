@@ -31,6 +31,9 @@ final class Lane {
   /** Precision of {@link #answeredNanos}, which each answer would otherwise write. */
   private static final long STEP_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
+  /** Precision of {@link #sentNanos}, which shares its cache line with the producer's thread. */
+  private static final long SENT_STEP_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+
   /** The number of messages that are counted at once. */
   private static final int BATCH = 64;
 
@@ -59,6 +62,9 @@ final class Lane {
 
   private volatile long sentNanos;
 
+  /** The time at which the last answered message was sent. Owned by the producer's thread. */
+  private long lastBeganNanos;
+
   /** The last failure to reach Kafka; null after an answer. */
   private volatile Throwable outage;
 
@@ -67,6 +73,7 @@ final class Lane {
     this.outbox = outbox;
     this.topic = topic;
     this.number = number;
+    this.sentNanos = bus.nowNanos();
     this.name = bus.topics().names().outside(topic);
     this.filled = new Wakeup(bus.executor("publish-" + number), this::drain);
   }
@@ -146,7 +153,9 @@ final class Lane {
         answeredNanos = bus.nowNanos();
       }
     }
-    sentNanos = now;
+    if (now - sentNanos > SENT_STEP_NANOS) {
+      sentNanos = now;
+    }
     return there;
   }
 
@@ -192,10 +201,14 @@ final class Lane {
     if (outage != null) {
       outage = null;
     }
-    long now = bus.nowNanos();
-    bus.completions().answeredAfter(now - beganNanos);
-    if (now - answeredNanos > STEP_NANOS) {
-      answeredNanos = now;
+    // The producer's thread limits the throughput, so it reads the clock for few messages.
+    if (beganNanos != lastBeganNanos) {
+      lastBeganNanos = beganNanos;
+      long now = bus.nowNanos();
+      bus.completions().answeredAfter(now - beganNanos);
+      if (now - answeredNanos > STEP_NANOS) {
+        answeredNanos = now;
+      }
     }
     bus.complete(future, new Receipt(stored.partition(), stored.offset(), false), null);
   }
