@@ -65,7 +65,7 @@ public final class LongRows {
     size = Objects.checkIndex(count, size + 1);
   }
 
-  /** Frees the memory that many more rows than the present ones have needed. */
+  /** Shrinks the array if most of it is unused. */
   public void trim() {
     int enough = Math.max(MIN_ROWS, 2 * Integer.highestOneBit(size));
     if (enough < capacity / 2) {

@@ -96,7 +96,7 @@ public final class ElectionTimer {
     return heard && nowNanos - lastHeardNanos < options.electionTimeoutNanos();
   }
 
-  /** The time without input that neither passes the deadline nor looks like a pause. */
+  /** The time until the next tick. A longer gap would miss the deadline or look like a pause. */
   long calmNanos(long nowNanos) {
     return Math.min(options.electionTimeoutNanos() / 3, deadlineNanos - nowNanos);
   }

@@ -224,7 +224,7 @@ public final class LogView {
     return behind;
   }
 
-  /** Entries of {@code [from, to)}, which are committed and will hardly be needed again. */
+  /** Entries of {@code [from, to)}, which are committed. Removes them from the cache. */
   List<Entry> range(long from, long to) {
     List<Entry> entries = to - from > MANY_ENTRIES ? stretch(from, to) : list(from, to);
     latest.forget(to - 1);
@@ -296,7 +296,7 @@ public final class LogView {
     };
   }
 
-  /** Leaves the memory that is kept for later entries to other data, if that needs it. */
+  /** Stops counting unused memory, and lets the garbage collector take it. */
   public void release() {
     pages.release();
     rows.trim();

@@ -12,7 +12,7 @@ import io.quorate.core.codec.ByteWriter;
 final class MessageEncoder {
   private final ByteWriter out = new ByteWriter(128);
 
-  /** The last message with entries, and its bytes: a leader often sends it to several peers. */
+  /** The last append, and its bytes: a leader often sends the same one to several peers. */
   private Message latest;
 
   private byte[] latestBytes;

@@ -69,7 +69,7 @@ public final class Sessions<R> {
 
   private Session latest;
 
-  /** No session was used last before this log time. */
+  /** A lower bound for the log time at which any session was last used. */
   private long oldestMillis;
 
   Sessions(long timeoutMillis) {
