@@ -15,6 +15,9 @@ module io.quorate.core {
       io.quorate.kafka,
       io.quorate.replication;
   exports io.quorate.core.codec;
+  exports io.quorate.core.flow to
+      io.quorate.consensus,
+      io.quorate.replication;
   exports io.quorate.core.sim;
   exports io.quorate.core.lsm to
       io.quorate.replication,

@@ -1,0 +1,124 @@
+package io.quorate.core.flow;
+
+/**
+ * Limits the bytes that a bulk transfer has in flight to one peer. Not thread-safe.
+ *
+ * <p>The limit doubles with each round trip while answers come as fast as on an empty link. It
+ * settles where a round trip takes 1.5 times as long. The link is then full, and heartbeats and
+ * commands wait behind the transfer for at most half a round trip. Delay is the signal, as in FAST
+ * TCP, because a connection hides losses.
+ *
+ * <pre>{@code
+ * while (window.hasRoom() && source.hasMore()) {
+ *   byte[] bytes = source.next(window.pieceBytes());
+ *   Window.Piece piece = window.sent(bytes.length, now);
+ *   // later, exactly one of: window.answered(piece, now), window.lost(piece)
+ * }
+ * }</pre>
+ */
+public final class Window {
+  /** The smallest limit: under 3 ms of a link of 100 Mbit/s. */
+  public static final int MIN_BYTES = 32 << 10;
+
+  private static final int FIRST_BYTES = 128 << 10;
+  private static final int MIN_PIECE_BYTES = 8 << 10;
+  private static final int MAX_PIECE_BYTES = 512 << 10;
+  private static final int PIECES = 8;
+
+  /** Round trips as multiples of the shortest: on an empty link, and with the wanted queue. */
+  private static final double EMPTY_STRETCH = 1.1;
+
+  private static final double TARGET_STRETCH = 1.5;
+
+  /** Delays below this come from threads and disks, and say nothing about the link. */
+  private static final long NOISE_NANOS = 500_000;
+
+  private final long maxBytes;
+
+  /** {@code MIN_BYTES <= limitBytes <= maxBytes}. */
+  private long limitBytes;
+
+  private long flyingBytes;
+
+  /** The round trip without a queue of this transfer. */
+  private long baseNanos = Long.MAX_VALUE;
+
+  private long sentPieces;
+
+  /** Pieces with lower numbers left before the last decrease, and cause no further one. */
+  private long firstAfterDecrease;
+
+  /**
+   * A piece in flight.
+   *
+   * @param number counts the pieces of its window
+   * @param bytes its size
+   * @param flyingBytes the bytes in flight after it was sent
+   * @param sentNanos the monotonic time at which it was sent
+   */
+  public record Piece(long number, int bytes, long flyingBytes, long sentNanos) {}
+
+  /** Creates a window that grows to at most {@code maxBytes}, or {@link #MIN_BYTES} if larger. */
+  public Window(long maxBytes) {
+    this.maxBytes = Math.max(MIN_BYTES, maxBytes);
+    this.limitBytes = Math.min(FIRST_BYTES, this.maxBytes);
+  }
+
+  /** Returns whether another piece may be sent, whatever its size. */
+  public boolean hasRoom() {
+    return flyingBytes < limitBytes;
+  }
+
+  /** The size for the next piece, if the sender can choose it. */
+  public int pieceBytes() {
+    return (int) Math.max(MIN_PIECE_BYTES, Math.min(MAX_PIECE_BYTES, limitBytes / PIECES));
+  }
+
+  /** The present limit. */
+  public long limitBytes() {
+    return limitBytes;
+  }
+
+  /** The bytes of the pieces that are neither answered nor lost. */
+  public long flyingBytes() {
+    return flyingBytes;
+  }
+
+  /** Counts a piece until it is answered or lost. */
+  public Piece sent(int bytes, long nowNanos) {
+    flyingBytes += bytes;
+    return new Piece(sentPieces++, bytes, flyingBytes, nowNanos);
+  }
+
+  /** Records the answer to {@code piece}. */
+  public void answered(Piece piece, long nowNanos) {
+    flyingBytes -= piece.bytes;
+    long nanos = Math.max(1, nowNanos - piece.sentNanos);
+    boolean current = piece.number >= firstAfterDecrease;
+    // The smallest window builds no queue, so a longer round trip is then the path's own.
+    baseNanos = current && limitBytes == MIN_BYTES ? nanos : Math.min(baseNanos, nanos);
+    double stretch = (double) (nanos + NOISE_NANOS) / (baseNanos + NOISE_NANOS);
+    if (!current) {
+      return;
+    }
+    double factor = stretch < EMPTY_STRETCH ? 2 : TARGET_STRETCH / stretch;
+    if (factor >= 1) {
+      limitBytes = Math.min(maxBytes, Math.max(limitBytes, (long) (piece.flyingBytes * factor)));
+    } else {
+      decrease((long) (limitBytes * Math.max(0.5, factor)));
+    }
+  }
+
+  /** Records that {@code piece} was refused, or has had no answer in time. */
+  public void lost(Piece piece) {
+    flyingBytes -= piece.bytes;
+    if (piece.number >= firstAfterDecrease) {
+      decrease(limitBytes / 2);
+    }
+  }
+
+  private void decrease(long bytes) {
+    limitBytes = Math.max(MIN_BYTES, bytes);
+    firstAfterDecrease = sentPieces;
+  }
+}

@@ -1,0 +1,87 @@
+package io.quorate.core.flow;
+
+import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class WindowTest {
+  private record Flight(Window.Piece piece, long answerNanos) {}
+
+  /** A link with one queue, whose sender always has more to send. */
+  private static final class Path {
+    final Window window = new Window(64 << 20);
+    final Deque<Flight> flights = new ArrayDeque<>();
+    long nowNanos;
+    long freeNanos;
+    long longestQueueNanos;
+
+    /** Returns the share of the link that the transfer has used. */
+    double run(int megabit, Duration roundTrip, Duration duration) {
+      long endNanos = nowNanos + duration.toNanos();
+      long bytes = 0;
+      longestQueueNanos = 0;
+      while (nowNanos < endNanos) {
+        while (window.hasRoom()) {
+          Window.Piece piece = window.sent(window.pieceBytes(), nowNanos);
+          freeNanos = Math.max(freeNanos, nowNanos) + piece.bytes() * 8_000L / megabit;
+          flights.add(new Flight(piece, freeNanos + roundTrip.toNanos()));
+        }
+        longestQueueNanos = Math.max(longestQueueNanos, freeNanos - nowNanos);
+        Flight next = flights.remove();
+        nowNanos = Math.max(nowNanos, next.answerNanos);
+        window.answered(next.piece, nowNanos);
+        bytes += next.piece.bytes();
+      }
+      return bytes * 8_000.0 / megabit / duration.toNanos();
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"100,1", "100,150", "100,300", "1000,1", "1000,150", "1000,300"})
+  void a_transfer_fills_the_link_and_keeps_the_queue_short(int megabit, int millis) {
+    Path path = new Path();
+    path.run(megabit, ofMillis(millis), ofSeconds(5));
+
+    assertThat(path.run(megabit, ofMillis(millis), ofSeconds(20))).isGreaterThan(0.9);
+    assertThat(path.longestQueueNanos).isLessThan(ofMillis(Math.max(5, millis)).toNanos());
+  }
+
+  @Test
+  void a_transfer_recovers_when_the_path_becomes_longer() {
+    Path path = new Path();
+    path.run(100, ofMillis(1), ofSeconds(5));
+    path.run(100, ofMillis(150), ofSeconds(5));
+
+    assertThat(path.run(100, ofMillis(150), ofSeconds(20))).isGreaterThan(0.9);
+  }
+
+  @Test
+  void the_queue_shrinks_when_the_link_becomes_narrower() {
+    Path path = new Path();
+    path.run(1_000, ofMillis(150), ofSeconds(5));
+    path.run(100, ofMillis(150), ofSeconds(10));
+
+    assertThat(path.run(100, ofMillis(150), ofSeconds(20))).isGreaterThan(0.9);
+    assertThat(path.longestQueueNanos).isLessThan(ofMillis(150).toNanos());
+  }
+
+  @Test
+  void the_losses_of_one_round_trip_halve_the_limit_once() {
+    Window window = new Window(1 << 20);
+    long before = window.limitBytes();
+    Window.Piece first = window.sent(1_000, 0);
+    Window.Piece second = window.sent(1_000, 0);
+    window.lost(first);
+    window.lost(second);
+
+    assertThat(window.limitBytes()).isEqualTo(before / 2);
+    assertThat(window.flyingBytes()).isZero();
+  }
+}
