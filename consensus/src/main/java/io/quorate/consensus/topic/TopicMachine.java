@@ -281,6 +281,9 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   }
 
   private List<Outcome> step(Applied at, BrokerCommand command) {
+    if (history != null) {
+      history.requireIntact();
+    }
     // The first commands of a leader may share their time with the last message before an outage.
     if (times != null && (at.timeMillis() > core.nowMillis() || !command.messages().isEmpty())) {
       times.applied(at.term(), at.timeMillis());

@@ -7,6 +7,7 @@ import io.quorate.core.storage.StorageException.Problem;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageFile;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
 
@@ -15,6 +16,9 @@ final class SimStorage implements Storage {
   private final SimDisk disk;
   private final SimFiles files;
   private final Runnable requireAlive;
+
+  /** The files whose sync has failed in this process. */
+  private final List<Inode> failedSyncs = new ArrayList<>();
 
   SimStorage(SimDisk disk, Runnable requireAlive) {
     this.disk = disk;
@@ -199,7 +203,12 @@ final class SimStorage implements Storage {
     @Override
     public void force(boolean metadata) {
       start(Call.SYNC, 0);
-      disk.sync(inode, metadata, path);
+      try {
+        disk.sync(inode, metadata, path);
+      } catch (StorageException e) {
+        failedSyncs.add(inode);
+        throw e;
+      }
       disk.after();
     }
 
@@ -216,6 +225,9 @@ final class SimStorage implements Storage {
       if (toRead && call != Call.READ) {
         throw new StorageException(
             Problem.READ_ONLY, call.text() + " " + path + ": it was opened to be read");
+      }
+      if (call != Call.READ && failedSyncs.contains(inode)) {
+        throw SimDisk.failed(call, path, offset, "an earlier sync has failed");
       }
       before(call, path, offset);
     }

@@ -3,6 +3,7 @@ package io.quorate.core.storage;
 import io.quorate.core.storage.StorageException.Problem;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.NonWritableChannelException;
 import java.nio.file.Path;
@@ -79,6 +80,7 @@ final class DirectoryFile implements StorageFile {
 
   @Override
   public void write(long position, ByteBuffer source) {
+    requireTrusted("write");
     int limit = source.limit();
     int before = source.position();
     try {
@@ -98,6 +100,7 @@ final class DirectoryFile implements StorageFile {
 
   @Override
   public void truncate(long size) {
+    requireTrusted("truncate");
     try {
       channel.truncate(size);
     } catch (NonWritableChannelException e) {
@@ -109,9 +112,13 @@ final class DirectoryFile implements StorageFile {
 
   @Override
   public void force(boolean metadata) {
+    requireTrusted("force");
     try {
       channel.force(metadata);
+    } catch (ClosedChannelException e) {
+      throw DirectoryFailure.changing("force", file, e);
     } catch (IOException e) {
+      name.ifPresent(its -> its.syncFailed(e));
       throw DirectoryFailure.changing("force", file, e);
     }
     name.ifPresent(OpenNames.Name::check);
@@ -125,6 +132,20 @@ final class DirectoryFile implements StorageFile {
       channel.close();
     } catch (IOException e) {
       throw DirectoryFailure.changing("close", file, e);
+    }
+  }
+
+  private void requireTrusted(String operation) {
+    IOException failure = name.isPresent() ? name.get().failedSync() : null;
+    if (failure != null) {
+      throw new StorageException(
+          "cannot "
+              + operation
+              + " "
+              + file
+              + ": an earlier sync has failed, so its last writes may be lost; check the device and"
+              + " restart the node",
+          failure);
     }
   }
 

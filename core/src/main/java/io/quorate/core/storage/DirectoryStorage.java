@@ -115,7 +115,7 @@ final class DirectoryStorage implements Storage {
       FileChannel channel = opened(FileChannel.open(file, how));
       return how == READ
           ? new DirectoryFile(path, file, channel, channels)
-          : writable(path, file, channel);
+          : writable(path, file, channel, false);
     } catch (IOException e) {
       throw how == READ
           ? DirectoryFailure.reading("read", file, e)
@@ -127,15 +127,17 @@ final class DirectoryStorage implements Storage {
   public StorageFile create(String path) {
     Path file = resolve(path);
     try {
-      return writable(path, file, opened(FileChannel.open(file, CREATE, ownerOnlyFile)));
+      return writable(path, file, opened(FileChannel.open(file, CREATE, ownerOnlyFile)), true);
     } catch (IOException e) {
       throw DirectoryFailure.changing("create", file, e);
     }
   }
 
-  private StorageFile writable(String path, Path file, FileChannel channel) throws IOException {
+  private StorageFile writable(String path, Path file, FileChannel channel, boolean created)
+      throws IOException {
     try {
-      return new DirectoryFile(path, file, channel, channels, Optional.of(names.add(file)));
+      OpenNames.Name name = created ? names.addCreated(file) : names.add(file);
+      return new DirectoryFile(path, file, channel, channels, Optional.of(name));
     } catch (IOException e) {
       closeAfter(e, channel);
       throw e;

@@ -6,16 +6,18 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.LongSupplier;
 
 /**
  * The names of the files that a storage has open for writing. If another program deletes or
- * replaces such a file, writes and syncs still succeed, but a restart does not find the data.
- * Thread-safe.
+ * replaces such a file, writes and syncs still succeed, but a restart does not find the data. Also
+ * remembers the files whose sync has failed, since the system reports that only once. Thread-safe.
  */
 final class OpenNames {
   /** The shortest interval between two checks of a file, so that frequent syncs share one. */
@@ -23,6 +25,9 @@ final class OpenNames {
 
   private final LongSupplier nanos;
   private final Set<Name> open = new LinkedHashSet<>();
+
+  /** By the key of the file. Replaced as a whole, so that writes need no lock to look at it. */
+  private volatile Map<Object, IOException> failedSyncs = Map.of();
 
   OpenNames(LongSupplier nanos) {
     this.nanos = nanos;
@@ -35,6 +40,21 @@ final class OpenNames {
       open.add(name);
     }
     return name;
+  }
+
+  /** Records the name of a new file, which may have the key of a deleted one. */
+  synchronized Name addCreated(Path path) throws IOException {
+    Name name = add(path);
+    Map<Object, IOException> others = new LinkedHashMap<>(failedSyncs);
+    others.remove(name.identity);
+    failedSyncs = others;
+    return name;
+  }
+
+  private synchronized void syncFailed(Name name, IOException cause) {
+    Map<Object, IOException> all = new LinkedHashMap<>(failedSyncs);
+    all.put(name.identity, cause);
+    failedSyncs = all;
   }
 
   /** Ends the checks of {@code path}, before the storage itself deletes or renames the file. */
@@ -57,6 +77,9 @@ final class OpenNames {
   final class Name {
     private final Object key;
 
+    /** The same for all handles of the file. */
+    private final Object identity;
+
     /** Null while the name is detached. */
     private volatile Path path;
 
@@ -65,6 +88,16 @@ final class OpenNames {
     private Name(Path path, Object key) {
       this.path = path;
       this.key = key;
+      this.identity = Objects.requireNonNullElse(key, path);
+    }
+
+    void syncFailed(IOException cause) {
+      OpenNames.this.syncFailed(this, cause);
+    }
+
+    /** The failure of an earlier sync through any handle of this file; null if there was none. */
+    IOException failedSync() {
+      return failedSyncs.get(identity);
     }
 
     /** Resumes the checks after a rename. */

@@ -30,8 +30,10 @@ public interface StorageFile extends AutoCloseable {
   void truncate(long size);
 
   /**
-   * Makes what was written durable. After it has failed, what was written since the last success
-   * may be lost even if a later call succeeds: the caller must stop trusting the file.
+   * Makes what was written durable. If this fails, the writes since the last success may be
+   * lost, although the system would let a second sync succeed. Real and simulated storages
+   * therefore refuse all further writes and syncs of the file, also through a new handle. The file
+   * can still be read, deleted or replaced.
    *
    * @param metadata whether a changed length must be durable too; false is enough, and cheaper,
    *     when writing inside a pre-allocated file

@@ -137,7 +137,7 @@ class SimDiskTest {
   }
 
   @Test
-  void a_failed_sync_drops_the_pages_and_later_syncs_succeed_without_them() {
+  void a_failed_sync_drops_the_pages_and_a_later_process_syncs_without_them() {
     StorageFile file = durableFile("f", 10, 1);
     file.write(0, filled(10, 2));
     disk.failNextSync();
@@ -146,7 +146,7 @@ class SimDiskTest {
         .hasMessageContaining("sync f")
         .hasMessageContaining("input/output error");
 
-    file.force(true);
+    disk.storage(() -> {}).open("f").force(true);
 
     assertThat(disk.durable("f")).containsOnly(1);
     disk.crash();

@@ -72,6 +72,9 @@ public final class HistoryFiles implements BrokerHistory {
 
   private boolean failing;
 
+  /** The failed sync of a file; null if there was none. */
+  private volatile StorageException failedSync;
+
   /**
    * Creates a history.
    *
@@ -318,12 +321,21 @@ public final class HistoryFiles implements BrokerHistory {
           try (StorageFile file = storage.open(path(each.name))) {
             // A failed write may have left something.
             file.truncate(each.sealed.bytes());
-            file.force(true);
+            force(file);
           }
           each.durable = true;
         }
       }
       storage.syncDirectory(folder.directory());
+    }
+
+    private void force(StorageFile file) {
+      try {
+        file.force(true);
+      } catch (StorageException e) {
+        failedSync = e;
+        throw e;
+      }
     }
 
     /** Called once the snapshot is durable, so that files of earlier ones can be deleted. */
@@ -354,6 +366,21 @@ public final class HistoryFiles implements BrokerHistory {
   /** Returns whether there is a file with blocks, or for the next ones. */
   public boolean hasFiles() {
     return !segments.isEmpty();
+  }
+
+  /**
+   * Throws if the sync of a file has failed. No later snapshot can include that file, so its owner
+   * must stop; the next start writes the messages again from the log.
+   */
+  public void requireIntact() {
+    StorageException failure = failedSync;
+    if (failure != null) {
+      throw new StorageException(
+          "messages could not be synced; check the device and restart the node, which restores"
+              + " them from its log: "
+              + failure.getMessage(),
+          failure);
+    }
   }
 
   /** Returns whether the last block could not be written. */
