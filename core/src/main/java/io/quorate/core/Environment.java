@@ -8,6 +8,7 @@ import io.quorate.core.transport.Network;
 import io.quorate.core.transport.Transport;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
@@ -69,6 +70,13 @@ public interface Environment extends AutoCloseable {
 
   /** The node this environment belongs to. */
   NodeId self();
+
+  /**
+   * The {@linkplain EnvironmentOptions#withZone zone} of this node; empty if none was stated.
+   */
+  default Optional<String> zone() {
+    return Optional.empty();
+  }
 
   Clock clock();
 

@@ -19,6 +19,7 @@ import java.util.Optional;
  * @param loops event loops, each a thread; 1 to 1,024. With one, a message goes from the socket to
  *     its handler and back without a change of thread
  * @param metrics where it reports
+ * @param zone the group of machines that fail together, such as a region or a data centre
  */
 public record EnvironmentOptions(
     NodeId self,
@@ -26,7 +27,8 @@ public record EnvironmentOptions(
     Optional<Path> dataDirectory,
     TransportOptions transport,
     int loops,
-    Metrics metrics) {
+    Metrics metrics,
+    Optional<String> zone) {
   public EnvironmentOptions {
     Objects.requireNonNull(self, "self");
     Text.requireName("cluster", cluster);
@@ -36,6 +38,18 @@ public record EnvironmentOptions(
       throw new IllegalArgumentException("loops must be 1 to 1024, was " + loops);
     }
     Objects.requireNonNull(metrics, "metrics");
+    Objects.requireNonNull(zone, "zone").ifPresent(name -> Text.requireName("zone", name));
+  }
+
+  /** Creates the options of a node without a zone. */
+  public EnvironmentOptions(
+      NodeId self,
+      String cluster,
+      Optional<Path> dataDirectory,
+      TransportOptions transport,
+      int loops,
+      Metrics metrics) {
+    this(self, cluster, dataDirectory, transport, loops, metrics, Optional.empty());
   }
 
   /**
@@ -50,7 +64,7 @@ public record EnvironmentOptions(
   /** Files below {@code dataDirectory}, which is made if need be and must be this node's alone. */
   public EnvironmentOptions withDataDirectory(Path dataDirectory) {
     return new EnvironmentOptions(
-        self, cluster, Optional.of(dataDirectory), transport, loops, metrics);
+        self, cluster, Optional.of(dataDirectory), transport, loops, metrics, zone);
   }
 
   /** Peers are accepted at {@code listen}; port 0 asks for any free one. */
@@ -82,14 +96,21 @@ public record EnvironmentOptions(
   }
 
   public EnvironmentOptions withTransport(TransportOptions transport) {
-    return new EnvironmentOptions(self, cluster, dataDirectory, transport, loops, metrics);
+    return new EnvironmentOptions(self, cluster, dataDirectory, transport, loops, metrics, zone);
   }
 
   public EnvironmentOptions withLoops(int loops) {
-    return new EnvironmentOptions(self, cluster, dataDirectory, transport, loops, metrics);
+    return new EnvironmentOptions(self, cluster, dataDirectory, transport, loops, metrics, zone);
   }
 
   public EnvironmentOptions withMetrics(Metrics metrics) {
-    return new EnvironmentOptions(self, cluster, dataDirectory, transport, loops, metrics);
+    return new EnvironmentOptions(self, cluster, dataDirectory, transport, loops, metrics, zone);
+  }
+
+  /** States the node's zone, as a {@linkplain Text#requireName name}. */
+  public EnvironmentOptions withZone(String zone) {
+    Text.requireName("zone", zone);
+    return new EnvironmentOptions(
+        self, cluster, dataDirectory, transport, loops, metrics, Optional.of(zone));
   }
 }

@@ -126,6 +126,11 @@ public final class RealEnvironment implements Environment {
   }
 
   @Override
+  public Optional<String> zone() {
+    return options.zone();
+  }
+
+  @Override
   public Clock clock() {
     return clock;
   }

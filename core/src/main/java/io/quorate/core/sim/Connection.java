@@ -56,6 +56,11 @@ final class Connection {
     return established;
   }
 
+  /** The bytes that wait at the dialer. */
+  long queuedBytes() {
+    return waitingBytes - acceptor.incoming.travellingBytes();
+  }
+
   int level() {
     return level;
   }
@@ -187,7 +192,7 @@ final class Connection {
       if (this == acceptor) {
         waitingBytes -= frame.size();
         int lowWaterBytes = incoming.options().limits().lowWaterBytes();
-        if (congested && dialer.open && waitingBytes < lowWaterBytes) {
+        if (congested && dialer.open && queuedBytes() < lowWaterBytes) {
           congested = false;
           dialer.transport.writable(Connection.this);
         }

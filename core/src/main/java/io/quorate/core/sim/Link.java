@@ -7,8 +7,10 @@ final class Link {
   private static final long MAX_SLOW_NANOS = 500_000_000;
   private static final long RETRANSMIT_NANOS = 200_000_000;
   private static final int MAX_RETRANSMITS = 15;
-  /** A gigabit per second. */
-  private static final long NANOS_PER_BYTE = 8;
+  private static final long BITS_PER_SECOND = 1_000_000_000;
+
+  /** A frame up to this size is one packet. */
+  private static final int PACKET_BYTES = 1_500;
 
   final SimNode<?> from;
   final SimNode<?> to;
@@ -19,7 +21,13 @@ final class Link {
   private boolean cut;
   private long cloggedUntilNanos;
   private long blockedSinceNanos;
-  private long freeNanos;
+  private final Capacity own = new Capacity(BITS_PER_SECOND);
+  private Geography.Route route;
+
+  /** The time at which the last frame of a connection has passed all capacities. */
+  private long passedNanos;
+
+  private long sentBytes;
 
   Link(SimNode<?> from, SimNode<?> to, SeededRandom chance, NetworkOptions options) {
     this.from = from;
@@ -36,6 +44,27 @@ final class Link {
 
   NetworkOptions options() {
     return options;
+  }
+
+  void route(Geography.Route route) {
+    this.route = route;
+  }
+
+  void limit(long bitsPerSecond) {
+    own.limit(bitsPerSecond);
+  }
+
+  long sentBytes() {
+    return sentBytes;
+  }
+
+  /** The bytes that the way between two zones holds. They no longer wait at their sender. */
+  long travellingBytes() {
+    long bytes = own.bytesIn(route.distanceNanos());
+    for (Capacity capacity : route.shared()) {
+      bytes = Math.min(bytes, capacity.bytesIn(route.distanceNanos()));
+    }
+    return bytes;
   }
 
   boolean isCut() {
@@ -71,7 +100,8 @@ final class Link {
 
   /** When a segment of a connection that leaves now arrives, sent again until it does. */
   long streamArrivalNanos(long nowNanos, int bytes) {
-    long nanos = transferNanos(nowNanos, bytes) + latencyNanos();
+    passedNanos = transferNanos(nowNanos, bytes, passedNanos);
+    long nanos = passedNanos + latencyNanos();
     for (int i = 0; i < MAX_RETRANSMITS && loses(); i++) {
       nanos += RETRANSMIT_NANOS;
     }
@@ -79,7 +109,7 @@ final class Link {
   }
 
   long datagramArrivalNanos(long nowNanos, int bytes) {
-    return transferNanos(nowNanos, bytes) + latencyNanos();
+    return transferNanos(nowNanos, bytes, nowNanos) + latencyNanos();
   }
 
   boolean loses() {
@@ -96,18 +126,30 @@ final class Link {
 
   long latencyNanos() {
     long nanos = minNanos + chance.exponential(extraNanos);
-    return chance.chance(SLOW)
-        ? Math.max(nanos, Math.min(nanos * SLOW_FACTOR, MAX_SLOW_NANOS))
-        : nanos;
+    if (chance.chance(SLOW)) {
+      nanos = Math.max(nanos, Math.min(nanos * SLOW_FACTOR, MAX_SLOW_NANOS));
+    }
+    return route.distanceNanos() + nanos;
   }
 
   /** The time after the end of a blockage at which the sender tries again. */
   long retransmitNanos() {
-    return minNanos + chance.nextLong(RETRANSMIT_NANOS);
+    return route.distanceNanos() + minNanos + chance.nextLong(RETRANSMIT_NANOS);
   }
 
-  private long transferNanos(long nowNanos, int bytes) {
-    freeNanos = Math.max(freeNanos, nowNanos) + bytes * NANOS_PER_BYTE;
-    return freeNanos;
+  /**
+   * Single packets overtake the queues of other connections, as with fair queueing in routers.
+   *
+   * @param earlierNanos the time at which the frames that this one must follow have passed
+   */
+  private long transferNanos(long nowNanos, int bytes, long earlierNanos) {
+    sentBytes += bytes;
+    long nanos = Math.max(earlierNanos, own.pass(nowNanos, bytes));
+    boolean overtakes = bytes <= PACKET_BYTES && earlierNanos <= nowNanos;
+    for (Capacity capacity : route.shared()) {
+      long queuedNanos = capacity.pass(nowNanos, bytes);
+      nanos = Math.max(nanos, overtakes ? nowNanos + capacity.nanosFor(bytes) : queuedNanos);
+    }
+    return nanos;
   }
 }

@@ -15,6 +15,7 @@ import io.quorate.core.callback.Waits;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Datagrams;
 import io.quorate.core.transport.Transport;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -99,6 +100,11 @@ final class SimEnvironment implements Environment {
   @Override
   public NodeId self() {
     return node.id();
+  }
+
+  @Override
+  public Optional<String> zone() {
+    return simulation.network().zoneOf(node.id());
   }
 
   @Override

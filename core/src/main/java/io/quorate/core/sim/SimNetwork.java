@@ -1,12 +1,14 @@
 package io.quorate.core.sim;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.Text;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -25,6 +27,7 @@ public final class SimNetwork {
   private final TreeMap<String, SimNode<?>> hosts = new TreeMap<>();
   private final TreeMap<String, List<NodeId>> names = new TreeMap<>();
   private final Set<Connection> connections = new LinkedHashSet<>();
+  private final Geography geography = new Geography();
   private NetworkOptions options;
 
   SimNetwork(Simulation simulation, NetworkOptions options) {
@@ -47,6 +50,86 @@ public final class SimNetwork {
   /** Changes how messages travel from now on, one way. */
   public void options(NodeId from, NodeId to, NetworkOptions options) {
     link(from, to).options(options);
+  }
+
+  /**
+   * Places {@code nodes} in {@code zone}. Call this before the nodes are created, so that their
+   * processes find their {@linkplain io.quorate.core.Environment#zone zone} when they start.
+   *
+   * <pre>{@code
+   * sim.network().zone("us", a).zone("eu", b).zone("asia", c)
+   *     .roundTrip("us", "eu", ofMillis(80)).roundTrip("us", "asia", ofMillis(150))
+   *     .roundTrip("eu", "asia", ofMillis(220)).bandwidth(100_000_000);
+   * }</pre>
+   */
+  public SimNetwork zone(String zone, NodeId... nodes) {
+    Text.requireName("zone", zone);
+    List.of(nodes).forEach(node -> geography.place(node, zone));
+    return rerouted();
+  }
+
+  /** Sets the round trip between two zones. The latency of the {@link #options} is added to it. */
+  public SimNetwork roundTrip(String zone, String otherZone, Duration roundTrip) {
+    Text.requireName("zone", zone);
+    Text.requireName("otherZone", otherZone);
+    geography.roundTrip(zone, otherZone, SimulationOptions.positiveNanos(roundTrip, "roundTrip"));
+    return rerouted();
+  }
+
+  /** Sets the {@linkplain #bandwidth(NodeId, long) bandwidth} of each present and later node. */
+  public SimNetwork bandwidth(long bitsPerSecond) {
+    geography.limitAllPorts(positive(bitsPerSecond));
+    return rerouted();
+  }
+
+  /**
+   * Sets the bandwidth that all connections of {@code node} share, in each direction. There is no
+   * such limit by default.
+   */
+  public SimNetwork bandwidth(NodeId node, long bitsPerSecond) {
+    geography.limitPort(node, positive(bitsPerSecond));
+    return rerouted();
+  }
+
+  /** Sets the bandwidth that all connections between two zones share, in each direction. */
+  public SimNetwork bandwidth(String zone, String otherZone, long bitsPerSecond) {
+    Text.requireName("zone", zone);
+    Text.requireName("otherZone", otherZone);
+    geography.limitLine(zone, otherZone, positive(bitsPerSecond));
+    return rerouted();
+  }
+
+  /** Sets the bandwidth between two existing nodes, in each direction: 1 Gbit/s by default. */
+  public SimNetwork bandwidth(NodeId node, NodeId otherNode, long bitsPerSecond) {
+    link(node, otherNode).limit(positive(bitsPerSecond));
+    link(otherNode, node).limit(bitsPerSecond);
+    return this;
+  }
+
+  /** The bytes that all nodes have sent so far, including the headers of frames. */
+  public long sentBytes() {
+    return allLinks().stream().mapToLong(Link::sentBytes).sum();
+  }
+
+  private static long positive(long bitsPerSecond) {
+    if (bitsPerSecond < 1) {
+      throw new IllegalArgumentException("bitsPerSecond must be positive, was " + bitsPerSecond);
+    }
+    return bitsPerSecond;
+  }
+
+  private SimNetwork rerouted() {
+    allLinks().forEach(this::routed);
+    return this;
+  }
+
+  private Link routed(Link link) {
+    link.route(geography.route(link.from.id(), link.to.id()));
+    return link;
+  }
+
+  Optional<String> zoneOf(NodeId node) {
+    return geography.zoneOf(node);
   }
 
   /** Blocks what {@code from} sends to {@code to}, one way. */
@@ -160,8 +243,9 @@ public final class SimNetwork {
         .computeIfAbsent(
             to,
             node ->
-                new Link(
-                    from, to, simulation.random("link", from.id() + ">" + to.id()), options));
+                routed(
+                    new Link(
+                        from, to, simulation.random("link", from.id() + ">" + to.id()), options)));
   }
 
   void addHost(SimNode<?> node) {

@@ -203,7 +203,7 @@ final class SimTransport implements Transport {
     if (asRequest && connection.pending.size() >= limits.maxRequestsInFlight()) {
       return Outgoing.not("too many requests in flight to " + to);
     }
-    long waitingBytes = connection.waitingBytes;
+    long waitingBytes = connection.queuedBytes();
     if (waitingBytes > 0 && waitingBytes + payloadBytes > limits.highWaterBytes()) {
       connection.congested = true;
     }
