@@ -123,4 +123,8 @@ class CoordinationMutantTest {
         .asString()
         .containsPattern(bug.complaint());
   }
+
+  static List<Mutant> mutants() {
+    return bugs().stream().map(Bug::mutant).toList();
+  }
 }

@@ -68,4 +68,8 @@ class UnrulyCampaignTest {
           .isPresent();
     }
   }
+
+  static List<Mutant> mutants() {
+    return MUTANTS;
+  }
 }

@@ -25,8 +25,7 @@ class TransactionCampaignTest {
     assertThat(answers).isGreaterThan(SEEDS * 50);
   }
 
-  @Test
-  void known_bugs_of_transactions_are_found() {
+  static List<Mutant> mutants() {
     List<Mutant> mutants =
         List.of(
             new Mutant(
@@ -54,7 +53,12 @@ class TransactionCampaignTest {
                 PACKAGE + "Transactions",
                 ": areCurrent(footprint);",
                 ": CompletableFuture.completedFuture(true);"));
-    for (Mutant mutant : mutants) {
+    return mutants;
+  }
+
+  @Test
+  void known_bugs_of_transactions_are_found() {
+    for (Mutant mutant : mutants()) {
       MutantLab lab = new MutantLab(mutant, Path.of("src/main/java"), "io.quorate.consensus.");
 
       assertThat(lab.firstFailureOf(TransactionCampaign.class, "run", MUTANT_SEEDS))

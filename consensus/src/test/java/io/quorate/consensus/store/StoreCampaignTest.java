@@ -58,8 +58,7 @@ class StoreCampaignTest {
     assertThat(answers).isGreaterThan(SEEDS * 100);
   }
 
-  @Test
-  void known_bugs_with_clients_of_a_former_cluster_are_found() {
+  static List<Mutant> mutants() {
     List<Mutant> mutants =
         List.of(
             new Mutant(
@@ -72,7 +71,12 @@ class StoreCampaignTest {
                 "io.quorate.consensus.store.RemoteWatch",
                 "Question.watch(hosts.group(), logId, next, filter)",
                 "Question.watch(hosts.group(), -1, next, filter)"));
-    for (Mutant mutant : mutants) {
+    return mutants;
+  }
+
+  @Test
+  void known_bugs_with_clients_of_a_former_cluster_are_found() {
+    for (Mutant mutant : mutants()) {
       MutantLab lab = new MutantLab(mutant, Path.of("src/main/java"), "io.quorate.consensus.");
 
       assertThat(lab.firstFailureOf(RebuiltCampaign.class, "run", MUTANT_SEEDS))

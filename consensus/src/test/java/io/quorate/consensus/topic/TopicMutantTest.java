@@ -7,6 +7,7 @@ import io.quorate.core.mutation.MutantLab;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -206,18 +207,19 @@ class TopicMutantTest {
     }
   }
 
+  private static final Bug LATE_BATCH =
+      new Bug(
+          "a batch that was given up is applied behind the next one",
+          HERE + "Streams",
+          "    if (batch.number() <= last) {",
+          "    if (batch.number() < 0) {",
+          List.of());
+
   @Test
   void a_batch_that_was_given_up_and_comes_late_is_found_by_the_test_of_the_order() {
-    Bug late =
-        new Bug(
-            "a batch that was given up is applied behind the next one",
-            HERE + "Streams",
-            "    if (batch.number() <= last) {",
-            "    if (batch.number() < 0) {",
-            List.of());
-
     Optional<String> failure =
-        late.laboratory()
+        LATE_BATCH
+            .laboratory()
             .failureOf(
                 OutboundTest.class,
                 "a_batch_given_up_as_indeterminate_is_not_applied_behind_the_next_one");
@@ -225,19 +227,19 @@ class TopicMutantTest {
     assertThat(failure).isPresent().get().asString().contains("AssertionError");
   }
 
+  private static final Bug STILL_TIME =
+      new Bug(
+          "time is not replicated: a replica's deadlines do not count",
+          HERE + "TopicMachine",
+          "    step(at, new BrokerCommand.Tick());",
+          "    if (at.timeMillis() < 0) { step(at, new BrokerCommand.Tick()); }",
+          List.of());
+
   /** In a campaign any command brings the time as well, so that it goes unnoticed there. */
   @Test
   void time_that_does_not_pass_by_itself_is_found_by_the_test_of_the_machine() {
-    Bug still =
-        new Bug(
-            "time is not replicated: a replica's deadlines do not count",
-            HERE + "TopicMachine",
-            "    step(at, new BrokerCommand.Tick());",
-            "    if (at.timeMillis() < 0) { step(at, new BrokerCommand.Tick()); }",
-            List.of());
-
     Optional<String> failure =
-        still
+        STILL_TIME
             .laboratory()
             .failureOf(TopicMachineTest.class, "log_time_alone_brings_a_message_again");
 
@@ -249,5 +251,12 @@ class TopicMutantTest {
     Bug none = new Bug("none", HERE + "Streams", "LOAD = 0.75f", "LOAD = 0.75f", List.of());
 
     assertThat(none.laboratory().firstFailureOf(TopicCampaign.class, "run", 3)).isEmpty();
+  }
+
+  static List<Mutant> mutants() {
+    return Stream.of(BUGS, BUGS_OF_CLIENTS, List.of(LATE_BATCH, STILL_TIME))
+        .flatMap(List::stream)
+        .map(bug -> new Mutant(bug.name(), bug.type(), bug.original(), bug.replacement()))
+        .toList();
   }
 }

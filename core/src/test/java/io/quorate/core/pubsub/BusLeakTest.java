@@ -135,8 +135,15 @@ class BusLeakTest {
     }
   }
 
-  private static Optional<String> failureWith(String type, String original, String replacement) {
-    Mutant mutant = new Mutant("leak", "io.quorate.core." + type, original, replacement);
+  private static Mutant release(String replacement) {
+    return new Mutant("leak", "io.quorate.core.transport.Connection", "in.release();", replacement);
+  }
+
+  static List<Mutant> mutants() {
+    return List.of(release(""));
+  }
+
+  private static Optional<String> failureWith(Mutant mutant) {
     MutantLab lab = new MutantLab(mutant, Path.of("src/main/java"), "io.quorate.core.");
     return LeakCheck.expectingLeaks(
         () -> lab.failureOf(OneCycle.class, "nothing_is_left_of_one_cycle"));
@@ -144,9 +151,8 @@ class BusLeakTest {
 
   @Test
   void a_buffer_that_a_connection_does_not_release_is_found() {
-    assertThat(failureWith("transport.Connection", "      in.release();\n", ""))
+    assertThat(failureWith(release("")))
         .hasValueSatisfying(failure -> assertThat(failure).contains("AdvancedLeakAwareByteBuf"));
-    assertThat(failureWith("transport.Connection", "      in.release();\n", "in.release();"))
-        .isEmpty();
+    assertThat(failureWith(release("in.release();"))).isEmpty();
   }
 }

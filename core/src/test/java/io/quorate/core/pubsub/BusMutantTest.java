@@ -7,6 +7,7 @@ import io.quorate.core.mutation.Mutant;
 import io.quorate.core.mutation.MutantLab;
 import io.quorate.core.pubsub.bus.PlacesTest;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Named;
@@ -263,5 +264,9 @@ class BusMutantTest {
 
     assertThat(failureOfTheCoresTests(lab)).isEmpty();
     assertThat(failureOfTestsOnTheWay(lab, 4)).isEmpty();
+  }
+
+  static List<Mutant> mutants() {
+    return Stream.concat(bugsOfTheCore(), bugsOnTheWay()).map(Named::getPayload).toList();
   }
 }

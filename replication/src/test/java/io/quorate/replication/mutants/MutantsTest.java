@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.mutation.Mutant;
 import io.quorate.core.mutation.MutantLab;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -38,10 +39,13 @@ class MutantsTest {
       return name;
     }
 
+    Mutant mutant() {
+      return new Mutant(name, PACKAGE + file.replace('/', '.'), original, replacement);
+    }
+
     /** The failure that the detector reports; empty if it finds nothing. */
     Optional<String> complaint(int seeds) {
-      Mutant mutant = new Mutant(name, PACKAGE + file.replace('/', '.'), original, replacement);
-      MutantLab lab = new MutantLab(mutant, Path.of("src/main/java"), PACKAGE);
+      MutantLab lab = new MutantLab(mutant(), Path.of("src/main/java"), PACKAGE);
       String[] parts = detector.split("#");
       Class<?> type = classOf(PACKAGE + parts[0]);
       return parts.length == 2
@@ -234,5 +238,9 @@ class MutantsTest {
     Bug none = new Bug("none", "replica/CellTable", "class CellTable", "class CellTable", detector);
 
     assertThat(none.complaint(20)).isEmpty();
+  }
+
+  static List<Mutant> mutants() {
+    return bugs().map(Bug::mutant).toList();
   }
 }

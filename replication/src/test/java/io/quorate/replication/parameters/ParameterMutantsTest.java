@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.mutation.Mutant;
 import io.quorate.core.mutation.MutantLab;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -78,5 +79,9 @@ class ParameterMutantsTest {
     Mutant none = bug("none", "rows.Slot", "final class Slot {", "final class Slot {");
 
     assertThat(lab(none).firstFailureOf(ParameterCampaign.class, "run", 30)).isEmpty();
+  }
+
+  static List<Mutant> mutants() {
+    return bugs().toList();
   }
 }

@@ -18,7 +18,10 @@ record KnownBug(String name, int item, String file, String original, String repl
 
   /** The package with this bug in it. */
   MutantLab laboratory() {
-    return new MutantLab(
-        new Mutant(name, PACKAGE + file, original, replacement), Path.of("src/main/java"), PACKAGE);
+    return new MutantLab(mutant(), Path.of("src/main/java"), PACKAGE);
+  }
+
+  Mutant mutant() {
+    return new Mutant(name, PACKAGE + file, original, replacement);
   }
 }

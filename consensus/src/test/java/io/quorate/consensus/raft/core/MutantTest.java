@@ -2,6 +2,7 @@ package io.quorate.consensus.raft.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.mutation.Mutant;
 import io.quorate.core.mutation.MutantLab;
 import java.util.List;
 import java.util.Optional;
@@ -241,5 +242,9 @@ class MutantTest {
 
     assertThat(lab.firstFailureOf(ITEM_TESTS)).isEmpty();
     assertThat(storms(lab, 10)).isEmpty();
+  }
+
+  static List<Mutant> mutants() {
+    return MUTANTS.stream().map(KnownBug::mutant).toList();
   }
 }

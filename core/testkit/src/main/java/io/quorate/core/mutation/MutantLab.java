@@ -31,7 +31,8 @@ public final class MutantLab {
    * @param sources where the module's sources are
    * @param packages prefixes of the names of classes that are loaded anew: those that use the class
    *     and those that use them, as far as a test gets there
-   * @throws IllegalStateException if the text is not there exactly once, or does not compile
+   * @throws IllegalStateException if the text does not occur exactly once, is outside of {@code
+   *     packages}, or does not compile
    */
   public MutantLab(Mutant mutant, Path sources, String... packages) {
     this.loader = new MutantLoader(mutant, sources, List.of(packages));

@@ -7,7 +7,6 @@ import java.io.OutputStream;
 import java.io.StringWriter;
 import java.io.UncheckedIOException;
 import java.net.URI;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -39,26 +38,15 @@ final class MutantLoader extends ClassLoader {
     super(MutantLoader.class.getClassLoader());
     setDefaultAssertionStatus(true);
     this.packages = packages;
-    this.mutated = compile(mutant, sources);
+    MutatedSource source = MutatedSource.of(mutant, sources);
+    if (packages.stream().noneMatch(source.type()::startsWith)) {
+      throw new IllegalStateException(
+          "mutant '" + mutant.name() + "' is in " + source.type() + ", outside of " + packages);
+    }
+    this.mutated = compile(mutant, source);
   }
 
-  private static Map<String, byte[]> compile(Mutant mutant, Path sources) {
-    String path = mutant.type().replace('.', '/') + ".java";
-    String source;
-    try {
-      source = Files.readString(sources.resolve(path));
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-    int at = source.indexOf(mutant.original());
-    if (at < 0 || source.indexOf(mutant.original(), at + 1) >= 0) {
-      throw new IllegalStateException(
-          "the text of mutant '" + mutant.name() + "' must occur once in " + path);
-    }
-    String edited =
-        source.substring(0, at)
-            + mutant.replacement()
-            + source.substring(at + mutant.original().length());
+  private static Map<String, byte[]> compile(Mutant mutant, MutatedSource source) {
     Map<String, byte[]> classes = new TreeMap<>();
     StringWriter complaints = new StringWriter();
     synchronized (FILES) {
@@ -70,7 +58,7 @@ final class MutantLoader extends ClassLoader {
                   null,
                   List.of("-proc:none", "-nowarn", "-cp", System.getProperty("java.class.path")),
                   null,
-                  List.of(new Source(path, edited)))
+                  List.of(new Source(source.path(), source.text())))
               .call();
       if (!compiled) {
         throw new IllegalStateException(

@@ -1,0 +1,63 @@
+package io.quorate.core.mutation;
+
+import java.lang.reflect.Method;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Finds the injected bugs of a module whose text no longer matches the sources, without compiling
+ * them. The working directory must be the folder of the module, beside those of the other modules.
+ *
+ * <p>Each test class that uses a {@link MutantLab} lists its bugs in a method {@code static
+ * List<Mutant> mutants()}.
+ */
+public final class InjectedBugs {
+  private static final Path TESTS = Path.of("src/test/java");
+
+  private InjectedBugs() {}
+
+  /**
+   * The bugs of all test classes of the module.
+   *
+   * @throws IllegalStateException if a class does not list its bugs
+   */
+  public static List<Mutant> ofModule() {
+    List<Mutant> all = new ArrayList<>();
+    for (Path file : MutatedSource.javaFiles(TESTS)) {
+      boolean isTest = file.toString().endsWith("Test.java");
+      if (isTest && MutatedSource.read(file).contains(MutantLab.class.getSimpleName())) {
+        all.addAll(listedBy(MutatedSource.typeOf(file, TESTS)));
+      }
+    }
+    return all;
+  }
+
+  /** A message for each of {@code mutants} whose text does not occur exactly once. */
+  public static List<String> stale(List<Mutant> mutants) {
+    List<String> problems = new ArrayList<>();
+    for (Mutant mutant : mutants) {
+      List<MutatedSource> found = MutatedSource.candidates(mutant, sourcesOf(mutant));
+      if (found.size() != 1) {
+        problems.add(MutatedSource.problem(mutant, found));
+      }
+    }
+    return problems;
+  }
+
+  /** The packages of a module begin with {@code io.quorate} and the name of its folder. */
+  private static Path sourcesOf(Mutant mutant) {
+    return Path.of("..", mutant.type().split("\\.", -1)[2], "src/main/java");
+  }
+
+  private static List<Mutant> listedBy(String test) {
+    try {
+      Method method = Class.forName(test).getDeclaredMethod("mutants");
+      method.setAccessible(true);
+      List<?> listed = (List<?>) method.invoke(null);
+      return listed.stream().map(Mutant.class::cast).toList();
+    } catch (ReflectiveOperationException e) {
+      throw new IllegalStateException(test + " must list its bugs in a static mutants()", e);
+    }
+  }
+}
