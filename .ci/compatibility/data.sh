@@ -6,6 +6,13 @@ check_data() {
   newer_cuts=$(changed replication CutFiles 's/int VERSION = 1;/int VERSION = 2;/')
   each data_of "${releases[@]}"
   each tables_of "${with_tables[@]}"
+
+  newer_runs=$(changed core SortedRun 's/int VERSION = 1;/int VERSION = 2;/')
+  newer_locks=$(changed consensus ShardLock 's/int VERSION = 1;/int VERSION = 2;/')
+  local release
+  for release in "${with_components[@]}"; do
+    components_of "$release"
+  done
 }
 
 data_of() { # data_of RELEASE
@@ -55,4 +62,41 @@ tables_of() { # tables_of RELEASE
 train() { # train VERSION DIRECTORY TERM STEP [PATIENCE]
   "${java_small[@]}" -Dpatience="${5:-60}" -cp "$(path_of "$1")" io.quorate.compatibility.TableData "$2" "$3" "$4" \
     >"$2.log" 2>&1
+}
+
+# A store and topics on disk, shards with open transactions, scheduled messages, a limit, daily jobs, the list of nodes.
+components_of() { # components_of RELEASE
+  local how group name data
+  name=$(short "$1")
+  data=$work/components-$name
+  for how in stopped killed; do
+    mkdir -p "$data/$how"
+    components "$1" "$data/$how" "$how" || { tail -40 "$data/$how-$how.log"; fail "components of $name, to be $how"; }
+    for group in documents events; do
+      compgen -G "$data/$how/a/raft/$group/run-*" >/dev/null || fail "$name has written no files of $group"
+    done
+  done
+
+  # The second control fails only if the killed writer has left the lock of a transaction.
+  control_components "$data" "$newer_runs" 'has version 1 at offset 4'
+  control_components "$data" "$newer_locks" 'lock of a transaction of version 1'
+  say "data of $name: control: runs and locks of transactions that cannot be read are found"
+
+  for how in stopped killed; do
+    components "$work" "$data/$how" check || { tail -40 "$data/$how-check.log"; fail "components of $name, $how"; }
+    say "data of $name, $how: store and topics on disk, transfers, scheduled messages, limit, daily jobs, list of nodes"
+  done
+}
+
+control_components() { # control_components DIRECTORY VERSION COMPLAINT
+  cp -r "$1/killed" "$1/control"
+  ! components "$2" "$1/control" check 20 || fail "control: the check passed instead of reporting '$3'"
+  grep -qF "$3" "$1/control-check.log" || { tail -40 "$1/control-check.log"; fail "control: no complaint '$3'"; }
+  rm -r "$1/control"
+}
+
+# The heap is small enough that the topics move messages to files.
+components() { # components VERSION DIRECTORY MODE [PATIENCE]
+  "${java_small[@]}" -Xmx384m -Dpatience="${4:-90}" -cp "$(path_of "$1")" io.quorate.compatibility.ComponentData \
+    "$2" "$3" >"$2-$3.log" 2>&1
 }

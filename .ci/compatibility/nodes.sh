@@ -1,20 +1,29 @@
 # Runs released and new nodes in one cluster, while it is upgraded and put back. Read by run.
 
 check_nodes() {
+  local release name chosen=("${older[@]}" "$newest") tables=()
+  for release in "${chosen[@]}"; do
+    say "nodes: with $(short "$release")"
+    [ "$release" = "$oldest" ] || tables+=("$release")
+  done
+
   # In the simulator, a node draws its version at every start.
-  mixed Mixed 40 "${releases[@]}" "$work"
-  mixed MixedTables 3 "${with_tables[@]}" "$work"
+  mixed Mixed 40 "${chosen[@]}" "$work"
+  mixed MixedTables 3 "${tables[@]}" "$work"
 
   # Each node of a cluster of two releases is upgraded and put back under load.
-  upgrade nodes "$work" "$oldest" "$newest" || { tail -40 "$work/nodes.log"; fail "an upgrade under load"; }
-  say "nodes: three under load, one after the other"
-  cat "$work/nodes.log"
+  for release in "${older[@]}"; do
+    name=nodes-$(short "$release")
+    upgrade "$name" "$work" "$release" "$newest" || { tail -40 "$work/$name.log"; fail "an upgrade under load"; }
+    say "nodes: three of $(short "$release") and $(short "$newest") under load, one after the other"
+    cat "$work/$name.log"
+  done
 
   # A field that released nodes do not know, and log entries that they cannot read.
   early_field=$(changed consensus MessageCodec \
     's/varint(m.round());/varint(m.round()).int8(7);/; s/in.varint(), Entry.readAll(in)/in.varint() + 0 * in.uint8(), Entry.readAll(in)/')
   newer_commands=$(changed consensus StoreCommand 's/int VERSION = 1;/int VERSION = 2;/')
-  each control_nodes "${releases[@]}"
+  each control_nodes "${chosen[@]}"
 }
 
 control_nodes() { # control_nodes RELEASE
@@ -32,14 +41,14 @@ mixed() { # mixed PROGRAM SEEDS VERSION...: all versions in one cluster in the s
   local log version versions=()
   log=$(mktemp "$work/$1-XXX.log")
   for version in "${@:3}"; do
-    versions+=("$version/jars/quorate-consensus.jar:$version/jars/quorate-replication.jar:$work/classes/:$work/tables/")
+    versions+=("$(printf '%s:' "$version"/jars/quorate-{consensus,replication,core}.jar)$work/classes/:$work/tables/")
   done
   "${java_small[@]}" -cp "$(path_of "$work")" "io.quorate.compatibility.$1" 1 "$2" "${versions[@]}" >"$log" 2>&1 ||
     { grep -A 30 BROKEN "$log"; fail "$1: several versions in one cluster"; }
   say "nodes: $1: $(tail -1 "$log")"
 }
 
-upgrade() { # upgrade NAME NEW OLDEST NEWEST [PATIENCE]
+upgrade() { # upgrade NAME NEW OLDER NEWEST [PATIENCE]
   mkdir "$work/$1"
   java -XX:+UseSerialGC -Xmx600m -Dpatience="${5:-90}" -cp "$(path_of "$3")" io.quorate.compatibility.Upgrade \
     "$work/$1" "$(path_of "$2")" "$(path_of "$3")" "$(path_of "$4")" >"$work/$1.log" 2>&1

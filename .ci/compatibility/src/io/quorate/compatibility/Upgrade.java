@@ -13,8 +13,8 @@ import java.util.function.BooleanSupplier;
 
 /**
  * Upgrades a cluster of three released nodes under load, one after the other, and downgrades them
- * again: {@code DIRECTORY NEW OLDEST NEWEST}, the last three as class paths. The first node has the
- * oldest release, the others have the newest one. Before the upgrade, one node is restarted without
+ * again: {@code DIRECTORY NEW OLDER NEWEST}, the last three as class paths. The first node has an
+ * older release, the others have the newest one. Before the upgrade, one node is restarted without
  * a change, to measure the failures that a restart causes. The exit code is 1 if a guarantee is
  * violated.
  */

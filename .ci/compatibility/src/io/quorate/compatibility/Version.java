@@ -6,7 +6,11 @@ import java.net.URL;
 import java.net.URLClassLoader;
 import java.util.Arrays;
 
-/** Loads the classes of one version of the library; all versions share those of core. */
+/**
+ * Loads the classes of one version of the library. All versions share the simulator, and therefore
+ * today's core. A version uses its own {@code core.lsm}, which is not public API, and its own copy
+ * of any class that core no longer has.
+ */
 final class Version {
   private Version() {}
 
@@ -38,6 +42,7 @@ final class Version {
               if (loaded == null
                   && (name.startsWith("io.quorate.consensus.")
                       || name.startsWith("io.quorate.replication.")
+                      || name.startsWith("io.quorate.core.lsm.")
                       || name.startsWith(user))) {
                 loaded = findClass(name);
               }
