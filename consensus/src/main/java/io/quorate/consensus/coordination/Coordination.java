@@ -24,7 +24,6 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
@@ -62,16 +61,17 @@ public final class Coordination implements AutoCloseable {
         }
       };
 
-  /** The limits that may still be open, by their prefix and permits. Guarded by itself. */
-  private final Map<String, SharedLimit> limits = new TreeMap<>();
-
+  private final OpenLimits limits;
   private final NodeList nodes;
+  private final Registration environmentEnd;
 
   private Coordination(ConsistentStore<byte[], byte[]> all, Optional<RaftNode<?, ?, ?>> node) {
     this.all = all;
     this.owners = view("owner/", Codec.STRING, Codec.STRING);
     this.nodes =
         new NodeList(view(NodeList.PREFIX, Codec.STRING, Listing.CODEC), GROUP, node, MIN_VOTERS);
+    this.limits = new OpenLimits(all);
+    this.environmentEnd = all.environment().onClose(limits::end);
   }
 
   /**
@@ -163,25 +163,16 @@ public final class Coordination implements AutoCloseable {
   /**
    * Joins the limit called {@code name}: all processes together use at most {@code permits} permits
    * in any {@code period}. Calls with the same arguments return the same object, which stays open
-   * until it has been closed once for each call. An open limit writes to the group every few
-   * seconds even while it is idle, so limits suit providers or tenants, but not single users.
+   * until it has been closed once for each call. An open limit writes to the group at least
+   * twice a minute even while it is idle, so limits suit providers or tenants, not single users.
    *
-   * @param permits if processes name different numbers, as during a rolling update, the number of
-   *     the process that started last applies to all
+   * @param permits a process names the number of its latest call that has not been closed. If
+   *     running processes name different numbers, the number that was named last applies to all
    * @param period 100 ms to a year; at 100 ms, about a sixth of the permits remains unused. Limits
    *     with different periods are independent, even if they have the same name
    */
   public SharedLimit limit(String name, long permits, Duration period) {
-    String prefix = "limit/" + Text.requireName("limit", name) + "/" + period + "/";
-    synchronized (limits) {
-      SharedLimit limit = limits.get(prefix + permits);
-      if (limit == null || !limit.addUser()) {
-        limit = SharedLimit.open(view(prefix, Codec.STRING, Codec.LONG), permits, period);
-        limits.values().removeIf(SharedLimit::isClosed);
-        limits.put(prefix + permits, limit);
-      }
-      return limit;
-    }
+    return limits.open(name, permits, period);
   }
 
   /**
@@ -235,19 +226,18 @@ public final class Coordination implements AutoCloseable {
   @Override
   public void close() {
     nodes.close();
-    CompletableFuture<Void> returned;
-    synchronized (limits) {
-      limits.values().removeIf(SharedLimit::isClosed);
-      returned =
-          CompletableFuture.allOf(
-              limits.values().stream().map(SharedLimit::end).toArray(CompletableFuture<?>[]::new));
-    }
-    Handover.await(all.environment(), returned);
+    CompletableFuture<Void> returned = limits.end();
     if (Waits.areAllowed(all.environment())) {
-      all.close();
+      Handover.await(all.environment(), returned);
+      closeStore();
     } else {
-      returned.thenRun(all::close);
+      returned.whenComplete((done, failure) -> closeStore());
     }
+  }
+
+  private void closeStore() {
+    environmentEnd.close();
+    all.close();
   }
 
   private <K, V> ConsistentStore<K, V> view(String prefix, Codec<K> keys, Codec<V> values) {

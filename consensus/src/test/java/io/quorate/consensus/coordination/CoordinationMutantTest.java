@@ -74,17 +74,17 @@ class CoordinationMutantTest {
         new Bug(
             mutant(
                 "two processes reserve the same permits",
-                "coordination.SharedLimit",
-                "next.ifVersion(LimitUse.MARK, use.markVersion());",
+                "coordination.LimitKeys",
+                "next.ifVersion(MARK, use.markVersion());",
                 ""),
             LIMIT,
             "most permits in a period"),
         new Bug(
             mutant(
                 "used permits count for half a period",
-                "coordination.SharedLimit",
-                "this.spentTtl = spared(periodNanos);",
-                "this.spentTtl = spared(periodNanos / 2);"),
+                "coordination.LimitKeys",
+                "this.usedTtl = withDrift(periodNanos);",
+                "this.usedTtl = withDrift(periodNanos / 2);"),
             LIMIT,
             "most permits in a period"),
         new Bug(
