@@ -62,6 +62,7 @@ public final class Coordination implements AutoCloseable {
       };
 
   private final OpenLimits limits;
+  private final OpenJobs jobs;
   private final NodeList nodes;
   private final Registration environmentEnd;
 
@@ -71,7 +72,9 @@ public final class Coordination implements AutoCloseable {
     this.nodes =
         new NodeList(view(NodeList.PREFIX, Codec.STRING, Listing.CODEC), GROUP, node, MIN_VOTERS);
     this.limits = new OpenLimits(all);
-    this.environmentEnd = all.environment().onClose(limits::end);
+    this.jobs = new OpenJobs(all.environment());
+    this.environmentEnd =
+        all.environment().onClose(() -> CompletableFuture.allOf(jobs.stopBriefly(), limits.end()));
   }
 
   /**
@@ -179,11 +182,12 @@ public final class Coordination implements AutoCloseable {
    * Runs {@code job} once a day, on one of all processes that call this with the same name.
    *
    * <p>If a run was missed because no process was up, it happens once, as soon as a process is up.
-   * A new job first runs at its next time, and so does a job whose {@code time} has changed. If a
-   * process dies during the run, or is cut off from the others for ten seconds, another one repeats
-   * it. A run that throws has ended; it is logged and counted in {@code daily_job_runs_total}. A
-   * run that has not ended when the next is due delays that one, and is logged and counted in
-   * {@code daily_job_overruns_total}.
+   * A new job first runs at its next time, and so does a job whose {@code time} or {@code zone} has
+   * changed. If a process dies during the run, or is cut off from the others for ten seconds,
+   * another one repeats it. A run that throws is logged and counted in {@code
+   * daily_job_runs_total}; it has ended, unless the job was closed meanwhile. A run that has not
+   * ended when the next is due delays that one, and is logged and counted in {@code
+   * daily_job_overruns_total}.
    *
    * <p>The clock that is furthest ahead starts the run: one that is a day ahead takes tomorrow's
    * run early.
@@ -192,20 +196,21 @@ public final class Coordination implements AutoCloseable {
    * period; if the time occurs twice, the first one counts.
    *
    * @param job may take long; called on its own thread
-   * @return stops scheduling on this process when closed; a running job continues
+   * @return stops scheduling on this process when closed, and then waits for up to 30 seconds for a
+   *     run in progress. The job's own thread, event loops and simulations do not wait
    */
   public Registration daily(
       String name, LocalTime time, ZoneId zone, Consumer<? super DailyRun> job) {
     String owner = all.environment().self().value();
     String lock = "lock/daily/" + Text.requireName("job", name);
-    return new DailyJob(
+    return jobs.begin(
+        new DailyJob(
             view("daily/", Codec.STRING, Codec.STRING),
             patience -> owners.keepIfAbsent(lock, owner, LOCK_TTL, patience),
             name,
             Objects.requireNonNull(time, "time"),
             Objects.requireNonNull(zone, "zone"),
-            Objects.requireNonNull(job, "job"))
-        .begin();
+            Objects.requireNonNull(job, "job")));
   }
 
   /** The store with all data of the group, for backups: {@link ConsistentStore#backup}. */
@@ -222,16 +227,21 @@ public final class Coordination implements AutoCloseable {
     return all.node();
   }
 
-  /** Closes this node's part, and releases its locks, elections and unused permits. */
+  /**
+   * Closes this node's part, and releases its locks, elections and unused permits. Waits first, for
+   * up to 30 seconds, until runs of daily jobs have ended and are recorded. Called by a daily job,
+   * on an event loop or in a simulation, it returns at once and closes in the background.
+   */
   @Override
   public void close() {
     nodes.close();
-    CompletableFuture<Void> returned = limits.end();
-    if (Waits.areAllowed(all.environment())) {
-      Handover.await(all.environment(), returned);
+    // Running jobs may still need their limits.
+    if (Waits.areAllowed(all.environment()) && jobs.mayWait()) {
+      Waits.await(jobs.stop(), DailyJob.CLOSE_PATIENCE.toNanos());
+      Handover.await(all.environment(), limits.end());
       closeStore();
     } else {
-      returned.whenComplete((done, failure) -> closeStore());
+      jobs.stop().thenCompose(done -> limits.end()).whenComplete((done, failure) -> closeStore());
     }
   }
 

@@ -4,13 +4,13 @@ import io.quorate.consensus.replica.Ends;
 import io.quorate.consensus.replica.Handover;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Kept;
-import io.quorate.consensus.store.Versioned;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Waits;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalDate;
@@ -27,11 +27,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs a job once a day on one of all participating processes. The store contains the day and time
- * of the last completed run. State is owned by the loop.
+ * Runs a job once a day on one of all participating processes. A run needs the lock of the job, and
+ * ends with an entry in its {@link DailyHistory}. State is owned by the loop.
  */
 final class DailyJob implements Registration {
   private static final Logger log = LoggerFactory.getLogger(DailyJob.class);
+
+  /** The longest time for which closing waits for a run and its record. */
+  static final Duration CLOSE_PATIENCE = Duration.ofSeconds(30);
 
   /** Limits the effect of changes to the wall clock. */
   private static final Duration LONGEST_PAUSE = Duration.ofSeconds(30);
@@ -48,7 +51,7 @@ final class DailyJob implements Registration {
 
   private final Environment environment;
   private final EventLoop loop;
-  private final ConsistentStore<String, String> ended;
+  private final DailyHistory history;
   private final Function<Duration, CompletableFuture<Optional<Kept>>> lock;
   private final String name;
   private final LocalTime time;
@@ -57,6 +60,12 @@ final class DailyJob implements Registration {
   private final Metrics.Counter completed;
   private final Metrics.Counter failures;
   private final Metrics.Counter overruns;
+
+  /** True on the thread of a run, which must not wait for its own end. */
+  private final ThreadLocal<Boolean> insideRun = ThreadLocal.withInitial(() -> false);
+
+  /** Completes when the job is closed and has no run in progress, or its environment has closed. */
+  private final CompletableFuture<Void> stopped = new CompletableFuture<>();
 
   /** The last day and time that needs no run, as far as this process knows; initially null. */
   private LocalDateTime settled;
@@ -73,18 +82,18 @@ final class DailyJob implements Registration {
   /** The number of runs that have started on this process. */
   private long runs;
 
-  private boolean closed;
+  private volatile boolean closed;
 
   DailyJob(
-      ConsistentStore<String, String> ended,
+      ConsistentStore<String, String> store,
       Function<Duration, CompletableFuture<Optional<Kept>>> lock,
       String name,
       LocalTime time,
       ZoneId zone,
       Consumer<? super DailyRun> job) {
-    this.environment = ended.environment();
+    this.environment = store.environment();
     this.loop = environment.eventLoop("store");
-    this.ended = ended;
+    this.history = new DailyHistory(store, name, zone);
     this.lock = lock;
     this.name = name;
     this.time = time;
@@ -105,7 +114,53 @@ final class DailyJob implements Registration {
 
   @Override
   public void close() {
-    onLoop(() -> closed = true);
+    CompletableFuture<Void> ended = stop();
+    if (mayWait()) {
+      Waits.await(ended, CLOSE_PATIENCE.toNanos());
+    }
+  }
+
+  /** Any thread: returns whether the caller may block until a run has ended. */
+  boolean mayWait() {
+    return !insideRun.get() && Waits.areAllowed(environment);
+  }
+
+  /**
+   * Any thread: starts no further run. Completes when a run in progress has ended and is recorded,
+   * or after {@link #CLOSE_PATIENCE}.
+   */
+  CompletableFuture<Void> stop() {
+    closed = true;
+    CompletableFuture<Void> ended = stopped.copy();
+    onLoop(
+        () -> {
+          if (running == null) {
+            stopped.complete(null);
+          } else {
+            later(CLOSE_PATIENCE, () -> stopWaiting(ended));
+          }
+        });
+    return ended;
+  }
+
+  private void stopWaiting(CompletableFuture<Void> ended) {
+    if (!ended.isDone()) {
+      log.warn(
+          "daily job closed before the end of its run was recorded, the run may be repeated job={}"
+              + " waited={}",
+          name,
+          CLOSE_PATIENCE);
+      ended.complete(null);
+    }
+  }
+
+  /** Any thread: ends all waits for a run, since the environment is about to stop its loops. */
+  void abandon() {
+    stopped.complete(null);
+  }
+
+  CompletableFuture<Void> stopped() {
+    return stopped.copy();
   }
 
   /** The time of the run on {@code day}: later if a change of the clocks skips it. */
@@ -140,8 +195,8 @@ final class DailyJob implements Registration {
       lookIn(untilNext.compareTo(LONGEST_PAUSE) < 0 ? untilNext : LONGEST_PAUSE);
       return;
     }
-    ended
-        .get(name)
+    history
+        .last(due)
         .whenComplete(
             (last, error) ->
                 onLoop(
@@ -158,15 +213,15 @@ final class DailyJob implements Registration {
 
   /**
    * Returns whether the run of {@code due} is incomplete. If the last run was less than a day
-   * before {@code due}, the time of the job has changed. If it was much later, either its clock or
-   * that of this process is wrong. In both cases the run was not missed, unless it became due while
-   * this process was up.
+   * before {@code due}, the time or the zone of the job has changed. If it was much later, either
+   * its clock or that of this process is wrong. In both cases the run was not missed, unless it
+   * became due while this process was up.
    */
-  private boolean needsRun(Optional<Versioned<String>> last, LocalDateTime due) {
+  private boolean needsRun(Optional<LocalDateTime> last, LocalDateTime due) {
     if (last.isEmpty()) {
       return false;
     }
-    LocalDateTime done = LocalDateTime.parse(last.get().value());
+    LocalDateTime done = last.get();
     boolean missed = !done.plusDays(1).isAfter(due);
     boolean isNext = settled != null && due.isAfter(settled) && !due.isAfter(settled.plusDays(1));
     return missed
@@ -174,7 +229,7 @@ final class DailyJob implements Registration {
         || done.isAfter(due.plusDays(2)) && isNext;
   }
 
-  private void settle(Optional<Versioned<String>> last, LocalDateTime due) {
+  private void settle(Optional<LocalDateTime> last, LocalDateTime due) {
     failing = false;
     if (last.isPresent()) {
       settled = due;
@@ -182,9 +237,7 @@ final class DailyJob implements Registration {
       return;
     }
     // A new job starts with its next run.
-    ended
-        .putIfAbsent(name, joined.toString())
-        .whenComplete((put, error) -> onLoop(() -> next(error)));
+    history.begin(joined).whenComplete((put, error) -> onLoop(() -> next(error)));
   }
 
   private void take(LocalDateTime due) {
@@ -205,8 +258,8 @@ final class DailyJob implements Registration {
 
   /** Checks again: another process may have completed the run before this one got the lock. */
   private void confirm(LocalDateTime due, Kept held) {
-    ended
-        .get(name)
+    history
+        .last(due)
         .whenComplete(
             (last, error) ->
                 onLoop(
@@ -228,18 +281,33 @@ final class DailyJob implements Registration {
     watch(++runs, dueOn(lastDue(now()).plusDays(1)));
     environment
         .blockingExecutor("daily-" + Text.nameOfPath(name))
-        .execute(
-            () -> {
-              try {
-                job.accept(run);
-                completed.increment();
-              } catch (Throwable e) {
-                // The job has failed: the next run is tomorrow's.
-                log.error("daily job failed job={} due={}", name, run.due(), e);
-                failures.increment();
-              }
-              onLoop(() -> end(due));
-            });
+        .execute(() -> perform(due, run));
+  }
+
+  /** Calls the job, on its own thread. */
+  private void perform(LocalDateTime due, DailyRun run) {
+    insideRun.set(true);
+    try {
+      job.accept(run);
+      completed.increment();
+      onLoop(() -> end(due));
+    } catch (Throwable e) {
+      log.error("daily job failed job={} due={}", name, run.due(), e);
+      failures.increment();
+      onLoop(() -> endAfterFailure(due));
+    } finally {
+      insideRun.remove();
+    }
+  }
+
+  /** A failed run has ended, unless the shutdown may have broken it by closing its resources. */
+  private void endAfterFailure(LocalDateTime due) {
+    if (closed) {
+      log.info("daily job failed while closing, the run will be repeated job={} due={}", name, due);
+      release();
+    } else {
+      end(due);
+    }
   }
 
   /** Reports a run that has not ended when the next one is due: no process starts that one. */
@@ -291,8 +359,8 @@ final class DailyJob implements Registration {
   /** Records the end of the run, and keeps the lock until all processes can know. */
   private void end(LocalDateTime due) {
     settled = due;
-    ended
-        .put(name, due.toString())
+    history
+        .record(due)
         .whenComplete(
             (version, error) ->
                 onLoop(
@@ -300,11 +368,20 @@ final class DailyJob implements Registration {
                       if (error != null && !Ends.isFinal(error)) {
                         later(RETRY, () -> end(due));
                       } else {
-                        running.close();
-                        running = null;
+                        release();
                         next(error);
                       }
                     }));
+  }
+
+  /** Releases the lock. A closing job waits for that, so that a repetition can start at once. */
+  private void release() {
+    Kept held = running;
+    running = null;
+    held.close();
+    if (closed) {
+      Handover.limit(loop, Handover.of(held)).whenComplete((done, error) -> stopped.complete(null));
+    }
   }
 
   private void next(Throwable error) {
@@ -337,6 +414,7 @@ final class DailyJob implements Registration {
       loop.schedule(Math.max(1_000_000, pause.toNanos()), task);
     } catch (RejectedExecutionException e) {
       closed = true;
+      abandon();
     }
   }
 
@@ -345,6 +423,7 @@ final class DailyJob implements Registration {
       loop.execute(task);
     } catch (RejectedExecutionException e) {
       log.debug("environment closed, daily job stopped job={}", name);
+      abandon();
     }
   }
 }

@@ -91,8 +91,8 @@ class CoordinationMutantTest {
             mutant(
                 "the end of a daily job is not stored",
                 "coordination.DailyJob",
-                ".put(name, due.toString())",
-                ".put(name, due.minusDays(1).toString())"),
+                ".record(due)",
+                ".record(due.minusDays(1))"),
             "a_daily_job_runs_once_on_each_day_after_the_storm",
             "Expected size: 1"),
         new Bug(

@@ -6,8 +6,11 @@ import io.quorate.consensus.raft.Raft;
 import io.quorate.core.Environment;
 import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
+import io.quorate.core.Registration;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.LocalDateTime;
@@ -30,6 +33,7 @@ class DailyJobTest {
   private final List<String> runs = new ArrayList<>();
 
   private LocalTime time = LocalTime.of(3, 0);
+  private ZoneId zone = BERLIN;
   private Consumer<DailyRun> job = run -> runs.add(run.due().toLocalDateTime().toString());
 
   /** The environment in which the last run began. */
@@ -61,7 +65,7 @@ class DailyJobTest {
     shared.daily(
         "reindex",
         time,
-        BERLIN,
+        zone,
         run -> {
           running = shared.all().environment();
           job.accept(run);
@@ -283,6 +287,89 @@ class DailyJobTest {
 
     pass("2026-03-29T03:25");
     assertThat(runs).containsExactly("2026-03-29T00:30");
+  }
+
+  /** Starts a job whose first run takes {@code length}, and closes its process meanwhile. */
+  private void closeDuringFirstRun(Duration length) {
+    job =
+        run -> {
+          runs.add("begun");
+          if (runs.size() == 1) {
+            simulation.takeTime(length);
+          }
+        };
+    startAt("2026-12-21T02:58");
+    simulation.runUntil(() -> !runs.isEmpty(), Duration.ofMinutes(2));
+    nodes.get(IDS.indexOf(running.self())).service().close();
+    simulation.run(Duration.ofMinutes(3));
+  }
+
+  @Test
+  void a_run_that_ends_while_its_process_closes_is_not_repeated() {
+    closeDuringFirstRun(Duration.ofSeconds(20));
+
+    assertThat(runs).hasSize(1);
+  }
+
+  @Test
+  void a_run_that_fails_after_its_job_was_closed_is_repeated() {
+    setClocks("2026-12-21T02:59");
+    Registration first =
+        nodes
+            .get(0)
+            .service()
+            .daily(
+                "reindex",
+                time,
+                BERLIN,
+                run -> {
+                  runs.add("broken");
+                  simulation.takeTime(Duration.ofSeconds(5));
+                  throw new IllegalStateException("the pool is closed");
+                });
+    simulation.runUntil(() -> !runs.isEmpty(), Duration.ofMinutes(2));
+
+    first.close();
+    join(nodes.get(1).service());
+    simulation.run(Duration.ofMinutes(1));
+
+    assertThat(runs).containsExactly("broken", "2026-12-21T03:00");
+  }
+
+  @Test
+  void closing_does_not_wait_for_a_run_of_more_than_thirty_seconds() {
+    closeDuringFirstRun(Duration.ofMinutes(2));
+
+    assertThat(runs).hasSize(2);
+  }
+
+  @Test
+  void a_job_whose_zone_was_changed_first_runs_at_its_next_time() {
+    time = LocalTime.of(9, 0);
+    startAt("2026-12-20T12:00");
+    pass("2026-12-21T08:55");
+    // 9:00 in Tokyo is 1:00 in Berlin.
+    zone = ZoneId.of("Asia/Tokyo");
+    restartAllAt("2026-12-22T04:00");
+    pass("2026-12-23T00:55");
+
+    assertThat(runs).containsExactly("2026-12-21T09:00", "2026-12-23T09:00");
+  }
+
+  @Test
+  void a_backup_from_before_a_run_does_not_bring_that_run_back() {
+    startAt("2026-12-20T12:00");
+    Duration limit = Duration.ofMinutes(1);
+    ByteArrayOutputStream backup = new ByteArrayOutputStream();
+    simulation.await(nodes.get(0).service().all().backup(backup), limit);
+    pass("2026-12-21T02:55");
+
+    ByteArrayInputStream older = new ByteArrayInputStream(backup.toByteArray());
+    simulation.await(nodes.get(0).service().all().restore(older), limit);
+    restartAllAt("2026-12-21T06:00");
+    pass("2026-12-22T02:55");
+
+    assertThat(runs).containsExactly("2026-12-21T03:00", "2026-12-22T03:00");
   }
 
   private String metrics() throws IOException {

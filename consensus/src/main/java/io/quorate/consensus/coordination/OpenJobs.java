@@ -1,0 +1,61 @@
+package io.quorate.consensus.coordination;
+
+import io.quorate.consensus.replica.Handover;
+import io.quorate.core.Environment;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+
+/** The daily jobs of one {@link Coordination} that are open or still running. Thread-safe. */
+final class OpenJobs {
+  private final Environment environment;
+
+  /** Guarded by itself. */
+  private final Set<DailyJob> jobs = new LinkedHashSet<>();
+
+  OpenJobs(Environment environment) {
+    this.environment = environment;
+  }
+
+  /** Starts {@code job}, and keeps it until it has stopped. */
+  DailyJob begin(DailyJob job) {
+    synchronized (jobs) {
+      jobs.add(job);
+    }
+    job.stopped()
+        .whenComplete(
+            (done, failure) -> {
+              synchronized (jobs) {
+                jobs.remove(job);
+              }
+            });
+    return job.begin();
+  }
+
+  /** Returns whether the calling thread may block until all runs have ended. */
+  boolean mayWait() {
+    return present().stream().allMatch(DailyJob::mayWait);
+  }
+
+  /** Stops all jobs; see {@link DailyJob#stop}. */
+  CompletableFuture<Void> stop() {
+    return CompletableFuture.allOf(
+        present().stream().map(DailyJob::stop).toArray(CompletableFuture<?>[]::new));
+  }
+
+  /** As {@link #stop}, within the half second that a closing environment can spare. */
+  CompletableFuture<Void> stopBriefly() {
+    CompletableFuture<Void> stopped = stop();
+    return stopped.isDone()
+        ? stopped
+        : Handover.limit(environment.eventLoop("store"), stopped)
+            .thenRun(() -> present().forEach(DailyJob::abandon));
+  }
+
+  private List<DailyJob> present() {
+    synchronized (jobs) {
+      return List.copyOf(jobs);
+    }
+  }
+}
