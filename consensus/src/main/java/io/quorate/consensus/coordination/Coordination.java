@@ -43,7 +43,6 @@ import java.util.function.Consumer;
  */
 public final class Coordination implements AutoCloseable {
   static final String GROUP = "coordination";
-  private static final int MIN_VOTERS = 3;
   private static final Duration LOCK_TTL = Duration.ofSeconds(10);
   private static final int MAX_COUNTERS = 1_000;
 
@@ -69,12 +68,17 @@ public final class Coordination implements AutoCloseable {
   private Coordination(ConsistentStore<byte[], byte[]> all, Optional<RaftNode<?, ?, ?>> node) {
     this.all = all;
     this.owners = view("owner/", Codec.STRING, Codec.STRING);
-    this.nodes =
-        new NodeList(view(NodeList.PREFIX, Codec.STRING, Listing.CODEC), GROUP, node, MIN_VOTERS);
+    ConsistentStore<String, Listing> listings = view(NodeList.PREFIX, Codec.STRING, Listing.CODEC);
+    this.nodes = new NodeList(listings, GROUP, node, Coordination::votersAmong);
     this.limits = new OpenLimits(all);
     this.jobs = new OpenJobs(all.environment());
     this.environmentEnd =
         all.environment().onClose(() -> CompletableFuture.allOf(jobs.stopBriefly(), limits.end()));
+  }
+
+  /** Four voters survive no more failures than three, and more than five slow down each write. */
+  private static int votersAmong(int listed) {
+    return listed < 5 ? 3 : 5;
   }
 
   /**

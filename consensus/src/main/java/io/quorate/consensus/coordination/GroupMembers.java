@@ -6,16 +6,23 @@ import io.quorate.consensus.replica.Ends;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.IntSupplier;
+import java.util.stream.Collectors;
 
 /** A Raft group of which all nodes are members, and a few of them voters. */
 final class GroupMembers implements NodeList.Component {
   private static final Duration PATIENCE = Duration.ofSeconds(20);
+
+  /** A voter is absent after this many unanswered probes in a row, which take about a minute. */
+  private static final int PROBES_UNTIL_ABSENT = 12;
 
   private final RaftNode<?, ?, ?> group;
   private final IntSupplier voters;
@@ -23,6 +30,9 @@ final class GroupMembers implements NodeList.Component {
 
   /** True if a change has failed since this node was removed; its own log may not show that. */
   private final AtomicBoolean removed = new AtomicBoolean();
+
+  /** The unanswered probes in a row, for each voter that has any. Guarded by itself. */
+  private final Map<NodeId, Integer> unanswered = new TreeMap<>();
 
   GroupMembers(RaftNode<?, ?, ?> group, IntSupplier voters, RunningNodes running) {
     this.group = group;
@@ -43,21 +53,52 @@ final class GroupMembers implements NodeList.Component {
     return removed.getAndSet(false) || !group.status().configuration().members().contains(self);
   }
 
-  /** Returns whether more of {@code nodes} should vote. */
+  /** Finds out which voters are down, if {@code nodes} has learners that could replace them. */
+  void probeVoters(SortedSet<NodeId> nodes) {
+    SortedSet<NodeId> present = group.status().configuration().voters();
+    List<NodeId> probed = present.containsAll(nodes) ? List.of() : List.copyOf(present);
+    synchronized (unanswered) {
+      unanswered.keySet().retainAll(probed);
+    }
+    for (NodeId voter : probed) {
+      running.ask(voter).whenComplete((answer, failure) -> recordProbe(voter, failure == null));
+    }
+  }
+
+  private void recordProbe(NodeId voter, boolean answered) {
+    synchronized (unanswered) {
+      if (answered) {
+        unanswered.remove(voter);
+      } else {
+        unanswered.merge(voter, 1, Integer::sum);
+      }
+    }
+  }
+
+  private boolean isAbsent(NodeId voter) {
+    synchronized (unanswered) {
+      return unanswered.getOrDefault(voter, 0) >= PROBES_UNTIL_ABSENT;
+    }
+  }
+
+  /** Returns whether more of {@code nodes} should vote, not counting absent voters. */
   boolean lacksVoters(SortedSet<NodeId> nodes) {
-    int present = group.status().configuration().voters().size();
-    return present < Math.min(voters.getAsInt(), nodes.size());
+    SortedSet<NodeId> present = group.status().configuration().voters();
+    return present.size() < Math.min(voters.getAsInt(), nodes.size())
+        || present.stream().anyMatch(this::isAbsent);
   }
 
   /**
-   * Keeps the voters that are still listed, and replaces the missing ones by nodes that run. If too
-   * few nodes run, the group has fewer voters. Ends within a bounded time.
+   * Keeps the voters that are still listed, and replaces the missing and absent ones by nodes that
+   * run. If too few nodes run, absent voters stay, and the group may have fewer voters. Ends within
+   * a bounded time.
    */
   @Override
   public CompletableFuture<?> use(SortedSet<NodeId> nodes) {
     SortedSet<NodeId> present = group.status().configuration().voters();
     int count = Math.min(voters.getAsInt(), nodes.size());
-    if (present.size() == count && nodes.containsAll(present)) {
+    List<NodeId> absent = nodes.stream().filter(present::contains).filter(this::isAbsent).toList();
+    if (present.size() == count && nodes.containsAll(present) && absent.isEmpty()) {
       return set(present, nodes);
     }
     List<NodeId> kept = nodes.stream().filter(present::contains).toList();
@@ -68,12 +109,19 @@ final class GroupMembers implements NodeList.Component {
             up -> {
               List<NodeId> down =
                   kept.stream()
-                      .filter(node -> !up.contains(node))
+                      .filter(node -> !up.contains(node) && !absent.contains(node))
                       .limit(count - up.size())
-                      .toList();
+                      .collect(Collectors.toCollection(ArrayList::new));
               return running
                   .first(count - up.size() - down.size(), others)
-                  .thenCompose(added -> set(withMajority(up, added, down), nodes));
+                  .thenCompose(
+                      added -> {
+                        absent.stream()
+                            .filter(node -> !up.contains(node))
+                            .limit(count - up.size() - down.size() - added.size())
+                            .forEach(down::add);
+                        return set(withMajority(up, added, down), nodes);
+                      });
             });
   }
 

@@ -31,6 +31,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.IntUnaryOperator;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -50,7 +51,7 @@ final class ListDriver {
 
   private static final long ROUND_NANOS = 1_000_000_000L;
 
-  /** Rounds between two attempts to find voters for groups that have too few. */
+  /** Rounds between two checks for missing voters and for voters that are down. */
   private static final int VOTER_ROUNDS = 5;
 
   /** Limits the changes of the leader if a group has stopped on all nodes. */
@@ -63,12 +64,14 @@ final class ListDriver {
   private final Environment environment;
   private final EventLoop loop;
   private final RunningNodes running;
-  private final int minVoters;
+
+  /** The least number of voters, given the number of listed nodes. */
+  private final IntUnaryOperator minVoters;
 
   /** In the order of their registration. Guarded by itself. */
   private final Map<String, Component> components = new LinkedHashMap<>();
 
-  /** The number of voters that the group of the list should have. */
+  /** The number of voters that the group of the list should have; set before each change. */
   private volatile int voters;
 
   /** The change in progress; null if there is none. Also read by other threads. */
@@ -84,14 +87,13 @@ final class ListDriver {
       ConsistentStore<String, Listing> store,
       RaftNode<?, ?, ?> group,
       EventLoop loop,
-      int minVoters) {
+      IntUnaryOperator minVoters) {
     this.store = store;
     this.group = group;
     this.environment = store.environment();
     this.loop = loop;
     this.running = new RunningNodes(environment, group.group());
     this.minVoters = minVoters;
-    this.voters = minVoters;
     components.put(OWN, new GroupMembers(group, () -> voters, running));
     roundLater();
   }
@@ -213,12 +215,17 @@ final class ListDriver {
       return;
     }
     int founders = stored.get(FOUNDERS).nodes().size();
-    voters = Math.max(minVoters, founders - 1 + founders % 2);
+    voters = Math.max(minVoters.applyAsInt(wanted.nodes().size()), founders - 1 + founders % 2);
     Map<String, Component> all = components();
     if (!followed.covers(wanted.number(), all.keySet())) {
       begin(new Change(stored, all));
     } else if (++roundsSinceVoters >= VOTER_ROUNDS) {
       roundsSinceVoters = 0;
+      for (Component each : all.values()) {
+        if (each instanceof GroupMembers some) {
+          some.probeVoters(wanted.nodes());
+        }
+      }
       all.values()
           .removeIf(
               each -> !(each instanceof GroupMembers some && some.lacksVoters(wanted.nodes())));

@@ -30,6 +30,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
+import java.util.function.IntUnaryOperator;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,11 +46,12 @@ import org.slf4j.LoggerFactory;
  * nodes.add(NodeId.of("n4"), Duration.ofMinutes(5));
  * }</pre>
  *
- * <p>The list begins with the members of the group of {@link Coordination}, which follows it with
- * three or more voters; from then on, change the members of this group only here. The leader of the
- * group changes the components, one after another, and repeats steps that fail. So all processes in
- * the group must register the same components. New nodes come first to the components that were
- * registered first, and leave them last, unless they are dead and being replaced. Thread-safe.
+ * <p>The list begins with the members of the group of {@link Coordination}; from then on, change
+ * the members of this group only here. The group has three voters, or five once five nodes are
+ * listed; a group that began with more keeps them. The leader of the group changes the components,
+ * one after another, and repeats steps that fail. So all processes in the group must register the
+ * same components. New nodes come first to the components that were registered first, and leave
+ * them last, unless they are dead and being replaced. Thread-safe.
  */
 public final class NodeList implements AutoCloseable {
   /** The number of voters for a group in which every node votes. */
@@ -92,7 +94,7 @@ public final class NodeList implements AutoCloseable {
       ConsistentStore<String, Listing> store,
       String groupName,
       Optional<RaftNode<?, ?, ?>> group,
-      int minVoters) {
+      IntUnaryOperator minVoters) {
     this.store = store;
     this.groupName = groupName;
     this.group = group;
@@ -112,18 +114,18 @@ public final class NodeList implements AutoCloseable {
    */
   public static NodeList open(ConsistentStore<String, ?> store, int voters) {
     RaftNode<?, ?, ?> member = store.node();
-    return new NodeList(viewOf(store), member.group(), Optional.of(member), requireOdd(voters));
+    requireOdd(voters);
+    return new NodeList(viewOf(store), member.group(), Optional.of(member), listed -> voters);
   }
 
   private static ConsistentStore<String, Listing> viewOf(ConsistentStore<String, ?> store) {
     return store.view(PREFIX, Codec.STRING, Listing.CODEC);
   }
 
-  private static int requireOdd(int voters) {
+  private static void requireOdd(int voters) {
     if (voters < 1 || voters % 2 == 0) {
       throw new IllegalArgumentException("voters must be an odd number, was " + voters);
     }
-    return voters;
   }
 
   /**
@@ -145,7 +147,8 @@ public final class NodeList implements AutoCloseable {
    * members, so they must open the group; those that are added later open it without members.
    *
    * <p>Only nodes that run become voters. If there are too few, the group has fewer voters until
-   * more nodes run. A change waits while the new voters would have no majority.
+   * more nodes run. A change waits while the new voters would have no majority. A running learner
+   * replaces a voter that has been down for about a minute.
    *
    * @param voters an odd number of nodes that vote, or {@link #ALL}; others only receive the data
    */
@@ -251,7 +254,7 @@ public final class NodeList implements AutoCloseable {
     members.add(self);
     ConsistentStore<String, byte[]> remote =
         ConsistentStore.remote(store.environment(), groupName, members, Codec.STRING, Codec.BYTES);
-    NodeList outside = new NodeList(viewOf(remote), groupName, Optional.empty(), ALL);
+    NodeList outside = new NodeList(viewOf(remote), groupName, Optional.empty(), listed -> ALL);
     CompletableFuture<Void> changed = outside.change(edit, patience);
     changed.whenComplete(
         (done, failure) -> {

@@ -400,6 +400,48 @@ class NodeListTest {
   }
 
   @Test
+  void a_system_that_has_grown_to_five_nodes_survives_two_failures_at_once() {
+    start(5);
+    await(list(0).add(ids.get(3), LIMIT));
+    await(list(0).add(ids.get(4), LIMIT));
+
+    nodes.get(0).crash();
+    nodes.get(1).crash();
+    simulation.run(Duration.ofSeconds(5));
+
+    assertThat(await(nodes.get(2).service().shared().lock("l").acquire(LIMIT))).isPresent();
+  }
+
+  @Test
+  void a_running_learner_replaces_a_voter_that_stays_down_in_every_group() {
+    start(4);
+    await(list(0).add(ids.get(3), LIMIT));
+
+    nodes.get(0).crash();
+    simulation.run(Duration.ofSeconds(40));
+    assertThat(voters(1)).containsExactlyElementsOf(ids.subList(0, 3));
+    simulation.run(Duration.ofMinutes(1));
+
+    assertThat(voters(1)).containsExactlyElementsOf(ids.subList(1, 4));
+    nodes.get(1).crash();
+    simulation.run(Duration.ofSeconds(5));
+    await(nodes.get(2).service().events().put("key", "value"));
+    assertThat(await(list(2).current())).hasSize(4);
+  }
+
+  @Test
+  void a_voter_that_stays_down_keeps_its_vote_while_no_learner_runs() {
+    start(4);
+    await(list(0).add(ids.get(3), LIMIT));
+
+    nodes.get(0).crash();
+    nodes.get(3).crash();
+    simulation.run(Duration.ofMinutes(2));
+
+    assertThat(voters(1)).containsExactlyElementsOf(ids.subList(0, 3));
+  }
+
+  @Test
   void a_missing_voter_is_added_when_a_node_runs_again() {
     start(4);
     await(list(0).add(ids.get(3), LIMIT));
