@@ -50,7 +50,10 @@ public final class QuorateProxyManager extends AbstractCompareAndSwapBasedProxyM
 
   @Override
   public <T> CompletableFuture<CommandResult<T>> executeAsync(String key, Request<T> request) {
-    CompletableFuture<CommandResult<T>> answer = batches.add(key, request);
+    return withRequestTimeout(key, batches.add(key, request));
+  }
+
+  private <T> CompletableFuture<T> withRequestTimeout(String key, CompletableFuture<T> answer) {
     return getClientSideConfig()
         .getRequestTimeoutNanos()
         .map(nanos -> within(nanos, key, answer))
@@ -95,12 +98,13 @@ public final class QuorateProxyManager extends AbstractCompareAndSwapBasedProxyM
 
   @Override
   public void removeProxy(String key) {
-    join(buckets.delete(key));
+    join(removeAsync(key));
   }
 
   @Override
   protected CompletableFuture<Void> removeAsync(String key) {
-    return buckets.delete(key).thenApply(version -> null);
+    CompletableFuture<Void> removed = buckets.delete(key).thenApply(version -> null);
+    return withRequestTimeout(key, removed);
   }
 
   @Override

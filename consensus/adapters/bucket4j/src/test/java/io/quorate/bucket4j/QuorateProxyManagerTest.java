@@ -178,6 +178,17 @@ class QuorateProxyManagerTest {
   }
 
   @Test
+  void a_request_timeout_applies_to_the_removal_of_a_bucket() {
+    ClientSideConfig quick =
+        ClientSideConfig.getDefault().withRequestTimeout(Duration.ofMillis(50));
+    QuorateProxyManager manager = new QuorateProxyManager(coordinations.get(2), quick);
+    nodes.get(0).close();
+    nodes.get(1).close();
+
+    assertThatThrownBy(() -> manager.removeProxy("ada")).isInstanceOf(TimeoutException.class);
+  }
+
+  @Test
   void a_request_timeout_does_not_hide_other_failures() {
     ClientSideConfig slow = ClientSideConfig.getDefault().withRequestTimeout(Duration.ofHours(1));
     Bucket bucket =

@@ -10,7 +10,7 @@ import java.util.concurrent.locks.Lock;
 import org.springframework.integration.support.locks.LockRegistry;
 
 /**
- * Locks that all nodes of a cluster share, for aggregators, idempotent receivers and leaders.
+ * Locks that all nodes of a cluster share, for aggregators, resequencers and leaders.
  *
  * <p>A lock belongs to the thread that has acquired it, and can be acquired several times. Its
  * process renews it; if the process dies, the lock is free after ten seconds. {@code unlock} throws
@@ -32,11 +32,20 @@ public final class QuorateLockRegistry implements LockRegistry {
    * Returns the lock for {@code key}.
    *
    * @param key equal on all nodes as text ({@code toString})
+   * @throws IllegalArgumentException if the text of {@code key} only identifies the object, as that
+   *     of an array does
    */
   @Override
   public Lock obtain(Object key) {
     // Keys are any texts, names of locks are not.
     String text = Objects.requireNonNull(key, "lockKey").toString();
+    String type = key.getClass().getName();
+    if (text.equals(type + "@" + Integer.toHexString(System.identityHashCode(key)))) {
+      throw new IllegalArgumentException(
+          "lockKey must have a toString() that is equal on all nodes, was "
+              + text
+              + "; pass a String instead");
+    }
     String name = "si-" + UUID.nameUUIDFromBytes(text.getBytes(StandardCharsets.UTF_8));
     return new SharedLock(text, coordination.lock(name), holdings);
   }

@@ -2,6 +2,7 @@ package io.quorate.integration;
 
 import io.quorate.consensus.election.DistributedLock;
 import io.quorate.consensus.election.DistributedLock.Held;
+import io.quorate.core.OperationException;
 import java.time.Duration;
 import java.util.ConcurrentModificationException;
 import java.util.Map;
@@ -10,6 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
 
@@ -20,6 +22,9 @@ import java.util.concurrent.locks.Lock;
 final class SharedLock implements Lock {
   /** Requests are repeated, so that one never waits for longer than the cluster allows. */
   private static final Duration TURN = Duration.ofMinutes(1);
+
+  /** Even a free lock needs an answer of the cluster, however short the caller's waiting time. */
+  private static final long MIN_ANSWER_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /** A lock that a thread has acquired and not yet released. Owned by that thread. */
   static final class Holding {
@@ -53,8 +58,15 @@ final class SharedLock implements Lock {
 
   @Override
   public void lockInterruptibly() throws InterruptedException {
-    while (!tryLock(TURN.toNanos(), TimeUnit.NANOSECONDS)) {
+    requireNotInterrupted();
+    while (!enter(TURN, SharedLock::await)) {
       requireNotLost();
+    }
+  }
+
+  private static void requireNotInterrupted() throws InterruptedException {
+    if (Thread.interrupted()) {
+      throw new InterruptedException();
     }
   }
 
@@ -69,13 +81,17 @@ final class SharedLock implements Lock {
     return enter(Duration.ZERO, CompletableFuture::join);
   }
 
-  /** Returns false if the calling thread had the lock and has lost it; it may then try again. */
+  /**
+   * Returns false if the lock is not acquired in time, even if the cluster does not answer. Also
+   * returns false if the calling thread had the lock and has lost it; it may then try again.
+   */
   @Override
   public boolean tryLock(long time, TimeUnit unit) throws InterruptedException {
-    if (Thread.interrupted()) {
-      throw new InterruptedException();
-    }
-    return enter(Duration.ofNanos(Math.max(0, unit.toNanos(time))), SharedLock::await);
+    requireNotInterrupted();
+    long nanos = Math.max(0, unit.toNanos(time));
+    long beganNanos = System.nanoTime();
+    Waiting<InterruptedException> waiting = request -> awaitWithin(request, nanos, beganNanos);
+    return enter(Duration.ofNanos(nanos), waiting);
   }
 
   /** Waits for the answer to a request, with or without regard to interrupts. */
@@ -88,13 +104,37 @@ final class SharedLock implements Lock {
     try {
       return request.get();
     } catch (InterruptedException e) {
-      request.cancel(false);
-      // The lock may have come between the interrupt and the cancellation.
-      request.thenAccept(held -> held.ifPresent(Held::close));
+      withdraw(request);
       throw e;
     } catch (ExecutionException e) {
       throw new CompletionException(e.getCause());
     }
+  }
+
+  private static Optional<Held> awaitWithin(
+      CompletableFuture<Optional<Held>> request, long nanos, long beganNanos)
+      throws InterruptedException {
+    try {
+      return request.get(Math.max(nanos, MIN_ANSWER_NANOS), TimeUnit.NANOSECONDS);
+    } catch (TimeoutException e) {
+      withdraw(request);
+      return Optional.empty();
+    } catch (InterruptedException e) {
+      withdraw(request);
+      throw e;
+    } catch (ExecutionException e) {
+      // An earlier failure is permanent: a caller that tried again at once would spin.
+      if (e.getCause() instanceof OperationException && System.nanoTime() - beganNanos >= nanos) {
+        return Optional.empty();
+      }
+      throw new CompletionException(e.getCause());
+    }
+  }
+
+  private static void withdraw(CompletableFuture<Optional<Held>> request) {
+    request.cancel(false);
+    // The lock may have come just before the cancellation.
+    request.thenAccept(held -> held.ifPresent(Held::close));
   }
 
   private <E extends Exception> boolean enter(Duration patience, Waiting<E> waiting) throws E {

@@ -165,6 +165,22 @@ class QuorateLockRegistryTest {
   }
 
   @Test
+  void without_a_majority_an_attempt_with_a_waiting_time_returns_false() throws Exception {
+    nodes.get(0).close();
+    nodes.get(1).close();
+
+    assertThat(registries.get(2).obtain(KEY).tryLock(1, TimeUnit.SECONDS)).isFalse();
+  }
+
+  @Test
+  void a_key_whose_text_differs_for_each_object_is_refused() {
+    assertThatThrownBy(() -> registries.get(0).obtain(new byte[] {17}))
+        .isInstanceOf(IllegalArgumentException.class)
+        .hasMessageContaining("lockKey")
+        .hasMessageContaining("[B@");
+  }
+
+  @Test
   void all_objects_for_a_key_are_the_same_lock() {
     Lock first = registries.get(0).obtain(KEY);
     Lock second = registries.get(0).obtain(KEY);

@@ -33,6 +33,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -173,8 +174,8 @@ public class QuorateAutoConfiguration {
   }
 
   @Bean
-  static EagerBeans quorateEagerBeans() {
-    return new EagerBeans();
+  static EagerBeans quorateEagerBeans(ConfigurableListableBeanFactory beans) {
+    return new EagerBeans(beans);
   }
 
   /** A child context shares the node of its parent, and therefore its groups. */

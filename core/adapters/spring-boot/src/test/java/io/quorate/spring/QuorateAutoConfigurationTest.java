@@ -42,6 +42,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -437,6 +438,35 @@ class QuorateAutoConfigurationTest {
                 assertThat(context.getBeanFactory().getSingletonNames())
                     .contains("profiles", "seen", "quorateTopics")
                     .doesNotContain("quorateCoordination"));
+  }
+
+  /** Declares beans by types of other libraries, as users of the adapters do. */
+  @Configuration
+  static class Adapters {
+    @Bean
+    Supplier<SharedCounter> visits(Coordination shared) {
+      return () -> shared.counter("visits");
+    }
+
+    @Bean
+    Supplier<String> title() {
+      return () -> "shop";
+    }
+  }
+
+  @Test
+  void a_bean_that_is_made_from_the_coordination_opens_despite_lazy_initialization() {
+    application
+        .withInitializer(
+            context ->
+                context.addBeanFactoryPostProcessor(
+                    new LazyInitializationBeanFactoryPostProcessor()))
+        .withUserConfiguration(Adapters.class)
+        .run(
+            context ->
+                assertThat(context.getBeanFactory().getSingletonNames())
+                    .contains("visits", "quorateCoordination")
+                    .doesNotContain("title"));
   }
 
   @Test
