@@ -36,7 +36,8 @@ final class Snippet {
           "core", List.of(),
           "partitioning", List.of(""),
           "resilience", List.of("", ".balance", ".serving"),
-          "consensus", List.of(".election", ".raft", ".sharded", ".store", ".topic"),
+          "consensus",
+              List.of(".coordination", ".election", ".raft", ".sharded", ".store", ".topic"),
           "replication",
               List.of(
                   "", ".checkpoint", ".crdt", ".data", ".eventual", ".parameters", ".quorum",
