@@ -170,8 +170,8 @@ public final class Coordination implements AutoCloseable {
   /**
    * Joins the limit called {@code name}: all processes together use at most {@code permits} permits
    * in any {@code period}. Calls with the same arguments return the same object, which stays open
-   * until it has been closed once for each call. An open limit writes to the group at least
-   * twice a minute even while it is idle, so limits suit providers or tenants, not single users.
+   * until it has been closed once for each call. An open limit writes to the group at least twice a
+   * minute even while it is idle, so limits suit providers or tenants, not single users.
    *
    * @param permits a process names the number of its latest call that has not been closed. If
    *     running processes name different numbers, the number that was named last applies to all

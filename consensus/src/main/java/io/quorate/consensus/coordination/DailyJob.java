@@ -279,9 +279,7 @@ final class DailyJob implements Registration {
     hold(held);
     log.info("daily job started job={} due={}", name, run.due());
     watch(++runs, dueOn(lastDue(now()).plusDays(1)));
-    environment
-        .blockingExecutor("daily-" + Text.nameOfPath(name))
-        .execute(() -> perform(due, run));
+    environment.blockingExecutor("daily-" + Text.nameOfPath(name)).execute(() -> perform(due, run));
   }
 
   /** Calls the job, on its own thread. */
