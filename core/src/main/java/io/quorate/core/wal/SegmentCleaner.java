@@ -131,7 +131,7 @@ final class SegmentCleaner {
     WalWorld world = shared.world;
     Manifest next = manifest.withOldest(manifest.oldest() + count);
     try {
-      next.store(world.storage(), world.directory());
+      store(next);
     } catch (NoSpaceException e) {
       // The old manifest counts still; the next sync tries again.
       log.warn("disk full, manifest not written problem={}", e.getMessage());
@@ -157,6 +157,15 @@ final class SegmentCleaner {
     world.storage().syncDirectory(world.directory());
     stopTrimming();
     shared.roomWasMade();
+  }
+
+  private void store(Manifest next) {
+    try {
+      next.store(shared.world.storage(), shared.world.directory());
+    } catch (NoSpaceException full) {
+      preparer.reserve().release();
+      next.store(shared.world.storage(), shared.world.directory());
+    }
   }
 
   private void stopTrimming() {

@@ -4,6 +4,7 @@ import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageException.Problem;
 import java.util.ArrayDeque;
 import java.util.OptionalLong;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -21,9 +22,19 @@ final class SegmentPreparer {
   /** Dead segments that are kept; more are deleted. */
   private static final int MAX_DEAD = 4;
 
+  /** A log has no dead segment before it needs more than the one in use and its successor. */
+  private static final int FIRST_SEGMENTS = 2;
+
+  /** Dead segments are kept only while the disk has room for this many segments. */
+  private static final int AMPLE_SEGMENTS = 16;
+
+  /** Dead segments are deleted if the log has needed no new segment for this time. */
+  private static final long IDLE_NANOS = TimeUnit.MINUTES.toNanos(1);
+
   private final SharedLog shared;
   private final SegmentWriter writer;
   private final long nonce;
+  private final ManifestReserve reserve;
   private long nextNumber;
   private long nextBase;
   private SegmentPreparation preparation;
@@ -33,6 +44,11 @@ final class SegmentPreparer {
   private boolean full;
 
   private boolean retryScheduled;
+  private boolean idleCheckScheduled;
+
+  /** The time at which the log last needed a segment. */
+  private long neededNanos;
+
   private boolean released;
 
   /** {@code last} is the newest segment that is ready. */
@@ -40,14 +56,24 @@ final class SegmentPreparer {
     this.shared = shared;
     this.writer = writer;
     this.nonce = nonce;
+    this.reserve = new ManifestReserve(shared.world.storage(), shared.world.directory());
     this.nextNumber = last.number + 1;
     this.nextBase = last.end();
+    this.neededNanos = shared.world.clock().monotonicNanos();
+  }
+
+  ManifestReserve reserve() {
+    return reserve;
   }
 
   /** Prepares one more segment. */
   void begin() {
     if (preparation == null && !released) {
       WalWorld world = shared.world;
+      neededNanos = world.clock().monotonicNanos();
+      if (nextNumber > FIRST_SEGMENTS) {
+        reserve.hold();
+      }
       Segment next = new Segment(nextNumber, nextBase, world.options().segmentBytes());
       OptionalLong former = dead.isEmpty() ? OptionalLong.empty() : OptionalLong.of(dead.poll());
       if (former.isPresent()) {
@@ -69,7 +95,57 @@ final class SegmentPreparer {
   boolean take(Segment segment) {
     boolean fits = segment.bytes == shared.world.options().segmentBytes();
     // The preparation that waits for room needs the space of this file.
-    return fits && !full && dead.size() < MAX_DEAD && dead.add(segment.number);
+    if (!fits || full || dead.size() >= MAX_DEAD || !hasAmpleRoom(segment.bytes)) {
+      return false;
+    }
+    dead.add(segment.number);
+    checkIdleLater();
+    return true;
+  }
+
+  private boolean hasAmpleRoom(long segmentBytes) {
+    return usableBytes().orElse(0) >= AMPLE_SEGMENTS * segmentBytes;
+  }
+
+  private OptionalLong usableBytes() {
+    try {
+      return OptionalLong.of(shared.world.storage().usableBytes());
+    } catch (StorageException e) {
+      log.debug("free disk space unknown directory={}", directory(), e);
+      return OptionalLong.empty();
+    }
+  }
+
+  private void checkIdleLater() {
+    if (!idleCheckScheduled && !dead.isEmpty()) {
+      idleCheckScheduled = true;
+      later(IDLE_NANOS, this::deleteDeadIfIdle);
+    }
+  }
+
+  private void deleteDeadIfIdle() {
+    idleCheckScheduled = false;
+    if (released) {
+      return;
+    }
+    boolean idle = shared.world.clock().monotonicNanos() - neededNanos >= IDLE_NANOS;
+    while (idle && !dead.isEmpty()) {
+      String path = Segment.path(directory(), dead.poll());
+      try {
+        shared.world.storage().delete(path);
+      } catch (StorageException e) {
+        log.warn("unused segment stays until the log is opened again file={}", path, e);
+      }
+    }
+    checkIdleLater();
+  }
+
+  private void later(long nanos, Runnable task) {
+    try {
+      shared.world.loop().schedule(nanos, () -> shared.runOnFiles(task));
+    } catch (RejectedExecutionException e) {
+      log.debug("environment closed, segments stay as they are directory={}", directory());
+    }
   }
 
   /** Room has been made: tries at once what it would have tried later. */
@@ -92,13 +168,7 @@ final class SegmentPreparer {
    * all.
    */
   private void expectNoRoom(long bytes) {
-    long usable;
-    try {
-      usable = shared.world.storage().usableBytes();
-    } catch (StorageException e) {
-      log.debug("free disk space unknown directory={}", directory(), e);
-      return;
-    }
+    long usable = usableBytes().orElse(Long.MAX_VALUE);
     if (!full && usable < bytes) {
       becomeFull("no room for " + bytes + " bytes, there are " + usable);
     }
@@ -158,7 +228,7 @@ final class SegmentPreparer {
     }
     if (!retryScheduled) {
       retryScheduled = true;
-      shared.world.loop().schedule(RETRY_NANOS, () -> shared.runOnFiles(this::retryDue));
+      later(RETRY_NANOS, this::retryDue);
     }
   }
 

@@ -81,7 +81,8 @@ public interface WriteAheadLog extends AutoCloseable {
 
   /**
    * The size of the files, including dead records and pre-allocated space, but not the segment
-   * prepared ahead nor up to four unused ones that are kept to become the next ones.
+   * prepared ahead nor up to four unused ones that become the next ones. Those are deleted
+   * after a minute or two without need, and at once on a disk that is nearly full.
    */
   long sizeBytes();
 
