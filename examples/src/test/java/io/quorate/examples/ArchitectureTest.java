@@ -364,6 +364,7 @@ class ArchitectureTest {
           "io.quorate.core.wal.LoopNotifier calls io.quorate.core.wal.DurabilityListener",
           "io.quorate.core.pubsub.host.LocalBroker calls io.quorate.core.pubsub.Broker$Listener",
           "io.quorate.core.pubsub.host.RemoteSession calls io.quorate.core.pubsub.Broker$Listener",
+          "io.quorate.consensus.topic.SessionFollower calls io.quorate.core.pubsub.Broker$Listener",
           "io.quorate.consensus.topic.Listeners calls io.quorate.core.pubsub.Broker$Listener");
 
   @Test

@@ -3,9 +3,8 @@ package io.quorate.consensus.topic;
 import io.quorate.consensus.raft.RaftClient;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.core.Environment;
-import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Aside;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.Outcome;
@@ -19,11 +18,13 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 /**
  * The replicated broker as seen by a process outside the group. Commands reach the group through
- * any member and are applied once. Messages come from one member. If it does not answer, the bus
- * opens a new session at another member and continues there.
+ * any member and are applied once. A session receives its effects from any member too. If all
+ * members run a release without {@link SessionFeed}, the session belongs to one member, and ends
+ * when that member does not answer.
  */
 final class GuestBroker implements Broker {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
@@ -34,11 +35,15 @@ final class GuestBroker implements Broker {
   private static final Duration LEAST_ATTEMPT = Duration.ofSeconds(1);
   private static final long SIZES_NANOS = 500_000_000;
 
-  private final EventLoop loop;
+  private final Scope scope;
   private final RaftClient<TopicCommand, TopicResult> group;
   private final Outbound outbound;
   private final RemoteBroker members;
+  private final GuestSessions sessions;
   private final FittingCredits credits;
+
+  /** True once a member has confirmed that the group takes messages for later. */
+  private volatile boolean knowsTime;
 
   /** Creates the broker for a bus whose calls end within {@code timeout}. */
   GuestBroker(Environment environment, String name, Collection<NodeId> members, Duration timeout) {
@@ -47,7 +52,7 @@ final class GuestBroker implements Broker {
     RaftOptions usual = RaftOptions.defaults().withElectionTimeout(ELECTION_TIMEOUT);
     RaftOptions options =
         usual.withOperationTimeout(Collections.min(List.of(half, usual.operationTimeout())));
-    this.loop = environment.eventLoop("topics");
+    this.scope = new Scope(environment.eventLoop("topics"), environment.clock(), "topics " + name);
     this.group =
         RaftClient.open(environment, name, members, TopicCommand.CODEC, TopicResult.CODEC, options);
     this.outbound =
@@ -56,7 +61,9 @@ final class GuestBroker implements Broker {
             name,
             TopicsOptions.defaults(),
             (batch, withinNanos) -> group.submit(batch));
-    this.members = new RemoteBroker(environment, group::members, hostedName(name), TIMEOUT);
+    Supplier<List<NodeId>> present = group::members;
+    this.members = new RemoteBroker(environment, present, hostedName(name), TIMEOUT);
+    this.sessions = new GuestSessions(environment, name, present);
     this.credits = FittingCredits.of(environment);
   }
 
@@ -76,21 +83,24 @@ final class GuestBroker implements Broker {
 
   @Override
   public CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration patience) {
-    // The member must know the receiver of the session's messages before the group has the session.
-    // Members also check which commands the releases of all others support.
-    boolean byMember =
-        command instanceof BrokerCommand.OpenSession
-            || command instanceof BrokerCommand.Schedule
-            || command instanceof BrokerCommand.Change
-            || command instanceof BrokerCommand.Delete;
-    if (byMember) {
+    if (command instanceof BrokerCommand.OpenSession open) {
+      return open(open, patience);
+    }
+    // Members check which commands the releases of all others support.
+    if (command instanceof BrokerCommand.Schedule schedule && !knowsTime) {
+      return throughMember(TopicPattern.of(schedule.topic()), command, patience)
+          .whenComplete((outcomes, failure) -> knowsTime |= failure == null);
+    }
+    if (Releases.isNew(command) && !(command instanceof BrokerCommand.Schedule)) {
       return members.submit(command, patience);
     }
     if (command instanceof BrokerCommand.Subscribe wish) {
+      long beganNanos = scope.nowNanos();
       return wish.credits() == 1
           ? subscribe(wish, patience)
           : meanBytes(wish.pattern())
-              .thenCompose(bytes -> subscribe(credits.fit(wish, bytes), patience));
+              .thenCompose(
+                  bytes -> subscribe(credits.fit(wish, bytes), left(patience, beganNanos)));
     }
     return command instanceof BrokerCommand.Create create
         ? outbound.requireRoom(
@@ -98,11 +108,37 @@ final class GuestBroker implements Broker {
         : outbound.submit(command, patience);
   }
 
+  /** A member must know the receiver of the session's effects before the group has the session. */
+  private CompletableFuture<List<Outcome>> open(BrokerCommand.OpenSession open, Duration patience) {
+    return sessions
+        .started(open.session(), Collections.min(List.of(patience, TIMEOUT)))
+        .thenCompose(
+            start ->
+                start == SessionFollower.Start.FOLLOWING
+                    ? outbound
+                        .submit(open, patience)
+                        .thenCompose(opened -> sessions.confirm(open.session(), opened))
+                    : members.submit(open, patience));
+  }
+
+  /** The question finds a member that runs, since a command for a dead one is indeterminate. */
+  private CompletableFuture<List<Outcome>> throughMember(
+      TopicPattern topics, BrokerCommand command, Duration patience) {
+    long beganNanos = scope.nowNanos();
+    return members
+        .topics(topics)
+        .thenCompose(found -> members.submit(command, left(patience, beganNanos)));
+  }
+
+  private Duration left(Duration patience, long beganNanos) {
+    return Duration.ofNanos(Math.max(1, patience.toNanos() - (scope.nowNanos() - beganNanos)));
+  }
+
   /** Only members can convert a point in time to log time. */
   private CompletableFuture<List<Outcome>> subscribe(
       BrokerCommand.Subscribe wish, Duration patience) {
     return WallTimes.startsInTime(wish)
-        ? members.submit(wish, patience)
+        ? throughMember(wish.pattern(), wish, patience)
         : outbound.submit(wish, patience);
   }
 
@@ -113,7 +149,7 @@ final class GuestBroker implements Broker {
         .whenComplete(
             (found, failure) ->
                 bytes.complete(failure == null ? FittingCredits.meanBytes(found) : 0));
-    Aside.after(loop, SIZES_NANOS, () -> bytes.complete(0L));
+    scope.finishAfter(SIZES_NANOS, () -> bytes.complete(0L));
     return bytes;
   }
 
@@ -125,11 +161,13 @@ final class GuestBroker implements Broker {
   @Override
   public void listen(String session, Listener listener) {
     members.listen(session, listener);
+    sessions.follow(session, listener);
   }
 
   @Override
   public void forget(String session) {
     members.forget(session);
+    sessions.forget(session);
   }
 
   @Override
@@ -138,6 +176,7 @@ final class GuestBroker implements Broker {
         () -> {
           group.close();
           members.close();
+          sessions.close();
         });
   }
 }

@@ -5,9 +5,9 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Aside;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.InFlight;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.Outcome;
@@ -119,7 +119,7 @@ final class Outbound {
   }
 
   private final String stream;
-  private final EventLoop loop;
+  private final Scope scope;
   private final Clock clock;
   private final TopicsOptions options;
   private final Log log;
@@ -145,7 +145,7 @@ final class Outbound {
       TopicsOptions options,
       Log log) {
     this.stream = stream;
-    this.loop = loop;
+    this.scope = new Scope(loop, clock, "the topics");
     this.commands =
         new InFlight<>(loop, this::begin, this::abandon)
             .expiring(clock::monotonicNanos, this::expire);
@@ -238,11 +238,10 @@ final class Outbound {
    */
   void close(Runnable whenEmpty) {
     closing = true;
-    Aside.on(
-        loop,
+    scope.finish(
         () -> {
           this.whenEmpty = whenEmpty;
-          Aside.after(loop, GRACE_NANOS, this::endNow);
+          scope.finishAfter(GRACE_NANOS, this::endNow);
           commands.drain();
           drain();
         });
@@ -318,7 +317,7 @@ final class Outbound {
     } catch (IllegalArgumentException e) {
       sent = CompletableFuture.failedFuture(new RefusedException(e.getMessage(), e));
     }
-    sent.whenComplete((result, error) -> Aside.on(loop, () -> answered(batch, result, error)));
+    scope.then(sent, (result, error) -> answered(batch, result, error));
   }
 
   private void answered(Batch batch, TopicResult result, Throwable error) {
@@ -330,7 +329,7 @@ final class Outbound {
     if (result == null && mayRepeat(batch, error)) {
       batch.waiting = true;
       overtakeMessages();
-      Aside.after(loop, REPEAT_NANOS, this::drain);
+      scope.finishAfter(REPEAT_NANOS, this::drain);
       return;
     }
     underWay.remove(batch);

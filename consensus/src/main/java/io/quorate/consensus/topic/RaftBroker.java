@@ -11,6 +11,7 @@ import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
 import io.quorate.core.pubsub.host.Admission;
 import io.quorate.core.pubsub.host.BrokerService;
+import io.quorate.core.pubsub.host.RetentionChange;
 import io.quorate.core.pubsub.host.WallTimes;
 import java.time.Duration;
 import java.util.List;
@@ -38,6 +39,7 @@ final class RaftBroker implements Broker {
 
   private volatile boolean closed;
   private volatile BrokerService offered;
+  private volatile SessionFeed feed;
 
   RaftBroker(
       RaftNode<TopicCommand, TopicResult, TopicMachine> node,
@@ -69,11 +71,13 @@ final class RaftBroker implements Broker {
       return outbound.requireRoom(this, create.topic(), create.options(), submission);
     }
     if (command instanceof BrokerCommand.Change change) {
-      return outbound.requireRoom(
-          this,
-          change.topic(),
-          change.options(),
-          () -> releases.requireAll(command).thenCompose(known -> submission.get()));
+      return outbound
+          .requireRoom(
+              this,
+              change.topic(),
+              change.options(),
+              () -> requireSupport(command).thenCompose(known -> submission.get()))
+          .thenCompose(changed -> RetentionChange.enforce(this, change.topic(), changed));
     }
     if (command instanceof BrokerCommand.Subscribe wish) {
       return WallTimes.startsInTime(wish)
@@ -85,8 +89,17 @@ final class RaftBroker implements Broker {
       return admission.admit(command, () -> schedule(command, patience));
     }
     return Releases.isNew(command)
-        ? releases.requireAll(command).thenCompose(known -> submission.get())
+        ? requireSupport(command).thenCompose(known -> submission.get())
         : admission.admit(command, submission);
+  }
+
+  private CompletableFuture<Void> requireSupport(BrokerCommand command) {
+    return node.read(machine -> machine.core().level(), Read.LOCAL)
+        .thenCompose(
+            level ->
+                Releases.isImpliedBy(command, level)
+                    ? CompletableFuture.completedFuture(null)
+                    : releases.requireAll(command));
   }
 
   private CompletableFuture<List<Outcome>> subscribe(
@@ -161,9 +174,14 @@ final class RaftBroker implements Broker {
         : Optional.of("this member of the group knows no leader");
   }
 
-  /** Ends {@code service} with this broker. */
-  void offer(BrokerService service) {
-    offered = service;
+  /** Ends the services for processes outside the group with this broker. */
+  void offer(BrokerService commands, SessionFeed effects) {
+    offered = commands;
+    feed = effects;
+  }
+
+  SessionFeed feed() {
+    return feed;
   }
 
   GroupClock clock() {
@@ -195,6 +213,7 @@ final class RaftBroker implements Broker {
     closed = true;
     releases.close();
     offered.close();
+    feed.close();
     listeners.sessions().forEach(session -> submit(new BrokerCommand.CloseSession(session)));
     outbound.close(
         () -> {

@@ -5,6 +5,8 @@ import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.pubsub.BrokerCommand;
@@ -14,16 +16,19 @@ import io.quorate.core.transport.Request;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalLong;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
  * Keeps commands out of the log that a member does not support: the member would stop there, and
  * again after each restart. Members that support the commands of 0.2 announce this through a
- * separate service, which 0.1 does not have. A member that is down announces nothing.
+ * separate service, which 0.1 does not have. For a member that is down, its last answer to this
+ * process counts.
  */
 final class Releases implements AutoCloseable {
   /** Supports changing and deleting topics. */
@@ -32,7 +37,10 @@ final class Releases implements AutoCloseable {
   /** Supports messages with a later delivery time. */
   private static final int MESSAGES_FOR_LATER = 2;
 
-  private static final Duration CLOCK_PATIENCE = Duration.ofSeconds(1);
+  /** Supports the trimming of topics. */
+  private static final int TRIMS = 3;
+
+  private static final Duration SHORT_PATIENCE = Duration.ofSeconds(1);
 
   private static final Duration PATIENCE = Duration.ofSeconds(5);
 
@@ -40,6 +48,9 @@ final class Releases implements AutoCloseable {
   private final Supplier<Configuration> members;
   private final Clock clock;
   private final Endpoint endpoint;
+
+  /** The level in the last answer of each member. */
+  private final Map<NodeId, Integer> levels = new ConcurrentSkipListMap<>();
 
   Releases(Environment environment, String group, Supplier<Configuration> members) {
     this.self = environment.self();
@@ -56,7 +67,7 @@ final class Releases implements AutoCloseable {
                   public void onRequest(Request request) {
                     request.respond(
                         new ByteWriter(1 + Long.BYTES)
-                            .int8(MESSAGES_FOR_LATER)
+                            .int8(TRIMS)
                             .int64(clock.wallMillis())
                             .toByteArray());
                   }
@@ -68,7 +79,15 @@ final class Releases implements AutoCloseable {
     return levelOf(command) > 0;
   }
 
+  /** Returns whether the level of the broker's state shows that all members support it. */
+  static boolean isImpliedBy(BrokerCommand command, int stateLevel) {
+    return stateLevel > 1 && levelOf(command) <= MESSAGES_FOR_LATER;
+  }
+
   private static int levelOf(BrokerCommand command) {
+    if (command instanceof BrokerCommand.Trim) {
+      return TRIMS;
+    }
     if (command instanceof BrokerCommand.Schedule || command instanceof BrokerCommand.Clock) {
       return MESSAGES_FOR_LATER;
     }
@@ -78,11 +97,10 @@ final class Releases implements AutoCloseable {
   }
 
   /**
-   * Returns whether a node can be downgraded to 0.1 once its log is truncated after {@code
-   * command}.
+   * Returns whether a node can be downgraded again once its log is truncated after {@code command}.
    */
   static boolean mayGoBackAfter(BrokerCommand command) {
-    return levelOf(command) == CHANGES;
+    return levelOf(command) == CHANGES || levelOf(command) == TRIMS;
   }
 
   private SortedSet<NodeId> others() {
@@ -96,19 +114,29 @@ final class Releases implements AutoCloseable {
     int level = levelOf(command);
     List<CompletableFuture<Void>> answers = new ArrayList<>();
     for (NodeId member : others()) {
+      boolean confirmed = levels.getOrDefault(member, 0) >= level;
       answers.add(
           endpoint
-              .request(member, new byte[0], PATIENCE)
+              .request(member, new byte[0], confirmed ? SHORT_PATIENCE : PATIENCE)
               .handle((answer, failure) -> requireLevel(level, member, answer, failure)));
     }
     return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new));
   }
 
-  private static Void requireLevel(int level, NodeId member, byte[] answer, Throwable failure) {
-    if (failure != null || answer.length == 0 || answer[0] < level) {
+  private Void requireLevel(int level, NodeId member, byte[] answer, Throwable failure) {
+    if (failure == null) {
+      levels.put(member, answer.length == 0 ? 0 : (int) answer[0]);
+    } else if (Failures.cause(failure) instanceof NoServiceException) {
+      levels.remove(member);
+    }
+    if (levels.getOrDefault(member, 0) < level) {
       String why = failure == null ? "it runs an older release" : failure.getMessage();
       String what =
-          level == CHANGES ? "topics are changed and deleted" : "messages for later are accepted";
+          switch (level) {
+            case CHANGES -> "topics are changed and deleted";
+            case MESSAGES_FOR_LATER -> "messages for later are accepted";
+            default -> "lower size limits take effect at once";
+          };
       throw new RefusedException(
           what + " once all members support it; " + member + " has not confirmed it: " + why,
           failure);
@@ -120,7 +148,7 @@ final class Releases implements AutoCloseable {
   CompletableFuture<List<Long>> clocks() {
     List<CompletableFuture<OptionalLong>> leads = new ArrayList<>();
     for (NodeId member : others()) {
-      leads.add(endpoint.request(member, new byte[0], CLOCK_PATIENCE).handle(this::leadMillis));
+      leads.add(endpoint.request(member, new byte[0], SHORT_PATIENCE).handle(this::leadMillis));
     }
     return CompletableFuture.allOf(leads.toArray(CompletableFuture[]::new))
         .thenApply(

@@ -8,6 +8,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BusOptions;
 import io.quorate.core.pubsub.Message;
@@ -19,7 +20,6 @@ import java.util.Collection;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -146,11 +146,14 @@ public final class ReplicatedTopics extends TopicsBus {
               lags.close();
               environment.metrics().remove("topics_queued_bytes", "group", name);
             });
-    broker.offer(GuestBroker.host(environment, name, broker));
-    new Leavetaking(environment, node, broker).lookLater();
+    broker.offer(
+        GuestBroker.host(environment, name, broker),
+        new SessionFeed(environment, name, node, broker));
+    Scope scope = new Scope(environment.eventLoop("topics"), environment.clock(), "topics " + name);
+    repeat(scope, SessionExpiry.LOOK_NANOS, broker, new SessionExpiry(environment, node, broker)::look);
     // As this replica sees them: others may be ahead of it.
     repeat(
-        environment,
+        scope,
         GroupLags.INTERVAL_NANOS,
         broker,
         () ->
@@ -160,14 +163,14 @@ public final class ReplicatedTopics extends TopicsBus {
                   return lags;
                 },
                 Read.LOCAL));
-    repeat(environment, FREE_DISK_NANOS, broker, () -> freeDisk(node));
+    repeat(scope, FREE_DISK_NANOS, broker, () -> freeDisk(node));
     return new ReplicatedTopics(environment, node, broker, busOptions.apply(machine.replica()));
   }
 
   /**
    * The topics called {@code name} for a process outside of their group, with {@link #busDefaults}.
    * The bus receives messages from one member, and within two seconds from another if that member
-   * dies. Nothing is lost then, subscribers get again what they had in hand, and each message is
+   * dies or pauses. Subscribers keep the deliveries that they have in hand, and each message is
    * published once.
    *
    * @param members some members of the group: as many as may be down at a time, and one; this
@@ -190,22 +193,14 @@ public final class ReplicatedTopics extends TopicsBus {
 
   /** Runs {@code task} with pauses of {@code pauseNanos}, until {@code broker} has ended. */
   private static void repeat(
-      Environment environment,
-      long pauseNanos,
-      RaftBroker broker,
-      Supplier<CompletableFuture<?>> task) {
-    Runnable once =
+      Scope scope, long pauseNanos, RaftBroker broker, Supplier<CompletableFuture<?>> task) {
+    scope.later(
+        pauseNanos,
         () -> {
           if (!broker.hasEnded()) {
-            task.get()
-                .whenComplete((done, failure) -> repeat(environment, pauseNanos, broker, task));
+            task.get().whenComplete((done, failure) -> repeat(scope, pauseNanos, broker, task));
           }
-        };
-    try {
-      environment.eventLoop("topics").schedule(pauseNanos, once);
-    } catch (RejectedExecutionException e) {
-      log.debug("environment closed, topics are no longer checked", e);
-    }
+        });
   }
 
   /** Only a snapshot frees the files of deleted messages, and a quiet group takes none. */
@@ -221,7 +216,7 @@ public final class ReplicatedTopics extends TopicsBus {
         .whenComplete(
             (done, failure) -> {
               if (failure != null) {
-                log.info("log not compacted yet, so this node cannot return to 0.1", failure);
+                log.info("log not compacted yet, so this node cannot be downgraded", failure);
               }
             });
   }

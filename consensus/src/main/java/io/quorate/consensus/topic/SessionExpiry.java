@@ -5,10 +5,9 @@ import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
 import io.quorate.core.Environment;
-import io.quorate.core.EventLoop;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.Farewell;
-import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -17,15 +16,14 @@ import org.slf4j.LoggerFactory;
  * Ends silent sessions on the leader, a moment before every replica would do so by itself. Only the
  * deliveries in the hands of their subscribers then count as failed; see {@link Farewell}.
  */
-final class Leavetaking {
-  private static final Logger log = LoggerFactory.getLogger(Leavetaking.class);
-  private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+final class SessionExpiry {
+  private static final Logger log = LoggerFactory.getLogger(SessionExpiry.class);
+  static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
   /** Time for the commands to enter the log. */
   private static final long AHEAD_MILLIS = 1_000;
 
   private final Environment environment;
-  private final EventLoop loop;
   private final RaftNode<TopicCommand, TopicResult, TopicMachine> node;
   private final RaftBroker broker;
 
@@ -39,34 +37,22 @@ final class Leavetaking {
   private long seenAtNanos;
   private volatile boolean hasMessagesForLater;
 
-  Leavetaking(
+  SessionExpiry(
       Environment environment,
       RaftNode<TopicCommand, TopicResult, TopicMachine> node,
       RaftBroker broker) {
     this.environment = environment;
-    this.loop = environment.eventLoop("topics");
     this.node = node;
     this.broker = broker;
   }
 
-  void lookLater() {
-    if (broker.isClosed()) {
-      return;
-    }
-    try {
-      loop.schedule(LOOK_NANOS, this::look);
-    } catch (RejectedExecutionException e) {
-      log.debug("environment closed, sessions are left to expire");
-    }
-  }
-
-  private void look() {
+  /** Ends the sessions that are about to expire, if this node leads. */
+  CompletableFuture<?> look() {
     RaftStatus status = node.status();
     if (status.role() != Role.LEADER) {
-      lookLater();
-      return;
+      return CompletableFuture.completedFuture(null);
     }
-    node.read(machine -> farewell(machine, status.term()), Read.LOCAL)
+    return node.read(machine -> farewell(machine, status.term()), Read.LOCAL)
         .whenComplete(
             (farewell, failure) -> {
               if (failure == null) {
@@ -75,7 +61,6 @@ final class Leavetaking {
                   broker.clock().leads(status.term(), environment.clock());
                 }
               }
-              lookLater();
             });
   }
 

@@ -18,6 +18,7 @@ import io.quorate.core.lsm.RunFile;
 import io.quorate.core.lsm.RunFolder;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerCore;
+import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.BrokerSnapshot;
 import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.host.HistoryFiles;
@@ -67,6 +68,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   private final Optional<Executor> executor;
   private final boolean onDisk;
   private BrokerCore core = new BrokerCore();
+  private final EffectLog effects = new EffectLog(this::withWallTime);
   private Streams streams = new Streams();
   private Replica<TopicCommand, TopicResult> replica;
   private EventLoop applyLoop;
@@ -217,6 +219,10 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
     return replica;
   }
 
+  EffectLog effects() {
+    return effects;
+  }
+
   BrokerCore core() {
     return core;
   }
@@ -289,11 +295,16 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
       times.applied(at.term(), at.timeMillis());
     }
     BrokerCore.Step step = core.step(at.timeMillis(), command);
-    listeners.tell(step.effects(), times == null ? effect -> effect : times::withWallTime);
+    listeners.tell(step.effects(), this::withWallTime);
+    effects.applied(at.index(), at.timeMillis(), command, step.effects());
     if (Releases.mayGoBackAfter(command)) {
       afterNews.run();
     }
     return step.outcomes();
+  }
+
+  private BrokerEffect withWallTime(BrokerEffect effect) {
+    return times == null ? effect : times.withWallTime(effect);
   }
 
   @Override
@@ -383,6 +394,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
     List<String> before = core.sessions();
     core.restore(in);
     streams = present;
+    effects.clear();
     countMessages();
     listeners.jumped(before, core.sessions());
   }

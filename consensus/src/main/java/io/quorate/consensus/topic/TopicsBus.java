@@ -1,7 +1,7 @@
 package io.quorate.consensus.topic;
 
 import io.quorate.core.Environment;
-import io.quorate.core.callback.Aside;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.Waits;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.Message;
@@ -30,6 +30,11 @@ class TopicsBus implements MessageBus {
     this.environment = environment;
     this.bus = bus;
     this.broker = broker;
+  }
+
+  @Override
+  public CompletableFuture<Void> ready() {
+    return bus.ready();
   }
 
   @Override
@@ -89,7 +94,8 @@ class TopicsBus implements MessageBus {
       broker.close();
     } else {
       // The bus has not ended yet, and must still return its messages to the broker.
-      Aside.after(environment.eventLoop("topics"), GRACE_NANOS, broker::close);
+      new Scope(environment.eventLoop("topics"), environment.clock(), "the topics")
+          .finishAfter(GRACE_NANOS, broker::close);
     }
   }
 }

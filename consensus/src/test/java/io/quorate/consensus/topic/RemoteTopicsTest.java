@@ -11,12 +11,14 @@ import io.quorate.core.pubsub.Inbox;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.Receipt;
+import io.quorate.core.pubsub.Redelivery;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -130,6 +132,128 @@ class RemoteTopicsTest {
     goOnWhile(
         node -> simulation.network().isolate(node.environment().self()),
         () -> simulation.network().heal());
+  }
+
+  /** Harms each member in turn while a subscriber holds a job, and another bus keeps busy. */
+  private void assertKeepsItsJobWhile(Consumer<SimNode<ReplicatedTopics>> harm) {
+    MessageBus bus = start();
+    Redelivery patient = Redelivery.defaults().withAckTimeout(Duration.ofMinutes(10));
+    await(bus.create("jobs", TopicOptions.of(TopicKind.DURABLE).withRedelivery(patient)));
+    await(bus.create("t", TopicOptions.of(TopicKind.MEMORY)));
+    List<Delivery> jobs = new ArrayList<>();
+    await(bus.subscribe("jobs", SubscribeOptions.group("g").acknowledgedByHand(), jobs::add));
+    await(bus.publish("jobs", Message.of("long job")));
+    MessageBus busy = client("busy");
+    await(busy.subscribe("t", SubscribeOptions.defaults(), delivery -> {}));
+
+    for (SimNode<ReplicatedTopics> node : nodes) {
+      // More than a replica keeps of the effects of all sessions.
+      for (int i = 0; i < 6; i++) {
+        await(busy.publish("t", Message.of(new byte[500_000])));
+      }
+      simulation.run(Duration.ofSeconds(1));
+      harm.accept(node);
+      simulation.run(Duration.ofSeconds(4));
+      node.restart();
+      simulation.run(Duration.ofSeconds(3));
+    }
+
+    assertThat(jobs).hasSize(1);
+    await(jobs.get(0).ack());
+    assertThat(await(bus.topics("jobs")).get(0).groups().get("g").lag()).isZero();
+  }
+
+  @Test
+  void a_client_keeps_its_job_when_members_pause() {
+    assertKeepsItsJobWhile(node -> node.pause(Duration.ofSeconds(2)));
+  }
+
+  @Test
+  void a_client_keeps_its_job_when_members_restart_from_their_snapshots() {
+    assertKeepsItsJobWhile(
+        node -> {
+          await(node.service().node().snapshot());
+          node.crash();
+        });
+  }
+
+  @Test
+  void a_client_receives_over_a_round_trip_of_half_a_second() {
+    simulation
+        .network()
+        .zone("near", ids.toArray(NodeId[]::new))
+        .zone("far", NodeId.of("client"))
+        .roundTrip("near", "far", Duration.ofMillis(500));
+    MessageBus bus = start();
+    await(bus.ready());
+    await(bus.create("t", TopicOptions.of(TopicKind.DURABLE)));
+    Inbox inbox = new Inbox();
+    await(bus.subscribe("t", SubscribeOptions.defaults(), inbox));
+    publish(bus, 0, 10);
+    simulation.run(Duration.ofSeconds(2));
+
+    assertThat(inbox.texts()).isEqualTo(numbers(0, 10));
+    await(bus.delete("t"));
+  }
+
+  @Test
+  void a_client_of_members_without_a_feed_receives_from_one_of_them() {
+    start().close();
+    nodes.forEach(node -> ((RaftBroker) node.service().broker()).feed().close());
+    MessageBus bus = client("later");
+    await(bus.create("t", TopicOptions.of(TopicKind.DURABLE)));
+    Inbox inbox = new Inbox();
+    await(bus.subscribe("t", SubscribeOptions.defaults(), inbox));
+    publish(bus, 0, 3);
+    simulation.run(Duration.ofSeconds(2));
+
+    assertThat(inbox.texts()).isEqualTo(numbers(0, 3));
+  }
+
+  @Test
+  void messages_for_later_survive_the_death_of_each_member() {
+    MessageBus bus = start();
+    await(bus.create("t", TopicOptions.of(TopicKind.DURABLE)));
+    Message reminder = Message.of("reminder").withDeliverAt(Instant.parse("2200-01-01T00:00:00Z"));
+    await(bus.publish("t", reminder));
+
+    for (SimNode<ReplicatedTopics> node : nodes) {
+      CompletableFuture<Receipt> receipt = bus.publish("t", reminder);
+      node.crash();
+      await(receipt);
+      node.restart();
+      simulation.run(Duration.ofSeconds(3));
+    }
+
+    assertThat(await(bus.publish("t", reminder)).sequence()).isEqualTo(1 + nodes.size());
+  }
+
+  @Test
+  void a_member_that_has_confirmed_its_release_does_not_block_changes_while_it_is_down() {
+    start();
+    MessageBus bus = nodes.get(0).service();
+    TopicOptions options = TopicOptions.of(TopicKind.DURABLE);
+    await(bus.create("t", options));
+    await(bus.change("t", options.withMaxMessageBytes(1_000)));
+    nodes.get(2).crash();
+
+    await(bus.delete("t"));
+
+    assertThat(await(bus.topics("t"))).isEmpty();
+  }
+
+  @Test
+  void a_bus_becomes_ready_when_its_group_has_a_majority_however_late() {
+    MessageBus bus = start();
+    nodes.get(1).crash();
+    nodes.get(2).crash();
+    List<CompletableFuture<Void>> ready = List.of(bus.ready(), nodes.get(0).service().ready());
+    simulation.run(Duration.ofSeconds(40));
+    assertThat(ready).noneMatch(CompletableFuture::isDone);
+
+    nodes.get(1).restart();
+
+    ready.forEach(this::await);
   }
 
   @Test

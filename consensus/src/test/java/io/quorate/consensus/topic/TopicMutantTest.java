@@ -178,7 +178,7 @@ class TopicMutantTest {
               List.of("is early by")),
           new Bug(
               "a new leader does not log the time",
-              HERE + "Leavetaking",
+              HERE + "SessionExpiry",
               "if (hasMessagesForLater) {",
               "if (hasMessagesForLater && status.term() < 0) {",
               List.of("acknowledged and not received")),
@@ -192,7 +192,7 @@ class TopicMutantTest {
               "a client stays with its first member",
               HERE + "GuestBroker",
               "group::members",
-              "members.iterator().next()",
+              "() -> List.of(members.iterator().next())",
               List.of("acknowledged and not received")));
 
   @Test

@@ -78,6 +78,13 @@ public final class Scope implements EventLoop {
     }
   }
 
+  /** Runs {@code task} on the loop after {@code nanos}, or here at once if the loop has ended. */
+  public void finishAfter(long nanos, Runnable task) {
+    if (schedule(nanos, task) == NEVER) {
+      task.run();
+    }
+  }
+
   /** Runs {@code task} later. If the loop has ended, drops the task and closes the scope. */
   @Override
   public Timer schedule(long delayNanos, Runnable task) {

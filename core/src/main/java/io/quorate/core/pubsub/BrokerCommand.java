@@ -15,8 +15,8 @@ public sealed interface BrokerCommand {
 
   /**
    * Returns whether the command that {@link #CODEC} has written as {@code bytes} may need more
-   * memory than it frees: it stores messages, or creates or changes a topic. A subscription does
-   * not count, since only subscribers can empty a full topic. Costs nothing.
+   * memory than it frees: it stores messages, or creates a topic. Subscriptions and changes of
+   * options do not count, since they are needed to empty a full topic. Costs nothing.
    */
   static boolean mayGrowState(byte[] bytes) {
     return BrokerCommandCodec.mayGrowState(bytes);
@@ -41,6 +41,16 @@ public sealed interface BrokerCommand {
    */
   record Delete(String topic) implements BrokerCommand {
     public Delete {
+      TopicPattern.requireTopic(topic);
+    }
+  }
+
+  /**
+   * Drops the messages that exceed the size limits of a topic, as far as its {@link Overflow}
+   * allows; may be repeated. Brokers submit this after a {@link Change}, if all replicas support it.
+   */
+  record Trim(String topic) implements BrokerCommand {
+    public Trim {
       TopicPattern.requireTopic(topic);
     }
   }

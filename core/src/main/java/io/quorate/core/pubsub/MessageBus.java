@@ -37,6 +37,17 @@ public interface MessageBus extends AutoCloseable {
   }
 
   /**
+   * Completes once this bus has reached its broker, however long that takes. Wait for it before the
+   * first {@link #create} or {@link #subscribe} of a process that may start before its peers. The
+   * default is complete at once.
+   *
+   * @return fails if the bus is closed first
+   */
+  default CompletableFuture<Void> ready() {
+    return CompletableFuture.completedFuture(null);
+  }
+
+  /**
    * Creates {@code topic}, or finds it with the same options.
    *
    * @return fails as refused if it exists with other options
@@ -45,8 +56,9 @@ public interface MessageBus extends AutoCloseable {
   CompletableFuture<Void> create(String topic, TopicOptions options);
 
   /**
-   * Gives {@code topic} other options, for what is published from then on, and for what it holds as
-   * far as that is too old. Kind, partitions and compaction stay as they are.
+   * Gives {@code topic} other options, for what is published from then on. Stored messages that
+   * exceed the new retention are dropped, as far as its {@link Overflow} allows. Accepted even on a
+   * full disk. Kind, partitions and compaction stay as they are.
    *
    * @return fails as refused if there is no such topic, or as {@link #delete} does
    * @throws IllegalArgumentException if the name is malformed

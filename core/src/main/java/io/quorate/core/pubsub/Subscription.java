@@ -24,9 +24,8 @@ public interface Subscription extends AutoCloseable {
   CompletableFuture<Void> unsubscribe();
 
   /**
-   * As {@link #unsubscribe}, with {@code patience} for what the subscriber has in its hands. Both
-   * wait for calls of the subscriber, not for deliveries that it settles by hand after its call has
-   * returned: settle those first, or they are delivered again.
+   * As {@link #unsubscribe}, but waits for up to {@code patience}, and also for deliveries that the
+   * subscriber settles by hand after its call has returned.
    */
   default CompletableFuture<Void> drain(Duration patience) {
     return unsubscribe();

@@ -110,8 +110,8 @@ class BusMutantTest {
           bug(
               "a message that must not be lost is dropped",
               "broker.Topic",
-              "&& log.oldestSequence() < floor(index)) {",
-              ") {"),
+              "&& log.oldestSequence() < floor(index);",
+              ";"),
           bug(
               "a compacted topic keeps old values",
               "broker.PartitionLog",

@@ -99,7 +99,7 @@ class RemoteBusTest extends SimulatedBusConformance {
   }
 
   @Test
-  void a_failure_names_the_host_that_cannot_be_reached_and_the_reason() {
+  void a_failure_names_the_host_that_lacks_the_broker() {
     Environment environment =
         sim.<Environment>node(NodeId.of("late"), started -> started).environment();
     environment.transport().setPeer(HOST, SimNode.addressOf(HOST));
@@ -115,8 +115,7 @@ class RemoteBusTest extends SimulatedBusConformance {
     for (CompletableFuture<?> each : List.of(subscribed, published)) {
       assertThat(each.handle((done, failure) -> failure).join())
           .isInstanceOf(RefusedException.class)
-          .hasMessageContaining("broker on " + HOST)
-          .hasMessageContaining("no service broker-mian");
+          .hasMessageContaining("node " + HOST + " has no broker called mian");
     }
   }
 

@@ -49,6 +49,11 @@ public final class TracedBus implements MessageBus {
   }
 
   @Override
+  public CompletableFuture<Void> ready() {
+    return bus.ready();
+  }
+
+  @Override
   public CompletableFuture<Void> create(String topic, TopicOptions options) {
     return bus.create(topic, options);
   }

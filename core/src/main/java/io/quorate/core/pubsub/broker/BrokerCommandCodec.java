@@ -37,10 +37,12 @@ import java.util.List;
  * 18 Schedule    text topic | bool stamp? | [text producer | varint sequence]
  *                | varint messages | (varint deliverAtMillis, or 0 for none | Message)*
  * 19 Clock       varint wallMillis
+ * 20 Trim        text topic
  * </pre>
  *
- * <p>16 and 17 are unknown to 0.1, and 18 and 19 to all releases up to 8c4e70f: their replicas stop
- * at them. 12 was a Settle without counts, each of one delivery; it is still read.
+ * <p>16 and 17 are unknown to 0.1, 18 and 19 to all releases up to 8c4e70f, and 20 to those up to
+ * e35e56a9: their replicas stop at them. 12 was a Settle without counts, each of one delivery; it
+ * is still read.
  */
 public final class BrokerCommandCodec implements Codec<BrokerCommand> {
   private static final int VERSION = 1;
@@ -60,7 +62,7 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
   /** As {@link BrokerCommand#mayGrowState}. */
   public static boolean mayGrowState(byte[] bytes) {
     int kind = bytes.length > 1 ? bytes[1] : 0;
-    return kind == 1 || kind == 17 || storesMessages(bytes);
+    return kind == 1 || storesMessages(bytes);
   }
 
   /**
@@ -137,6 +139,8 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
       out.int8(16).text(delete.topic());
     } else if (command instanceof BrokerCommand.Change change) {
       Fields.write(out.int8(17).text(change.topic()), change.options());
+    } else if (command instanceof BrokerCommand.Trim trim) {
+      out.int8(20).text(trim.topic());
     } else {
       throw new AssertionError("unhandled command " + command);
     }
@@ -188,6 +192,7 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
       case 17 -> new BrokerCommand.Change(Fields.name(in), Fields.options(in));
       case 18 -> new BrokerCommand.Schedule(Fields.name(in), Fields.producer(in), scheduled(in));
       case 19 -> new BrokerCommand.Clock(in.varint());
+      case 20 -> new BrokerCommand.Trim(Fields.name(in));
       default -> throw in.malformed("no broker command " + kind);
     };
   }

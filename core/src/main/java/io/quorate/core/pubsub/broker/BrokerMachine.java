@@ -239,6 +239,9 @@ public final class BrokerMachine {
     if (command instanceof BrokerCommand.Delete delete) {
       return new TopicChanges(turn).delete(delete.topic());
     }
+    if (command instanceof BrokerCommand.Trim trim) {
+      return new TopicChanges(turn).trim(trim.topic());
+    }
     if (command instanceof BrokerCommand.Change change) {
       return withDeadLetters(
           change.topic(),

@@ -343,15 +343,37 @@ final class Topic {
           freedBytes = 0;
         }
         log.dropOldest();
-      } else if (options.overflow() == Overflow.REFUSE
-          && !retention.compacted()
-          && log.oldestSequence() < floor(index)) {
+      } else if (isOldestSettled(log, index)) {
         log.dropOldest();
       } else {
         return false;
       }
     }
     return true;
+  }
+
+  private boolean isOldestSettled(PartitionLog log, int index) {
+    return options.overflow() == Overflow.REFUSE
+        && !options.retention().compacted()
+        && log.oldestSequence() < floor(index);
+  }
+
+  /** Drops the messages beyond the limits that a new message could displace. */
+  void trim() {
+    Retention retention = options.retention();
+    for (int index = 0; index < partitions.size(); index++) {
+      PartitionLog log = partitions.get(index).log;
+      while (log.count() > retention.maxMessages() || log.bytes() > retention.maxBytes()) {
+        if (log.oldestTombstone() != null) {
+          log.dropTombstone();
+        } else if (options.overflow() == Overflow.DROP_OLDEST || isOldestSettled(log, index)) {
+          log.dropOldest();
+        } else {
+          break;
+        }
+      }
+      turn.agenda.update(partitions.get(index));
+    }
   }
 
   /** Names the group for which the oldest messages of a full partition are kept. */

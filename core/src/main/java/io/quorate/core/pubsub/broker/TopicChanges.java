@@ -52,6 +52,16 @@ final class TopicChanges {
     return Outcome.DONE;
   }
 
+  /** Applies the size limits of {@code name} without waiting for its next message. */
+  Outcome trim(String name) {
+    Topic topic = turn.topics.get(name);
+    if (topic == null) {
+      return Outcome.refused(Code.NO_TOPIC, "there is no topic " + name);
+    }
+    topic.trim();
+    return Outcome.DONE;
+  }
+
   /** Changes the options of a topic, as far as its contents are not affected. */
   Outcome change(String name, TopicOptions wish) {
     Topic topic = turn.topics.get(name);

@@ -5,9 +5,9 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Aside;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerEffect;
@@ -34,7 +34,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -66,7 +65,7 @@ public final class BrokerBus implements MessageBus {
   private static final int MAX_DESCRIBED = 10_000;
 
   private final Environment environment;
-  private final EventLoop loop;
+  private final Scope scope;
   private final Broker broker;
   private final BusOptions options;
   private final BusSession session;
@@ -99,7 +98,8 @@ public final class BrokerBus implements MessageBus {
 
   public BrokerBus(Environment environment, Broker broker, BusOptions options) {
     this.environment = environment;
-    this.loop = environment.eventLoop("bus-" + options.name());
+    EventLoop loop = environment.eventLoop("bus-" + options.name());
+    this.scope = new Scope(loop, environment.clock(), "bus " + options.name());
     this.broker = broker;
     this.options = options;
     RandomGenerator random = environment.random("bus-" + options.name());
@@ -115,7 +115,7 @@ public final class BrokerBus implements MessageBus {
     this.requests = new BusRequests(this, loop, options.maxPending());
     this.subscriptions = new Subscriptions(this, environment, loop, options.name());
     this.suspects = new Suspects(this, loop);
-    this.closing = new Closing(environment, loop);
+    this.closing = new Closing(environment, scope);
     loop.execute(session::open);
     Registration registration =
         environment.onClose(
@@ -130,8 +130,12 @@ public final class BrokerBus implements MessageBus {
     closing.over.thenRun(registration::close);
   }
 
+  Scope scope() {
+    return scope;
+  }
+
   long nowNanos() {
-    return environment.clock().monotonicNanos();
+    return scope.nowNanos();
   }
 
   long timeoutNanos() {
@@ -218,16 +222,15 @@ public final class BrokerBus implements MessageBus {
           CompletableFuture.failedFuture(
               new RefusedException("broker rejects the command: " + e.getMessage(), e));
     }
-    submitted.whenComplete(
-        (outcomes, failure) ->
-            onLoop(
-                () -> {
-                  if (failure == null) {
-                    future.complete(outcomes);
-                  } else {
-                    future.completeExceptionally(failure);
-                  }
-                }));
+    scope.then(
+        submitted,
+        (outcomes, failure) -> {
+          if (failure == null) {
+            future.complete(outcomes);
+          } else {
+            future.completeExceptionally(failure);
+          }
+        });
     return future;
   }
 
@@ -238,7 +241,7 @@ public final class BrokerBus implements MessageBus {
 
   /** Runs on the loop, or here if the loop has ended: then no other thread uses the state. */
   void onLoop(Runnable task) {
-    Aside.on(loop, task);
+    scope.finish(task);
   }
 
   /** On the loop. */
@@ -301,6 +304,11 @@ public final class BrokerBus implements MessageBus {
     if (known != null) {
       action.accept(known);
     }
+  }
+
+  @Override
+  public CompletableFuture<Void> ready() {
+    return Reply.of(environment, session.firstOpened());
   }
 
   @Override
@@ -399,11 +407,10 @@ public final class BrokerBus implements MessageBus {
                     "the broker has not listed its topics within " + options.timeout()));
     // A little later, so that a broker with the same time-out can name the reason.
     long nanos = Math.max(timeoutNanos(), timeoutNanos() + timeoutNanos() / 100);
-    try {
-      EventLoop.Timer timer = loop.schedule(nanos, expire);
-      status.whenComplete((topics, failure) -> timer.cancel());
-    } catch (RejectedExecutionException e) {
-      status.completeExceptionally(new RefusedException("the environment is closed", e));
+    EventLoop.Timer timer = scope.schedule(nanos, expire);
+    status.whenComplete((topics, failure) -> timer.cancel());
+    if (scope.isClosed()) {
+      status.completeExceptionally(new RefusedException("the environment is closed"));
     }
     return status;
   }
@@ -550,7 +557,7 @@ public final class BrokerBus implements MessageBus {
     }
     if (!closed) {
       // At once if the environment is closed: no subscriber can finish any more.
-      Aside.after(loop, patienceNanos, this::closeNow);
+      scope.finishAfter(patienceNanos, this::closeNow);
     }
   }
 

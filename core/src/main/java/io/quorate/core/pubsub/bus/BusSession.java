@@ -29,6 +29,7 @@ final class BusSession implements Broker.Listener {
   private static final Logger log = LoggerFactory.getLogger("io.quorate.core.pubsub.BusSession");
 
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+  private static final long MARGIN_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
   private static final int MAX_WAITING = 10_000;
 
   /** An operation that waits until there is a session. */
@@ -41,8 +42,13 @@ final class BusSession implements Broker.Listener {
   private final BusOptions options;
   private final Supplier<String> names;
   private final Deque<Opening> openings = new ArrayDeque<>();
+  private final CompletableFuture<Void> firstOpened = new CompletableFuture<>();
   private String name = "";
   private boolean open;
+
+  /** The reason why the session is not open yet. */
+  private String problem = "it has not answered";
+
   private EventLoop.Timer keepAlive;
 
   /**
@@ -61,6 +67,11 @@ final class BusSession implements Broker.Listener {
     this.broker = broker;
     this.options = options;
     this.names = names;
+  }
+
+  /** Any thread: completes on the loop when the first session has opened. */
+  CompletableFuture<Void> firstOpened() {
+    return firstOpened.copy();
   }
 
   /** Of the session that is open, or being opened. */
@@ -105,10 +116,11 @@ final class BusSession implements Broker.Listener {
               if (failure == null && outcomes.get(0) == Outcome.DONE) {
                 opened();
               } else {
-                failLateOpenings(
+                problem =
                     outcomes != null && outcomes.get(0) instanceof Outcome.Refused refused
                         ? refused.refusal().text()
-                        : BrokerBus.problem(failure).getMessage());
+                        : BrokerBus.problem(failure).getMessage();
+                failLateOpenings();
                 loop.schedule(RETRY_NANOS, () -> sendOpenAgain(wanted));
               }
             });
@@ -128,15 +140,16 @@ final class BusSession implements Broker.Listener {
     open = true;
     scheduleKeepAlive();
     bus.sessionOpened(name);
+    firstOpened.complete(null);
     for (Opening next = openings.poll(); next != null; next = openings.poll()) {
       next.go().run();
     }
   }
 
-  private void failLateOpenings(String reason) {
+  private void failLateOpenings() {
     long now = bus.nowNanos();
     while (!openings.isEmpty() && openings.peek().deadlineNanos() - now <= 0) {
-      openings.poll().fail().accept(new RefusedException("no session at the broker: " + reason));
+      openings.poll().fail().accept(new RefusedException("no session at the broker: " + problem));
     }
   }
 
@@ -152,6 +165,8 @@ final class BusSession implements Broker.Listener {
               "more than " + MAX_WAITING + " commands are waiting for the broker"));
     } else {
       openings.add(new Opening(bus.nowNanos() + options.timeout().toNanos(), go, fail));
+      // A little later, so that an attempt with the same time-out can name the reason.
+      bus.scope().schedule(bus.timeoutNanos() + MARGIN_NANOS, this::failLateOpenings);
     }
   }
 
@@ -249,6 +264,7 @@ final class BusSession implements Broker.Listener {
     stop();
     openings.forEach(each -> each.fail().accept(new RefusedException("bus is closed")));
     openings.clear();
+    firstOpened.completeExceptionally(new RefusedException("bus is closed"));
     if (!name.isEmpty()) {
       broker.forget(name);
       return broker.submit(new BrokerCommand.CloseSession(name)).thenAccept(closed -> {});

@@ -78,6 +78,9 @@ final class BusSubscription implements Subscription {
   /** True as soon as the subscription is to end: then no call begins, except the last one. */
   private volatile boolean leaving;
 
+  /** True if it leaves only after the deliveries that are settled by hand. */
+  private volatile boolean draining;
+
   private final SubscriberCalls calls = new SubscriberCalls();
 
   /** The last admitted delivery that had failed before; owned by the calling thread. */
@@ -257,6 +260,9 @@ final class BusSubscription implements Subscription {
     if (isCurrent(delivery.effect()) && inHand.getAndDecrement() >= options.credits()) {
       schedule();
     }
+    if (draining && inHand.get() <= 0) {
+      bus.onLoop(() -> bus.subscriptions().settledAll(this));
+    }
     forgetSuspicion(delivery);
   }
 
@@ -419,6 +425,11 @@ final class BusSubscription implements Subscription {
     return calls.isUnderWay();
   }
 
+  /** Any thread: whether it must wait for settlements by hand before it leaves. */
+  boolean awaitsSettlements() {
+    return draining && inHand.get() > 0;
+  }
+
   /** Returns whether the calling thread is the subscriber's. */
   boolean isCalledHere() {
     return calls.isHere();
@@ -488,6 +499,7 @@ final class BusSubscription implements Subscription {
     if (patience.isNegative() || patience.compareTo(Duration.ofDays(365)) > 0) {
       throw new IllegalArgumentException("patience must be 0 to 365 days, was " + patience);
     }
+    draining = true;
     leaving = true;
     return bus.unsubscribe(this, patience.toNanos());
   }

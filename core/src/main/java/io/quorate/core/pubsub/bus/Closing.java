@@ -1,8 +1,7 @@
 package io.quorate.core.pubsub.bus;
 
 import io.quorate.core.Environment;
-import io.quorate.core.EventLoop;
-import io.quorate.core.callback.Aside;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.Waits;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
@@ -13,20 +12,20 @@ final class Closing {
   private static final Logger log = LoggerFactory.getLogger(Closing.class);
 
   private final Environment environment;
-  private final EventLoop loop;
+  private final Scope scope;
 
   /** Completes when the shutdown is finished. */
   final CompletableFuture<Void> over = new CompletableFuture<>();
 
-  Closing(Environment environment, EventLoop loop) {
+  Closing(Environment environment, Scope scope) {
     this.environment = environment;
-    this.loop = loop;
+    this.scope = scope;
   }
 
   /** Limits the shutdown to {@code nanos}. */
   void overAfter(long nanos) {
     // At once if the environment is closed: no work can continue.
-    Aside.after(loop, nanos, () -> over.complete(null));
+    scope.finishAfter(nanos, () -> over.complete(null));
   }
 
   /** Waits for the end, if the calling thread may wait, for at most {@code nanos}. */

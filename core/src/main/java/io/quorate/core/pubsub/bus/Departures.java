@@ -1,7 +1,6 @@
 package io.quorate.core.pubsub.bus;
 
-import io.quorate.core.EventLoop;
-import io.quorate.core.callback.Aside;
+import io.quorate.core.callback.Scope;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
@@ -14,31 +13,33 @@ import java.util.TreeMap;
  */
 final class Departures {
   /** A subscription that is about to leave, and the tasks to run afterwards. */
-  private record Leaving(BusSubscription subscription, List<Runnable> then) {}
+  private static final class Leaving {
+    final List<Runnable> then = new ArrayList<>();
+    boolean callsOver;
+  }
 
-  private final EventLoop loop;
+  private final Scope scope;
   private final SortedMap<Long, Leaving> all = new TreeMap<>();
   private Runnable whenEmpty;
 
-  Departures(EventLoop loop) {
-    this.loop = loop;
+  Departures(Scope scope) {
+    this.scope = scope;
   }
 
   /** Ends {@code subscription} for {@code reason}, and runs {@code then} once it can leave. */
   void begin(BusSubscription subscription, String reason, long patienceNanos, Runnable then) {
-    Leaving known = all.get(subscription.number);
-    if (known != null) {
-      known.then().add(then);
+    boolean known = all.containsKey(subscription.number);
+    all.computeIfAbsent(subscription.number, number -> new Leaving()).then.add(then);
+    if (known) {
       return;
     }
-    all.put(subscription.number, new Leaving(subscription, new ArrayList<>(List.of(then))));
     subscription.end(reason);
     if (!subscription.isCalled()) {
       callsOver(subscription);
     }
     if (all.containsKey(subscription.number)) {
       // At once if the environment is closed: no subscriber can finish any more.
-      Aside.after(loop, patienceNanos, () -> leave(subscription));
+      scope.finishAfter(patienceNanos, () -> leave(subscription));
     }
   }
 
@@ -48,7 +49,17 @@ final class Departures {
 
   /** Records that no call of the subscriber is running or will begin. */
   void callsOver(BusSubscription subscription) {
-    if (all.containsKey(subscription.number)) {
+    Leaving leaving = all.get(subscription.number);
+    if (leaving != null) {
+      leaving.callsOver = true;
+      leaveIfDone(subscription);
+    }
+  }
+
+  /** Lets {@code subscription} leave if its subscriber has nothing left to do. */
+  void leaveIfDone(BusSubscription subscription) {
+    Leaving leaving = all.get(subscription.number);
+    if (leaving != null && leaving.callsOver && !subscription.awaitsSettlements()) {
       subscription.whenQuiet(() -> leave(subscription));
     }
   }
@@ -57,7 +68,7 @@ final class Departures {
   void leave(BusSubscription subscription) {
     Leaving leaving = all.remove(subscription.number);
     if (leaving != null) {
-      leaving.then().forEach(Runnable::run);
+      leaving.then.forEach(Runnable::run);
       tellIfEmpty();
     }
   }

@@ -1,7 +1,6 @@
 package io.quorate.core.pubsub.bus;
 
 import io.quorate.core.EventLoop;
-import io.quorate.core.callback.Aside;
 import io.quorate.core.pubsub.BrokerCommand.Settlement;
 import io.quorate.core.pubsub.BrokerCommand.Verdict;
 import io.quorate.core.pubsub.BrokerEffect;
@@ -113,7 +112,7 @@ final class FailingMember {
               if (failure == null) {
                 share(topic, members > 1);
               }
-              bus.onLoop(() -> Aside.after(loop, LOOK_NANOS, this::mayAskAgain));
+              bus.scope().finishAfter(LOOK_NANOS, this::mayAskAgain);
             });
   }
 

@@ -54,7 +54,7 @@ final class Subscriptions {
     this.environment = environment;
     this.loop = loop;
     this.busName = busName;
-    this.departures = new Departures(loop);
+    this.departures = new Departures(bus.scope());
   }
 
   /** Any thread: all present subscriptions. */
@@ -299,6 +299,11 @@ final class Subscriptions {
    */
   void callsOver(BusSubscription subscription) {
     departures.callsOver(subscription);
+  }
+
+  /** Records that the subscriber of a draining subscription has no unsettled delivery left. */
+  void settledAll(BusSubscription subscription) {
+    departures.leaveIfDone(subscription);
   }
 
   /** Ends all subscriptions; runs {@code then} when each subscriber has finished its deliveries. */

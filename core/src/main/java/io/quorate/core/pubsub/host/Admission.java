@@ -95,9 +95,7 @@ public final class Admission {
 
   /** Returns whether {@code command} may need more space than it frees. Tombstones free space. */
   static boolean needsSpace(BrokerCommand command) {
-    return bytesOf(command) > 0
-        || command instanceof BrokerCommand.Create
-        || command instanceof BrokerCommand.Change;
+    return bytesOf(command) > 0 || command instanceof BrokerCommand.Create;
   }
 
   /** Returns whether the command that was written as {@code bytes} brings messages. */

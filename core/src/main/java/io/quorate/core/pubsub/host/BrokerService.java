@@ -2,8 +2,8 @@ package io.quorate.core.pubsub.host;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
-import io.quorate.core.callback.Aside;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerCommand;
@@ -47,7 +47,7 @@ public final class BrokerService {
   }
 
   private final Broker broker;
-  private final EventLoop loop;
+  private final Scope scope;
   private final Endpoint endpoint;
   private final long incarnation;
 
@@ -56,7 +56,6 @@ public final class BrokerService {
 
   private final Map<String, Client> clients = new LinkedHashMap<>();
   private final SortedMap<String, SessionOutbox> outboxes = new TreeMap<>();
-  private boolean closed;
 
   public BrokerService(Environment environment, Broker broker, String name) {
     this(environment, broker, name, Optional::empty);
@@ -70,7 +69,8 @@ public final class BrokerService {
       Environment environment, Broker broker, String name, Supplier<Optional<String>> trouble) {
     this.broker = broker;
     this.trouble = trouble;
-    this.loop = environment.eventLoop("broker-" + name);
+    EventLoop loop = environment.eventLoop("broker-" + name);
+    this.scope = new Scope(loop, environment.clock(), "broker " + name);
     RandomGenerator random = environment.random("broker-host-" + name);
     this.incarnation = random.nextLong(1, Long.MAX_VALUE);
     this.endpoint =
@@ -207,19 +207,19 @@ public final class BrokerService {
   private CompletableFuture<byte[]> carryOut(BrokerCommand command) {
     if (command instanceof BrokerCommand.OpenSession open
         && !outboxes.containsKey(open.session())) {
-      SessionOutbox outbox = new SessionOutbox(broker, open.session(), loop, incarnation);
+      SessionOutbox outbox = new SessionOutbox(broker, scope, incarnation);
       outboxes.put(open.session(), outbox);
       broker.listen(
           open.session(),
           new Broker.Listener() {
             @Override
             public void heard(List<BrokerEffect> effects) {
-              Aside.on(loop, () -> heardFor(open.session(), effects));
+              scope.finish(() -> heardFor(open.session(), effects));
             }
 
             @Override
             public void lost(String reason) {
-              Aside.on(loop, () -> drop(open.session()));
+              scope.finish(() -> drop(open.session()));
             }
           });
     }
@@ -253,13 +253,6 @@ public final class BrokerService {
 
   public void close() {
     endpoint.close();
-    Aside.on(
-        loop,
-        () -> {
-          if (!closed) {
-            closed = true;
-            List.copyOf(outboxes.keySet()).forEach(this::drop);
-          }
-        });
+    scope.finish(() -> List.copyOf(outboxes.keySet()).forEach(this::drop));
   }
 }

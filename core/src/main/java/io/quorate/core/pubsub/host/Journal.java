@@ -1,6 +1,5 @@
 package io.quorate.core.pubsub.host;
 
-import io.quorate.core.pubsub.BrokerCore;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
@@ -26,6 +25,9 @@ interface Journal {
     return append(List.of(record));
   }
 
-  /** The records appended so far are carried out in {@code core}. */
-  default void carriedOut(BrokerCore core) {}
+  /** The records appended so far have been carried out in the broker's core. */
+  default void carriedOut() {}
+
+  /** Stops the work in the background. */
+  default void close() {}
 }

@@ -7,7 +7,7 @@ import io.quorate.core.MemoryBudget;
 import io.quorate.core.Metrics;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Aside;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.Wakeup;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerCommand;
@@ -39,9 +39,9 @@ import org.slf4j.LoggerFactory;
  * hears of what a command did before the command is durable.
  *
  * <p>The broker's time is the wall time at its start, and the monotonic time since, so that no
- * lease runs out because the clock was set. At the start, the time continues from the journal by at
- * most an hour, and never backwards. Otherwise a clock that is a month ahead would delete all
- * messages by their age.
+ * lease runs out because the clock was set. After a restart, the time continues from the journal,
+ * plus the downtime. A downtime of more than an hour does not count: it cannot be told from a wrong
+ * clock, which would delete messages by their age.
  */
 public final class LocalBroker implements Broker {
   /** Commands that may wait; more are refused. */
@@ -56,7 +56,7 @@ public final class LocalBroker implements Broker {
   /** A smaller change of the wall clock is not passed to the core. */
   private static final long CLOCK_STEP_MILLIS = 20;
 
-  /** The most that the time of the journal advances while no broker is running. */
+  /** The longest downtime that counts. */
   private static final long MAX_PAUSE_MILLIS = TimeUnit.HOURS.toMillis(1);
 
   /** The start of the file names of {@link WallTimesFile}, and the executor for these files. */
@@ -75,7 +75,7 @@ public final class LocalBroker implements Broker {
   }
 
   private final Environment environment;
-  private final EventLoop loop;
+  private final Scope scope;
   private final BrokerCore core;
   private final Journal journal;
   private final ConcurrentLinkedQueue<Waiting> inbox = new ConcurrentLinkedQueue<>();
@@ -123,13 +123,13 @@ public final class LocalBroker implements Broker {
     this.environment = environment;
     this.core = core;
     this.journal = journal;
-    this.loop = environment.eventLoop("broker-" + name);
+    EventLoop loop = environment.eventLoop("broker-" + name);
+    this.scope = new Scope(loop, environment.clock(), "broker " + name);
     this.inboxFilled = new Wakeup(loop, this::drain);
     this.startMonotonicNanos = environment.clock().monotonicNanos();
-    long wallMillis = environment.clock().wallMillis();
-    this.startMillis = startMillis(core.nowMillis(), wallMillis);
     this.times = times;
     this.term = times == null ? 0 : times.continueAfter(core.nowMillis());
+    this.startMillis = startMillis(core.nowMillis(), environment.clock().wallMillis());
     Metrics metrics = environment.metrics();
     metrics.describe("broker_waiting_commands", "Commands waiting for the broker.");
     metrics.gauge("broker_waiting_commands", waiting::get, "broker", name);
@@ -138,9 +138,10 @@ public final class LocalBroker implements Broker {
     this.admission = new Admission(environment, "messages on their way", false);
     this.messages = MemoryBudget.of(environment).account("messages of topics");
     messages.set(core.heapBytes());
-    loop.schedule(GroupLags.INTERVAL_NANOS, this::tellLags);
-    loop.execute(
+    scope.every(GroupLags.INTERVAL_NANOS, () -> lags.tell(core));
+    scope.execute(
         () -> {
+          journal.carriedOut();
           if (core.level() > 1) {
             followClock();
           }
@@ -154,23 +155,20 @@ public final class LocalBroker implements Broker {
     over.thenRun(registration::close);
   }
 
-  private static long startMillis(long journalMillis, long wallMillis) {
-    return journalMillis == 0
-        ? wallMillis
-        : Math.max(journalMillis, Math.min(wallMillis, journalMillis + MAX_PAUSE_MILLIS));
+  private long startMillis(long journalMillis, long wallMillis) {
+    if (journalMillis == 0) {
+      return wallMillis;
+    }
+    long downMillis = wallMillis - times.wallMillis(journalMillis);
+    // At least one millisecond, so that the messages of two starts never share a time.
+    return journalMillis + (downMillis > 0 && downMillis <= MAX_PAUSE_MILLIS ? downMillis : 1);
   }
 
   /** Messages for later need the wall time, which may be corrected while this broker is running. */
   private void followClock() {
     if (knowsWallTime.compareAndSet(false, true)) {
       submitNow(new BrokerCommand.Clock(environment.clock().wallMillis()));
-      Aside.on(loop, this::checkClockLater);
-    }
-  }
-
-  private void checkClockLater() {
-    if (!closed) {
-      Aside.after(loop, CLOCK_NANOS, this::checkClock);
+      scope.every(CLOCK_NANOS, this::checkClock);
     }
   }
 
@@ -179,14 +177,6 @@ public final class LocalBroker implements Broker {
     long believedMillis = core.wallMillis() - core.nowMillis() + nowMillis();
     if (Math.abs(wallMillis - believedMillis) > CLOCK_STEP_MILLIS) {
       submitNow(new BrokerCommand.Clock(wallMillis));
-    }
-    checkClockLater();
-  }
-
-  private void tellLags() {
-    if (!closed) {
-      lags.tell(core);
-      loop.schedule(GroupLags.INTERVAL_NANOS, this::tellLags);
     }
   }
 
@@ -197,6 +187,10 @@ public final class LocalBroker implements Broker {
 
   @Override
   public CompletableFuture<List<Outcome>> submit(BrokerCommand command) {
+    if (command instanceof BrokerCommand.Change change) {
+      return submitNow(command)
+          .thenCompose(changed -> RetentionChange.enforce(this, change.topic(), changed));
+    }
     return admission.admit(command, () -> submitNow(command));
   }
 
@@ -226,8 +220,7 @@ public final class LocalBroker implements Broker {
   @Override
   public CompletableFuture<List<TopicStatus>> topics(TopicPattern pattern) {
     CompletableFuture<List<TopicStatus>> future = new CompletableFuture<>();
-    Aside.on(
-        loop,
+    scope.finish(
         () -> {
           drain();
           List<TopicStatus> now = core.topics(pattern);
@@ -377,7 +370,7 @@ public final class LocalBroker implements Broker {
     messages.set(core.heapBytes());
     held.add(new Held(batch, steps));
     durable.whenComplete((done, failure) -> release(failure));
-    journal.carriedOut(core);
+    journal.carriedOut();
   }
 
   private CompletableFuture<Void> append(long now, List<Waiting> batch) {
@@ -451,7 +444,7 @@ public final class LocalBroker implements Broker {
     }
     timerAtMillis = next.getAsLong();
     long delayMillis = Math.max(1, timerAtMillis - nowMillis());
-    timer = loop.schedule(TimeUnit.MILLISECONDS.toNanos(delayMillis), this::tick);
+    timer = scope.schedule(TimeUnit.MILLISECONDS.toNanos(delayMillis), this::tick);
   }
 
   private void tick() {
@@ -462,26 +455,25 @@ public final class LocalBroker implements Broker {
 
   @Override
   public void listen(String session, Listener listener) {
-    Aside.on(loop, () -> listeners.put(session, listener));
+    scope.finish(() -> listeners.put(session, listener));
   }
 
   @Override
   public void forget(String session) {
-    Aside.on(loop, () -> listeners.remove(session));
+    scope.finish(() -> listeners.remove(session));
   }
 
   /** Carries out the commands submitted before, and reports their results once they are durable. */
   @Override
   public void close() {
     closing = true;
-    Aside.on(
-        loop,
+    scope.finish(
         () -> {
           drain();
           if (held.isEmpty()) {
             end();
           } else {
-            Aside.after(loop, GRACE_NANOS, this::end);
+            scope.finishAfter(GRACE_NANOS, this::end);
           }
         });
   }
@@ -491,6 +483,8 @@ public final class LocalBroker implements Broker {
       return;
     }
     closed = true;
+    scope.close();
+    journal.close();
     messages.close();
     lags.close();
     waitingGauge.close();

@@ -7,11 +7,13 @@ import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Aside;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.InFlight;
+import io.quorate.core.callback.NoServiceException;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.Wakeup;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.flow.RoundTrip;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.Outcome;
@@ -47,8 +49,8 @@ public final class RemoteBroker implements Broker {
 
   private static final int MAX_WAITING = 65_536;
 
-  /** A host that takes longer to answer loses its place, if there are others. */
-  private static final Duration PATIENCE = Duration.ofMillis(800);
+  /** The least time that a host has for an answer before it loses its place to another host. */
+  private static final long MIN_PATIENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(800);
 
   /** A command on its way. */
   private final class Pending extends InFlight.Operation {
@@ -81,7 +83,9 @@ public final class RemoteBroker implements Broker {
   }
 
   private final Environment environment;
-  private final EventLoop loop;
+  private final Scope scope;
+  private final String name;
+  private final RoundTrip roundTrip = new RoundTrip(MIN_PATIENCE_NANOS);
   private final Supplier<List<NodeId>> hosts;
   private final Duration timeout;
   private final String client;
@@ -101,8 +105,8 @@ public final class RemoteBroker implements Broker {
   /** The one of {@link #hosts} that is asked. */
   private volatile NodeId host;
 
-  /** Why the latest request that got no answer got none; empty after an answer. */
-  private String problem = "";
+  /** The failure of the latest request; null after an answer. */
+  private Throwable problem;
 
   private long nextNumber = 1;
   private long incarnation;
@@ -129,7 +133,9 @@ public final class RemoteBroker implements Broker {
     this.environment = environment;
     this.hosts = hosts;
     this.timeout = timeout;
-    this.loop = environment.eventLoop("remote-broker-" + name);
+    this.name = name;
+    EventLoop loop = environment.eventLoop("remote-broker-" + name);
+    this.scope = new Scope(loop, environment.clock(), "broker " + name);
     RandomGenerator random = environment.random("broker-" + name);
     this.client = String.format(Locale.ROOT, "client-%016x", random.nextLong());
     List<NodeId> first = hosts.get();
@@ -141,13 +147,13 @@ public final class RemoteBroker implements Broker {
     this.registration =
         environment.onClose(
             () -> {
-              Aside.on(loop, this::end);
+              scope.finish(this::end);
               return null;
             });
   }
 
   private long nowNanos() {
-    return environment.clock().monotonicNanos();
+    return scope.nowNanos();
   }
 
   long incarnation() {
@@ -155,30 +161,51 @@ public final class RemoteBroker implements Broker {
   }
 
   EventLoop loop() {
-    return loop;
+    return scope;
   }
 
   boolean isClosed() {
     return commands.isClosed();
   }
 
-  /** Asks the host, or the next one from now on if it does not answer. */
-  CompletableFuture<byte[]> request(byte[] bytes, Duration within) {
+  /**
+   * On the loop: asks the host, or the next one from now on if it does not answer.
+   *
+   * @param held whether the host holds the request back, so that its time is no round trip
+   */
+  CompletableFuture<byte[]> request(byte[] bytes, Duration within, boolean held) {
     NodeId asked = host;
     List<NodeId> present = hosts.get();
-    boolean alone = present.size() == 1;
-    Duration patience = alone || within.compareTo(PATIENCE) < 0 ? within : PATIENCE;
-    CompletableFuture<byte[]> answer = endpoint.request(asked, bytes, patience);
-    if (!alone) {
-      answer.whenComplete(
-          (payload, failure) -> {
-            if (failure != null && asked.equals(host)) {
-              host = present.get((present.indexOf(asked) + 1) % present.size());
-              environment.faults().reached("remote-broker.moved");
-            }
-          });
+    if (present.size() == 1) {
+      host = present.get(0);
+      return endpoint.request(host, bytes, within);
     }
-    return answer;
+    long sentNanos = nowNanos();
+    long patienceNanos = Math.min(within.toNanos(), roundTrip.timeoutNanos());
+    CompletableFuture<byte[]> answer =
+        endpoint.request(asked, bytes, Duration.ofNanos(patienceNanos));
+    return answer.whenComplete(
+        (payload, failure) -> {
+          long tookNanos = nowNanos() - sentNanos;
+          if (failure == null && !held) {
+            roundTrip.answered(tookNanos);
+          } else if (failure != null && asked.equals(host)) {
+            if (tookNanos >= patienceNanos) {
+              roundTrip.timedOut();
+            }
+            host = present.get((present.indexOf(asked) + 1) % present.size());
+            environment.faults().reached("remote-broker.moved");
+          }
+        });
+  }
+
+  /** Sends a request that changes nothing; after a failure, to each of the other hosts. */
+  private CompletableFuture<byte[]> look(byte[] bytes, int attempts) {
+    return scope
+        .call(() -> request(bytes, timeout, false))
+        .exceptionallyCompose(
+            failure ->
+                attempts > 1 ? look(bytes, attempts - 1) : CompletableFuture.failedFuture(failure));
   }
 
   @Override
@@ -205,11 +232,10 @@ public final class RemoteBroker implements Broker {
   /** All topics behind {@code after}, added to {@code before}. */
   private CompletableFuture<List<TopicStatus>> topics(
       TopicPattern pattern, String after, List<TopicStatus> before) {
-    return endpoint
-        .request(host, BrokerFrames.lookOn(pattern, after), timeout)
+    return look(BrokerFrames.lookOn(pattern, after), hosts.get().size())
         .handle(
             (answer, failure) -> {
-              if (failure instanceof RefusedException && before.isEmpty()) {
+              if (Failures.cause(failure) instanceof RefusedException && before.isEmpty()) {
                 // A host of an older release tells all topics at once, if they fit.
                 return allTopics(pattern);
               }
@@ -226,8 +252,7 @@ public final class RemoteBroker implements Broker {
   }
 
   private CompletableFuture<List<TopicStatus>> allTopics(TopicPattern pattern) {
-    return endpoint
-        .request(host, BrokerFrames.look(pattern), timeout)
+    return look(BrokerFrames.look(pattern), hosts.get().size())
         .handle(
             (answer, failure) -> {
               if (failure != null) {
@@ -238,8 +263,20 @@ public final class RemoteBroker implements Broker {
   }
 
   private RefusedException notTold(Throwable failure) {
-    return new RefusedException(
-        "broker on " + host + " did not list its topics: " + failure.getMessage(), failure);
+    Throwable cause = Failures.cause(failure);
+    return new RefusedException(explain("did not list its topics", cause), cause);
+  }
+
+  /** Describes a failed request; {@code cause} may be null. */
+  private String explain(String what, Throwable cause) {
+    if (cause instanceof NoServiceException) {
+      return "node "
+          + host
+          + " has no broker called "
+          + name
+          + ": check the name, and that the node has opened the broker for others";
+    }
+    return "broker on " + host + " " + what + (cause == null ? "" : ": " + cause.getMessage());
   }
 
   private void begin(List<Pending> arrived) {
@@ -268,7 +305,7 @@ public final class RemoteBroker implements Broker {
         BrokerFrames.command(incarnation, client, each.number, pending.firstKey(), each.bytes);
     CompletableFuture<byte[]> answer;
     try {
-      answer = request(bytes, Duration.ofNanos(leftNanos));
+      answer = request(bytes, Duration.ofNanos(leftNanos), false);
     } catch (IllegalArgumentException e) {
       each.fail(
           new RefusedException(
@@ -284,9 +321,9 @@ public final class RemoteBroker implements Broker {
       // Its time was up before.
       return;
     }
-    problem = failure == null ? "" : ": " + Failures.cause(failure).getMessage();
+    problem = Failures.cause(failure);
     if (failure != null) {
-      each.maybeTaken |= !(failure instanceof RefusedException);
+      each.maybeTaken |= !(problem instanceof RefusedException);
       scheduleRetry();
     } else {
       answered(each, payload);
@@ -380,7 +417,7 @@ public final class RemoteBroker implements Broker {
 
   private void scheduleRetry() {
     if (retry == null && !isClosed()) {
-      retry = loop.schedule(RETRY_NANOS, this::retry);
+      retry = scope.schedule(RETRY_NANOS, this::retry);
     }
   }
 
@@ -392,23 +429,19 @@ public final class RemoteBroker implements Broker {
   }
 
   private void expire(Pending late) {
-    String what =
-        late.number == 0 && queue.remove(late)
-            ? "not sent to the broker on " + host
-            : "broker on " + host + " did not answer";
-    late.abort(what + " within " + late.within + problem, null);
+    String what = late.number == 0 && queue.remove(late) ? "had no room" : "did not answer";
+    late.abort(explain(what + " within " + late.within, problem), null);
     goOnIfAnswered();
   }
 
   @Override
   public void listen(String session, Listener listener) {
-    Aside.on(loop, () -> sessions.put(session, new RemoteSession(this, session, listener)));
+    scope.finish(() -> sessions.put(session, new RemoteSession(this, session, listener)));
   }
 
   @Override
   public void forget(String session) {
-    Aside.on(
-        loop,
+    scope.finish(
         () -> {
           RemoteSession known = sessions.remove(session);
           if (known != null) {
@@ -420,13 +453,14 @@ public final class RemoteBroker implements Broker {
   @Override
   public void close() {
     registration.close();
-    Aside.on(loop, this::end);
+    scope.finish(this::end);
   }
 
   private void end() {
     if (retry != null) {
       retry.cancel();
     }
+    scope.close();
     queue.clear();
     commands.close("broker is closed", null);
     List<RemoteSession> all = List.copyOf(sessions.values());

@@ -40,7 +40,7 @@ final class RemoteSession {
       return;
     }
     broker
-        .request(BrokerFrames.fetch(broker.incarnation(), session, received), within)
+        .request(BrokerFrames.fetch(broker.incarnation(), session, received), within, true)
         .whenComplete(this::answered);
   }
 

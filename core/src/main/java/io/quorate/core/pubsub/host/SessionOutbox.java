@@ -17,12 +17,11 @@ import java.util.List;
  * Effects for one session on another node, numbered, until it has confirmed them. Owned by the
  * host's loop.
  */
-final class SessionOutbox {
+public final class SessionOutbox {
   private static final int MAX_BATCH = 1_024;
   private static final int MAX_BATCH_BYTES = 1 << 20;
 
   private final Broker broker;
-  private final String session;
   private final EventLoop loop;
   private final long incarnation;
   private final Deque<BrokerEffect> effects = new ArrayDeque<>();
@@ -35,9 +34,8 @@ final class SessionOutbox {
 
   private EventLoop.Timer timer;
 
-  SessionOutbox(Broker broker, String session, EventLoop loop, long incarnation) {
+  SessionOutbox(Broker broker, EventLoop loop, long incarnation) {
     this.broker = broker;
-    this.session = session;
     this.loop = loop;
     this.incarnation = incarnation;
   }
@@ -103,16 +101,21 @@ final class SessionOutbox {
   /** Drops a delivery that cannot be sent, and reports a gap in its place. */
   private void replaceFirst(String reason) {
     if (effects.poll() instanceof BrokerEffect.Deliver large) {
-      long sequence = large.sequence();
-      Gap gap =
-          new Gap(large.topic(), large.partition(), sequence, sequence + 1, Gap.Reason.TOO_LARGE);
-      effects.addFirst(new BrokerEffect.Missed(session, large.subscription(), gap));
-      Settlement reject =
-          new Settlement(large.subscription(), large.tag(), 1, Verdict.REJECT, 0, reason);
-      broker.submit(new BrokerCommand.Settle(session, List.of(reject)));
+      effects.addFirst(rejected(broker, large, reason));
     } else {
       first++;
     }
+  }
+
+  /** Rejects a delivery that the transport cannot carry, and returns the gap that replaces it. */
+  public static BrokerEffect rejected(Broker broker, BrokerEffect.Deliver large, String reason) {
+    Settlement reject =
+        new Settlement(large.subscription(), large.tag(), 1, Verdict.REJECT, 0, reason);
+    broker.submit(new BrokerCommand.Settle(large.session(), List.of(reject)));
+    long sequence = large.sequence();
+    Gap gap =
+        new Gap(large.topic(), large.partition(), sequence, sequence + 1, Gap.Reason.TOO_LARGE);
+    return new BrokerEffect.Missed(large.session(), large.subscription(), gap);
   }
 
   void close() {

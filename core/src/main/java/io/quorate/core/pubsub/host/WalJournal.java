@@ -4,11 +4,13 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Faults;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerCore;
 import io.quorate.core.pubsub.BrokerSnapshot;
+import io.quorate.core.storage.Storage;
 import io.quorate.core.wal.LogicalLog;
 import io.quorate.core.wal.WriteAheadLog;
 import java.io.ByteArrayInputStream;
@@ -23,7 +25,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -31,6 +32,8 @@ import org.slf4j.LoggerFactory;
 /**
  * A broker's commands in one logical log, and snapshots of its state in another. A snapshot is
  * written beside the commands that go on; once it is durable the commands before it are dropped.
+ * A snapshot is also taken once most of the two logs is dead. Only a snapshot frees space, so new
+ * messages are refused while the disk still has room for one.
  *
  * <pre>
  * command   varint nowMillis | command as its codec draws it
@@ -47,19 +50,50 @@ final class WalJournal implements Journal {
   private static final int PIECE_BYTES = 128 << 10;
   private static final long READ_BYTES = 1 << 20;
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+  private static final long FULL_RETRY_NANOS = TimeUnit.SECONDS.toNanos(10);
+  private static final long SHORTAGE_CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
-  private final EventLoop loop;
+  /** Fewer dead bytes are not worth a snapshot. */
+  private static final long MIN_DEAD_BYTES = 8 << 20;
+
+  /** The same on a disk that is nearly full. */
+  private static final long MIN_URGENT_DEAD_BYTES = 1 << 20;
+
+  /** The largest snapshot that may take the rest of the last file on a full disk. */
+  private static final long MAX_RESERVED_BYTES = 4 << 20;
+
+  /** The disk is asked for its free space each time that this many bytes have been appended. */
+  private static final long MEASURE_BYTES = 1 << 20;
+
+  private final Scope scope;
+  private final Storage storage;
   private final Executor writer;
   private final Faults faults;
+  private final BrokerCore core = new BrokerCore();
   private final LogicalLog commands;
   private final LogicalLog snapshots;
   private final long snapshotBytes;
-  private long bytesSinceSnapshot;
+
+  /** True from the freeze of a snapshot until the next one may begin. */
   private boolean snapshotting;
+
+  /** The bytes of the snapshot in progress that are in the log. */
+  private long writtenBytes;
+
+  /** The part of the last snapshot that was not messages. */
+  private long otherStateBytes;
+
+  /** The free space of the disk plus {@link #writtenBytes}, as last measured. */
+  private long roomBytes = Long.MAX_VALUE;
+
+  private long unmeasuredBytes = MEASURE_BYTES;
+  private boolean measuring;
 
   private WalJournal(
       Environment environment, String name, WriteAheadLog wal, long logId, long snapshotBytes) {
-    this.loop = environment.eventLoop("broker-" + name);
+    EventLoop loop = environment.eventLoop("broker-" + name);
+    this.scope = new Scope(loop, environment.clock(), "broker " + name);
+    this.storage = environment.storage();
     this.writer = environment.blockingExecutor("broker-snapshot-" + name);
     this.faults = environment.faults();
     this.commands = wal.log(logId, loop);
@@ -75,7 +109,7 @@ final class WalJournal implements Journal {
       Environment environment, String name, WriteAheadLog wal, long logId, long snapshotBytes) {
     WalJournal journal = new WalJournal(environment, name, wal, logId, snapshotBytes);
     List<byte[]> pieces = new ArrayList<>();
-    BrokerCore core = new BrokerCore();
+    BrokerCore core = journal.core;
     return readAll(journal.snapshots, journal.snapshots.firstIndex(), pieces::addAll)
         .thenCompose(
             read -> {
@@ -141,50 +175,108 @@ final class WalJournal implements Journal {
 
   @Override
   public CompletableFuture<Void> append(List<byte[]> records) {
+    if (isShortOfRoom()) {
+      throw new RefusedException(
+          "the disk is full: its last "
+              + roomBytes
+              + " bytes are kept for a snapshot of the broker; delete a topic or lower its"
+              + " retention");
+    }
     long position = commands.append(records);
-    records.forEach(each -> bytesSinceSnapshot += each.length);
+    records.forEach(each -> unmeasuredBytes += each.length);
     return commands.durable(position);
   }
 
   @Override
   public CompletableFuture<Void> appendReserved(byte[] record) {
     long position = commands.appendReserved(new ByteBuffer[] {ByteBuffer.wrap(record)});
-    bytesSinceSnapshot += record.length;
     return commands.durable(position);
   }
 
+  /** An estimate of the size of a snapshot. */
+  private long liveBytes() {
+    return core.heapBytes() + otherStateBytes;
+  }
+
+  private boolean isShortOfRoom() {
+    return roomBytes < liveBytes();
+  }
+
+  private void measure() {
+    if (measuring) {
+      return;
+    }
+    measuring = true;
+    unmeasuredBytes = 0;
+    long writtenThen = writtenBytes;
+    scope.then(
+        scope.blocking(writer, storage::usableBytes),
+        (usable, failure) -> {
+          if (failure == null) {
+            roomBytes = usable + Math.min(writtenThen, Long.MAX_VALUE - usable);
+          } else {
+            log.debug("free disk space unknown", failure);
+          }
+          measuring = isShortOfRoom();
+          if (measuring) {
+            scope.later(SHORTAGE_CHECK_NANOS, this::measureAgain);
+          }
+        });
+  }
+
+  private void measureAgain() {
+    measuring = false;
+    measure();
+  }
+
   @Override
-  public void carriedOut(BrokerCore core) {
-    if (bytesSinceSnapshot < snapshotBytes || snapshotting) {
+  public void carriedOut() {
+    if (unmeasuredBytes >= MEASURE_BYTES || isShortOfRoom()) {
+      measure();
+    }
+    if (snapshotting || scope.isClosed() || !wantsSnapshot()) {
       return;
     }
     snapshotting = true;
-    bytesSinceSnapshot = 0;
     BrokerSnapshot snapshot = core.freeze();
+    long messageBytes = core.heapBytes();
     long nextCommand = commands.nextIndex();
-    try {
-      writer.execute(() -> cut(snapshot, nextCommand));
-    } catch (RejectedExecutionException e) {
-      // The environment is closed; the commands are all there.
-      log.debug("broker has closed, snapshot skipped", e);
+    scope.then(
+        scope.blocking(writer, () -> cut(snapshot)),
+        (pieces, failure) -> {
+          if (scope.isClosed()) {
+            return;
+          }
+          if (failure != null) {
+            log.warn("broker snapshot failed", failure);
+            tryAgainLater();
+            return;
+          }
+          long bytes = pieces.stream().mapToLong(piece -> piece.length).sum();
+          otherStateBytes = Math.max(0, bytes - messageBytes);
+          write(pieces, 0, snapshots.nextIndex(), nextCommand);
+        });
+  }
+
+  private boolean wantsSnapshot() {
+    long liveBytes = liveBytes();
+    long deadBytes = commands.sizeBytes() + snapshots.sizeBytes() - liveBytes;
+    if (commands.isFull()) {
+      return liveBytes <= MAX_RESERVED_BYTES && deadBytes >= MIN_URGENT_DEAD_BYTES;
     }
+    // Early enough that messages need not be refused while the snapshot is written.
+    boolean tight = roomBytes < 2 * liveBytes + MIN_DEAD_BYTES;
+    return commands.sizeBytes() >= snapshotBytes
+        || deadBytes >= liveBytes + MIN_DEAD_BYTES
+        || (tight && deadBytes >= Math.max(MIN_URGENT_DEAD_BYTES, liveBytes / 8));
   }
 
   /** On the writer's thread. */
-  private void cut(BrokerSnapshot snapshot, long nextCommand) {
+  private static List<byte[]> cut(BrokerSnapshot snapshot) throws IOException {
     Pieces pieces = new Pieces();
-    try {
-      snapshot.writeTo(pieces);
-      pieces.flushPiece();
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-    try {
-      loop.execute(() -> write(pieces.done, 0, snapshots.nextIndex(), nextCommand));
-    } catch (RejectedExecutionException e) {
-      // The environment is closed; the commands are all there.
-      log.debug("broker has closed, snapshot skipped", e);
-    }
+    snapshot.writeTo(pieces);
+    pieces.flushPiece();
+    return pieces.done;
   }
 
   /** Appends the pieces from {@code next} on, one at a time, so that commands find room. */
@@ -194,14 +286,22 @@ final class WalJournal implements Journal {
         last
             ? new ByteWriter().int8(2).varint(firstIndex).varint(nextCommand).toByteArray()
             : pieces.get(next);
+    boolean small = (long) (pieces.size() - next) * PIECE_BYTES <= MAX_RESERVED_BYTES;
     long position;
     try {
-      position = snapshots.append(entry);
+      if (snapshots.isFull() && !small) {
+        // A later snapshot may be smaller.
+        snapshots.truncateSuffix(firstIndex);
+        tryAgainLater();
+        return;
+      }
+      position = snapshots.appendReserved(new ByteBuffer[] {ByteBuffer.wrap(entry)});
     } catch (RefusedException e) {
       // No room now; the commands wait in the log meanwhile.
-      loop.schedule(RETRY_NANOS, () -> write(pieces, next, firstIndex, nextCommand));
+      scope.later(RETRY_NANOS, () -> write(pieces, next, firstIndex, nextCommand));
       return;
     }
+    writtenBytes += entry.length;
     snapshots
         .durable(position)
         .whenComplete(
@@ -214,9 +314,25 @@ final class WalJournal implements Journal {
                 faults.reached("broker.snapshot");
                 commands.dropPrefix(nextCommand);
                 snapshots.dropPrefix(firstIndex);
-                snapshotting = false;
+                snapshotEnded();
               }
             });
+  }
+
+  private void tryAgainLater() {
+    scope.later(FULL_RETRY_NANOS, this::snapshotEnded);
+  }
+
+  private void snapshotEnded() {
+    snapshotting = false;
+    writtenBytes = 0;
+    measure();
+    carriedOut();
+  }
+
+  @Override
+  public void close() {
+    scope.close();
   }
 
   /** Cuts what is written into entries of the snapshots' log. */

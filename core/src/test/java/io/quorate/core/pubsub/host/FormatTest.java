@@ -68,6 +68,7 @@ class FormatTest {
     all.put("create", new BrokerCommand.Create("t", options));
     all.put("delete", new BrokerCommand.Delete("t"));
     all.put("change", new BrokerCommand.Change("t", options));
+    all.put("trim", new BrokerCommand.Trim("t"));
     all.put("describe", new BrokerCommand.Describe("t"));
     all.put("drop", new BrokerCommand.DropGroup("t", "g"));
     Optional<ProducerSequence> stamp = Optional.of(new ProducerSequence("b", 5));
@@ -118,6 +119,7 @@ class FormatTest {
                     "change",
                     "011101740104904e808080088088b2a002000105b0ea01802001648080408008e807"),
                 Map.entry("delete", "01100174"),
+                Map.entry("trim", "01140174"),
                 Map.entry("close", "01080173"),
                 Map.entry(
                     "create",

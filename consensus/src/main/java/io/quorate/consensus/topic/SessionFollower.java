@@ -1,0 +1,196 @@
+package io.quorate.consensus.topic;
+
+import io.quorate.consensus.topic.FeedFrames.Position;
+import io.quorate.core.EventLoop;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.NoServiceException;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.codec.MalformedException;
+import io.quorate.core.flow.RoundTrip;
+import io.quorate.core.pubsub.Broker;
+import io.quorate.core.transport.Endpoint;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+
+/**
+ * Receives the effects of one session outside the group, from any member's {@link SessionFeed}. If
+ * an answer is late, the next member is asked for the same position, and the first answer counts.
+ * The session is lost only if no member has its effects any more. Owned by the scope's loop.
+ */
+final class SessionFollower {
+  private static final long MIN_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(400);
+  private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+
+  /** Ends a request that nothing else has ended. Other members are asked much earlier. */
+  private static final Duration LONGEST_WAIT = Duration.ofSeconds(30);
+
+  /** The first answer for a new session. */
+  enum Start {
+    /** A member feeds the session. */
+    FOLLOWING,
+    /** The members that answer run a release without feeds. */
+    UNSUPPORTED
+  }
+
+  private final Scope scope;
+  private final Endpoint endpoint;
+  private final Supplier<List<NodeId>> members;
+  private final String session;
+  private final Broker.Listener listener;
+  private final RoundTrip roundTrip = new RoundTrip(MIN_TIMEOUT_NANOS);
+  private final CompletableFuture<Start> started = new CompletableFuture<>();
+
+  /** The members with an open request for {@link #position}. */
+  private final Set<NodeId> asked = new TreeSet<>();
+
+  /** The members that have failed since the last answer. */
+  private final Set<NodeId> failed = new TreeSet<>();
+
+  /** True if one of {@link #failed} has said that it lacks the effects, or has no feed. */
+  private boolean lacking;
+
+  /** Counts the answers that were used; requests of earlier rounds are ignored. */
+  private long round;
+
+  private Position position = Position.NOW;
+
+  /** The place in {@link #members} of the member that is asked next. */
+  private int turn;
+
+  private EventLoop.Timer next = () -> {};
+  private boolean closed;
+  private boolean lost;
+
+  SessionFollower(
+      Scope scope,
+      Endpoint endpoint,
+      Supplier<List<NodeId>> members,
+      String session,
+      Broker.Listener listener) {
+    this.scope = scope;
+    this.endpoint = endpoint;
+    this.members = members;
+    this.session = session;
+    this.listener = listener;
+    this.turn = session.hashCode();
+    ask();
+  }
+
+  /** Completes at the first answer. Open the session only afterwards. */
+  CompletableFuture<Start> started() {
+    return started;
+  }
+
+  boolean isLost() {
+    return lost;
+  }
+
+  /** A new follower for the same session, which must not have had effects yet. */
+  SessionFollower successor() {
+    return new SessionFollower(scope, endpoint, members, session, listener);
+  }
+
+  private void ask() {
+    if (closed) {
+      return;
+    }
+    List<NodeId> present = members.get();
+    NodeId member = present.get(Math.floorMod(turn, present.size()));
+    askNextAfter(SessionFeed.HOLD_NANOS + roundTrip.timeoutNanos(), true);
+    if (!asked.add(member)) {
+      return;
+    }
+    long roundThen = round;
+    long sentNanos = scope.nowNanos();
+    scope.then(
+        endpoint.request(
+            member, FeedFrames.encode(new FeedFrames.Poll(session, position)), LONGEST_WAIT),
+        (answer, failure) -> {
+          if (closed || round != roundThen) {
+            return;
+          }
+          asked.remove(member);
+          if (failure == null) {
+            answered(member, answer, scope.nowNanos() - sentNanos);
+          } else {
+            failed(member, Failures.cause(failure) instanceof NoServiceException);
+          }
+        });
+  }
+
+  private void askNextAfter(long nanos, boolean isTimeout) {
+    next.cancel();
+    next =
+        scope.later(
+            nanos,
+            () -> {
+              if (isTimeout) {
+                roundTrip.timedOut();
+              }
+              turn++;
+              ask();
+            });
+  }
+
+  private void answered(NodeId member, byte[] answer, long tookNanos) {
+    Optional<FeedFrames.Effects> known;
+    try {
+      known = FeedFrames.effects(answer);
+    } catch (MalformedException e) {
+      lost("the answer of " + member + " is not understood: " + e.getMessage());
+      return;
+    }
+    if (known.isEmpty()) {
+      failed(member, true);
+      return;
+    }
+    FeedFrames.Effects news = known.get();
+    roundTrip.answered(tookNanos - TimeUnit.MILLISECONDS.toNanos(news.heldMillis()));
+    round++;
+    asked.clear();
+    failed.clear();
+    lacking = false;
+    position = news.end();
+    turn = Math.max(0, members.get().indexOf(member));
+    started.complete(Start.FOLLOWING);
+    if (!news.effects().isEmpty()) {
+      listener.heard(news.effects());
+    }
+    ask();
+  }
+
+  private void failed(NodeId member, boolean lacks) {
+    failed.add(member);
+    lacking |= lacks;
+    if (!lacking || !failed.containsAll(members.get())) {
+      askNextAfter(RETRY_NANOS, false);
+    } else if (started.complete(Start.UNSUPPORTED)) {
+      close();
+    } else {
+      lost("no member has the messages that this session has missed");
+    }
+  }
+
+  /** Stops, and notifies the listener that the session is over. */
+  void lost(String reason) {
+    if (!closed) {
+      lost = true;
+      close();
+      listener.lost(reason);
+    }
+  }
+
+  void close() {
+    closed = true;
+    next.cancel();
+    started.completeExceptionally(new RefusedException("session " + session + " is closed"));
+  }
+}
