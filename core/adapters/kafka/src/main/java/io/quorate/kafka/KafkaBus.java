@@ -3,6 +3,9 @@ package io.quorate.kafka;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.Repetition;
+import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.pubsub.Delivery;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
@@ -67,6 +70,11 @@ public final class KafkaBus implements MessageBus {
     ENDING_SUBSCRIPTIONS,
     CLOSED
   }
+
+  private static final long READY_PAUSE_NANOS = 1_000_000_000;
+
+  /** A pattern whose listing needs an answer of Kafka, and no further work. */
+  private static final TopicPattern NO_TOPIC = TopicPattern.of("quorate-ready.*");
 
   private final Environment environment;
   private final KafkaClients clients;
@@ -311,6 +319,18 @@ public final class KafkaBus implements MessageBus {
     if (readers.remove(reader)) {
       threads.release(number);
     }
+  }
+
+  @Override
+  public CompletableFuture<Void> ready() {
+    Scope scope = new Scope(environment.eventLoop(thread("requests")), environment.clock(), "bus");
+    Repetition whileOpen =
+        Repetition.pausing(READY_PAUSE_NANOS, READY_PAUSE_NANOS)
+            .after(failure -> phase == Phase.OPEN);
+    return Reply.of(
+        environment,
+        scope.repeat(
+            () -> onAdmin(() -> topics.askAll(NO_TOPIC)).thenAccept(found -> {}), whileOpen));
   }
 
   @Override

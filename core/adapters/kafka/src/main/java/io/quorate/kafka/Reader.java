@@ -79,6 +79,9 @@ final class Reader implements Subscription {
 
   private volatile long endByNanos;
 
+  /** True if the end waits for deliveries that are settled by hand. */
+  private volatile boolean draining;
+
   /** This field and the following ones are owned by the fetching thread. */
   private Consumer<byte[], byte[]> consumer;
 
@@ -188,7 +191,11 @@ final class Reader implements Subscription {
   }
 
   private boolean isOver() {
-    return end != null && (!dispatcher.isBusy() || nowNanos() - endByNanos >= 0);
+    if (end == null) {
+      return false;
+    }
+    boolean working = dispatcher.isBusy() || (draining && shelf.hasInHand());
+    return !working || nowNanos() - endByNanos >= 0;
   }
 
   private void open() {
@@ -491,11 +498,16 @@ final class Reader implements Subscription {
 
   @Override
   public CompletableFuture<Void> unsubscribe() {
-    return drain(bus.options().timeout());
+    return leave(bus.options().timeout());
   }
 
   @Override
   public CompletableFuture<Void> drain(Duration patience) {
+    draining = true;
+    return leave(patience);
+  }
+
+  private CompletableFuture<Void> leave(Duration patience) {
     end("unsubscribed", patience);
     if (isCalledHere()) {
       return CompletableFuture.completedFuture(null);

@@ -320,6 +320,11 @@ final class Shelf {
     inHand--;
   }
 
+  /** Returns whether the subscriber has a message that it has not settled. */
+  synchronized boolean hasInHand() {
+    return inHand > 0;
+  }
+
   private static boolean counts(Turn turn) {
     Item item = turn.item();
     return item.state == State.IN_HAND && item.turn == turn.number() && !item.part.gone;

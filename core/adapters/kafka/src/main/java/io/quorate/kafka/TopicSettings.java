@@ -10,6 +10,9 @@ import org.apache.kafka.common.config.TopicConfig;
 final class TopicSettings {
   private static final Duration LONGEST = Duration.ofDays(36_500);
 
+  /** Kafka's default. Its limit applies to a whole batch; the bus checks each message itself. */
+  private static final long MIN_BATCH_BYTES = (1 << 20) + 12;
+
   private TopicSettings() {}
 
   /** Kafka's settings for {@code options}. */
@@ -17,8 +20,6 @@ final class TopicSettings {
     Retention retention = options.retention();
     String maxAge = Long.toString(retention.maxAge().toMillis());
     boolean unbounded = retention.maxBytes() == Long.MAX_VALUE;
-    // Kafka counts its own overhead, and keys and headers as bytes.
-    long recordBytes = Math.min(Integer.MAX_VALUE, 3L * options.maxMessageBytes() + 4_096);
     return Map.of(
         TopicConfig.CLEANUP_POLICY_CONFIG,
         retention.compacted()
@@ -31,7 +32,12 @@ final class TopicSettings {
         TopicConfig.RETENTION_BYTES_CONFIG,
         unbounded ? "-1" : Long.toString(retention.maxBytes()),
         TopicConfig.MAX_MESSAGE_BYTES_CONFIG,
-        Long.toString(recordBytes));
+        Long.toString(Math.max(MIN_BATCH_BYTES, recordBytes(options))));
+  }
+
+  /** Kafka counts its own overhead, and keys and headers as bytes. */
+  private static long recordBytes(TopicOptions options) {
+    return Math.min(Integer.MAX_VALUE, 3L * options.maxMessageBytes() + 4_096);
   }
 
   /**
@@ -59,8 +65,12 @@ final class TopicSettings {
                     value.contains(TopicConfig.CLEANUP_POLICY_COMPACT));
         case TopicConfig.RETENTION_MS_CONFIG -> retention = retention.withMaxAge(age(value));
         case TopicConfig.RETENTION_BYTES_CONFIG -> retention = retention.withMaxBytes(bytes(value));
-        case TopicConfig.MAX_MESSAGE_BYTES_CONFIG ->
+        case TopicConfig.MAX_MESSAGE_BYTES_CONFIG -> {
+          // Topics of earlier releases have the size of one record.
+          if (bytes(value) != recordBytes(declared)) {
             maxMessageBytes = (int) Math.min(1 << 30, bytes(value));
+          }
+        }
         default -> {
           // Has no counterpart in the options.
         }

@@ -42,4 +42,14 @@ class TopicSettingsTest {
 
     assertThat(purged.maxMessageBytes()).isEqualTo(declared.maxMessageBytes());
   }
+
+  @Test
+  void a_small_limit_for_messages_leaves_room_for_a_batch() {
+    TopicOptions small = KafkaBus.topicOptions().withMaxMessageBytes(1_024);
+
+    assertThat(Long.parseLong(TopicSettings.of(small).get("max.message.bytes")))
+        .isGreaterThanOrEqualTo(1 << 20);
+    assertThat(TopicSettings.merge(small, 4, TopicSettings.of(small))).isEqualTo(small);
+    assertThat(TopicSettings.merge(small, 4, Map.of("max.message.bytes", "7168"))).isEqualTo(small);
+  }
 }
