@@ -321,7 +321,6 @@ class ArchitectureTest {
           Map.entry("io.quorate.core.pubsub.host.LocalBroker", "unregisters itself at its end"),
           Map.entry("io.quorate.core.pubsub.host.SessionOutbox", "a lost settlement is made again"),
           Map.entry("io.quorate.consensus.raft.RaftNode", "the older form of one that tells"),
-          Map.entry("io.quorate.consensus.coordination.SharedLimit", "grants lapse by themselves"),
           Map.entry("io.quorate.consensus.store.RemoteAccess", "a turn lapses if this is lost"),
           Map.entry("io.quorate.consensus.store.StoreMember", "a turn lapses if this is lost"),
           Map.entry("io.quorate.consensus.topic.RaftBroker", "says goodbye; leases end as well"),

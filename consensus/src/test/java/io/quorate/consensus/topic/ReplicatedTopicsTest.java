@@ -190,8 +190,8 @@ class ReplicatedTopicsTest {
       examples.add(example(id));
     }
     simulation.run(Duration.ofSeconds(2));
-    examples.get(0).announce("ranker", "v123");
-    examples.get(0).announce("ranker", "v124");
+    await(examples.get(0).announce("ranker", "v123"));
+    await(examples.get(0).announce("ranker", "v124"));
     simulation.run(Duration.ofSeconds(60));
     List<String> loaded = new ArrayList<>();
 
@@ -201,6 +201,20 @@ class ReplicatedTopicsTest {
     simulation.run(Duration.ofSeconds(2));
 
     assertThat(loaded).containsExactly("ranker v124");
+  }
+
+  @Test
+  void the_example_works_on_a_node_that_starts_long_before_the_others() {
+    List<String> loaded = new ArrayList<>();
+    CompletableFuture<?> following =
+        example(ids.get(0)).follow((model, version) -> loaded.add(model + " " + version));
+    simulation.run(Duration.ofSeconds(30));
+
+    await(example(ids.get(1)).announce("ranker", "v2"));
+    await(following);
+    simulation.run(Duration.ofSeconds(2));
+
+    assertThat(loaded).containsExactly("ranker v2");
   }
 
   private ModelUpdatesExample example(NodeId id) {
