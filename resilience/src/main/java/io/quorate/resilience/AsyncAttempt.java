@@ -1,5 +1,6 @@
 package io.quorate.resilience;
 
+import io.quorate.resilience.judge.JudgedCall;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.concurrent.CompletableFuture;
@@ -57,6 +58,8 @@ final class AsyncAttempt<T, R> implements Attempt {
   private volatile Guard.Action<?> action;
   private volatile boolean settled;
   private volatile boolean ended;
+  /** True if other callers waited for the stage when the attempt was stopped. */
+  private volatile boolean wasShared;
 
   AsyncAttempt(
       Pipeline p, Picker<T> picker, int number, boolean hedge, long startNanos, long untilDeadline) {
@@ -102,7 +105,7 @@ final class AsyncAttempt<T, R> implements Attempt {
     } finally {
       if (!admitted) {
         if (picked) {
-          p.endPick(picker, pick, Outcome.IGNORED, startNanos);
+          p.endPick(picker, pick, Verdict.CANCELLED, startNanos);
         }
         if (held > 0) {
           p.giveBack(held, startNanos);
@@ -187,7 +190,7 @@ final class AsyncAttempt<T, R> implements Attempt {
     }
     p.attempted(Outcome.SUCCESS, nowNanos - startNanos, null);
     if (picker != null) {
-      p.endPick(picker, pick, Outcome.SUCCESS, nowNanos);
+      p.endPick(picker, pick, Verdict.ANSWERED, nowNanos);
     }
     if (p.limiter != null) {
       p.endPermit(permit, true, Outcome.SUCCESS, nowNanos);
@@ -198,7 +201,7 @@ final class AsyncAttempt<T, R> implements Attempt {
   void report(Outcome outcome, long nowNanos, Throwable failure) {
     judge(outcome, nowNanos, failure);
     if (picker != null) {
-      p.endPick(picker, pick, this.outcome, nowNanos);
+      p.endPick(picker, pick, Verdict.of(this.outcome, failure), nowNanos);
     }
   }
 
@@ -236,7 +239,7 @@ final class AsyncAttempt<T, R> implements Attempt {
     }
     cancelTimer.run();
     if (pickGoesOn) {
-      p.endPick(picker, pick, Outcome.IGNORED, nowNanos);
+      p.endPick(picker, pick, Verdict.CANCELLED, nowNanos);
     }
     if (p.limiter != null) {
       p.endPermit(permit, true, outcome, nowNanos);
@@ -255,6 +258,7 @@ final class AsyncAttempt<T, R> implements Attempt {
    * @param givenUp run if it has not ended after the grace
    */
   void stop(boolean counted, Runnable givenUp) {
+    wasShared = isShared();
     Guard.Action<?> asked = (Guard.Action<?>) ACTION.getAndSet(this, null);
     if (asked != null && !future.isDone()) {
       p.timer.executor().execute(() -> Interrupter.runContained(asked, p.name));
@@ -297,12 +301,16 @@ final class AsyncAttempt<T, R> implements Attempt {
     if (!p.interrupts || isShared()) {
       return;
     }
-    if (lateness != null && future instanceof AsyncCall<?, ?> inner) {
-      // Cancelling it would hide from its guard that the callee was too slow.
-      inner.completeExceptionally(lateness);
+    if (lateness != null && future instanceof JudgedCall) {
+      future.completeExceptionally(lateness);
     } else {
       future.cancel(true);
     }
+  }
+
+  /** Returns whether a result that this call does not need has no other use either. */
+  boolean ownsResult() {
+    return p.interrupts && !wasShared;
   }
 
   /** Returns whether the work is being stopped because its time is up. */
@@ -312,7 +320,7 @@ final class AsyncAttempt<T, R> implements Attempt {
 
   /** Returns whether other callers wait for the stage as well. */
   private boolean isShared() {
-    int own = future instanceof AsyncCall<?, ?> ? 2 : 1;
+    int own = future instanceof JudgedCall call ? 1 + call.ownDependents() : 1;
     return future.getNumberOfDependents() > own;
   }
 

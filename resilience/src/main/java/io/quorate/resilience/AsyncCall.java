@@ -1,5 +1,7 @@
 package io.quorate.resilience;
 
+import io.quorate.resilience.judge.Discarded;
+import io.quorate.resilience.judge.JudgedCall;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.List;
@@ -19,7 +21,7 @@ import java.util.concurrent.atomic.AtomicReference;
  * one, it is that one who goes on, in a loop: stages that fail at once, however many, need no
  * stack.
  */
-final class AsyncCall<T, R> extends CallResult<R> {
+final class AsyncCall<T, R> extends CallResult<R> implements JudgedCall {
   private static final int TURN = 1 << 30;
   private static final VarHandle UNCOUNTED;
 
@@ -68,6 +70,8 @@ final class AsyncCall<T, R> extends CallResult<R> {
   /** True if a call further out holds permits until this one's work has ended. */
   private volatile boolean counted;
   private volatile boolean gaveUp;
+  /** The result for the caller, which a second attempt may return too; null before. */
+  private volatile Object winner;
   /** {@link AsyncAttempt#uncounted} of the last attempt that was sent and is settled. */
   private volatile long uncounted;
 
@@ -172,15 +176,17 @@ final class AsyncCall<T, R> extends CallResult<R> {
       long nowNanos = p.clock.getAsLong();
       long remainingNanos = bounded ? endNanos - nowNanos : Long.MAX_VALUE;
       int next = attempts + 1;
+      boolean isRefusedByTarget = picker != null && last.failure instanceof RejectedException;
       long delayNanos =
           last.givenUp
               ? Pipeline.GIVE_UP
-              : p.delayBefore(next, last.failure, last.outcome, nowNanos, remainingNanos);
+              : p.delayBefore(
+                  next, last.failure, last.outcome, isRefusedByTarget, nowNanos, remainingNanos);
       if (delayNanos == Pipeline.GIVE_UP) {
         giveUp(last.failure);
         return;
       }
-      remember(new Failed(last.failure, last.outcome, false, null));
+      earlier = p.remember(earlier, last.failure);
       paid.set(true);
       p.retrying(next, delayNanos, last.failure);
       if (delayNanos > 0) {
@@ -366,6 +372,9 @@ final class AsyncCall<T, R> extends CallResult<R> {
   private Void completed(AsyncAttempt<T, R> attempt, R result, Throwable thrown) {
     if (!attempt.trySettle()) {
       // Timed out, or abandoned: it has been reported, and now its work has ended too.
+      if (attempt.ownsResult() && result != winner) {
+        Discarded.close(result);
+      }
       endWithWork(attempt, p.clock.getAsLong());
       return null;
     }
@@ -381,11 +390,15 @@ final class AsyncCall<T, R> extends CallResult<R> {
     }
     endWithWork(attempt, nowNanos);
     if (failure == null) {
+      Object before = winner;
+      winner = result;
       if (attempts > 1) {
         // Before others are told: what they count must not run on behind the answer.
         stopOthers(null);
       }
-      answer(result);
+      if (!answer(result) && attempt.ownsResult() && result != before) {
+        Discarded.close(result);
+      }
     } else if (outcome == Outcome.SUCCESS && !p.retriesAnyOutcome()) {
       fail(failure);
     } else {
@@ -461,6 +474,21 @@ final class AsyncCall<T, R> extends CallResult<R> {
     if (before == 1) {
       inContext(this::go);
     }
+    if (isDone()) {
+      discardFailed();
+    }
+  }
+
+  /** Closes the bad results of attempts that another attempt, or the caller, has overtaken. */
+  private void discardFailed() {
+    for (Failed each = failed.getAndSet(null); each != null; each = each.next) {
+      BadResultException.discardUnless(each.failure, winner);
+    }
+  }
+
+  @Override
+  public int ownDependents() {
+    return 1;
   }
 
   /** Gives the turn back, unless nothing is out and it is needed again at once. */
@@ -472,6 +500,7 @@ final class AsyncCall<T, R> extends CallResult<R> {
   private void remember(Failed last) {
     for (Failed each = last; each != null; each = each.next) {
       earlier = p.remember(earlier, each.failure);
+      BadResultException.discard(each.failure);
     }
   }
 
@@ -479,6 +508,9 @@ final class AsyncCall<T, R> extends CallResult<R> {
     countFailure();
     gaveUp = attempts > 1;
     Throwable told = p.lastWord(last, earlier, attempts);
+    if (told != last) {
+      BadResultException.discard(last);
+    }
     if (gaveUp) {
       GiveUps.tell(Failures.unwrapped(told), beginThreadId, beginCount, () -> fail(told));
     } else {
@@ -494,6 +526,7 @@ final class AsyncCall<T, R> extends CallResult<R> {
       p.refund(attempts + 1);
     }
     stopOthers(lateness(result, failure));
+    discardFailed();
     countFailure();
     if (working.get() == 0) {
       idle.complete(null);

@@ -20,6 +20,9 @@ abstract class CallResult<R> extends CompletableFuture<R> {
 
   private volatile boolean recovering;
 
+  /** The failure of the last attempt, even if the future has a value; null if there is none. */
+  private volatile Throwable failure;
+
   /** True if the call completed this future; otherwise the caller did. */
   private volatile boolean endedHere;
 
@@ -44,6 +47,7 @@ abstract class CallResult<R> extends CompletableFuture<R> {
 
   /** Ends a failed call: with the fallback's answer if there is one. */
   final void fail(Throwable failure) {
+    this.failure = failure;
     if (fallback == null || recovering || !Guard.asksFallback(failure)) {
       end(failure);
       return;
@@ -54,6 +58,10 @@ abstract class CallResult<R> extends CompletableFuture<R> {
     inContext(() -> recover(failure));
   }
 
+  final Throwable failure() {
+    return failure;
+  }
+
   private void recover(Throwable failure) {
     try {
       fallback
@@ -61,6 +69,7 @@ abstract class CallResult<R> extends CompletableFuture<R> {
           .whenComplete(
               (answer, thrown) -> {
                 if (thrown == null) {
+                  BadResultException.discardUnless(failure, answer);
                   answer(answer);
                 } else {
                   endWithout(Failures.unwrapped(thrown), failure);
@@ -73,6 +82,9 @@ abstract class CallResult<R> extends CompletableFuture<R> {
 
   /** Ends the call after the fallback has failed too. */
   private void endWithout(Throwable none, Throwable failure) {
+    if (none != failure) {
+      BadResultException.discard(failure);
+    }
     Failures.keep(none, failure);
     end(none);
   }
@@ -80,17 +92,20 @@ abstract class CallResult<R> extends CompletableFuture<R> {
   /** Ends the call. A result that counts as a failure is returned if there is no better answer. */
   @SuppressWarnings("unchecked") // a result that an attempt of this call returned
   private void end(Throwable failure) {
-    if (failure instanceof BadResultException bad) {
-      answer((R) bad.result());
+    if (failure instanceof BadResultException bad && !bad.isClosed()) {
+      if (!answer((R) bad.result())) {
+        BadResultException.discard(bad);
+      }
     } else {
       endedHere = true;
       completeExceptionally(failure);
     }
   }
 
-  final void answer(R result) {
+  /** Returns false if the caller has ended the call before. */
+  final boolean answer(R result) {
     endedHere = true;
-    complete(result);
+    return complete(result);
   }
 
   @Override

@@ -16,6 +16,7 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
  */
 final class GiveUps {
   private static final int SIZE = 256;
+  private static final int MAX_CAUSES = 16;
   private static final AtomicLong COUNT = new AtomicLong();
   private static final AtomicReferenceArray<GiveUp> LATEST = new AtomicReferenceArray<>(SIZE);
 
@@ -53,7 +54,15 @@ final class GiveUps {
           end instanceof Number || end instanceof Boolean || end instanceof Character ? end : null;
     }
 
+    /** Returns whether this call ended with {@code other}, or with one of its causes. */
     private boolean endedWith(Object other) {
+      Object each = other;
+      for (int depth = 0; depth < MAX_CAUSES && each instanceof Throwable failure; depth++) {
+        if (end.refersTo(failure)) {
+          return true;
+        }
+        each = failure.getCause();
+      }
       return other == null ? isNull : end.refersTo(other) || other.equals(boxed);
     }
   }

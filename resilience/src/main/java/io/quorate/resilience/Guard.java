@@ -351,6 +351,9 @@ public final class Guard implements Measured {
     try {
       return judged(picker, work);
     } catch (BadResultException bad) {
+      if (bad.isClosed()) {
+        throw bad;
+      }
       return (R) bad.result();
     }
   }
@@ -394,21 +397,27 @@ public final class Guard implements Measured {
   @SuppressWarnings("unchecked") // a result that the work has returned
   private <R> R recovered(Throwable thrown, Fallback<R> fallback) {
     Throwable failure = Failures.unwrapped(thrown);
-    if (!asksFallback(failure)) {
+    if (!asksFallback(failure) || Interrupter.isInterrupted()) {
+      if (failure instanceof BadResultException bad && !bad.isClosed()) {
+        return (R) bad.result();
+      }
       throw Failures.<RuntimeException>sneak(thrown);
     }
     pipeline.fallbacks.increment();
     pipeline.listener.onFallback(pipeline.name, failure);
     Throwable none;
     try {
-      return fallback.recover(failure);
+      R answer = fallback.recover(failure);
+      BadResultException.discardUnless(failure, answer);
+      return answer;
     } catch (Throwable e) {
       none = Failures.unwrapped(e);
     }
-    if (none instanceof BadResultException bad) {
+    if (none instanceof BadResultException bad && !bad.isClosed()) {
       // Without a better answer, this is the answer.
       return (R) bad.result();
     }
+    BadResultException.discard(failure);
     Failures.keep(none, failure);
     throw Failures.<RuntimeException>sneak(none == failure ? thrown : none);
   }

@@ -2,7 +2,7 @@ package io.quorate.resilience;
 
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
-import java.util.Set;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
@@ -38,8 +38,19 @@ final class Interrupter implements Runnable {
     }
   }
 
+  /**
+   * The expired time-outs of the nested guards on one thread.
+   *
+   * @param wasInterrupted whether the thread had an interrupt from outside before the first
+   */
+  private record Late(int timeouts, boolean wasInterrupted) {
+    Late plus(Late more) {
+      return new Late(timeouts + more.timeouts, wasInterrupted);
+    }
+  }
+
   /** Threads that were interrupted because their time is up, until their work has ended. */
-  private static final Set<Thread> LATE = ConcurrentHashMap.newKeySet();
+  private static final Map<Thread, Late> LATE = new ConcurrentHashMap<>();
 
   /** The time that a call may exceed its limit for actions on cancellation. */
   private static final long LONGEST_WAIT_NANOS = 50_000_000;
@@ -50,8 +61,6 @@ final class Interrupter implements Runnable {
   private volatile int state;
   /** The action registered by the work; null if none, {@link #CLOSED} once all of them have run. */
   private volatile Guard.Action<?> action;
-  /** Written before the state says so. */
-  private boolean wasInterrupted;
   /** True if the actions for the end of the time have been run. */
   private volatile boolean areActionsOver;
   /** The worker, if it waits for these actions; else null. */
@@ -68,8 +77,7 @@ final class Interrupter implements Runnable {
       return;
     }
     if (p.interrupts) {
-      wasInterrupted = worker.isInterrupted();
-      LATE.add(worker);
+      LATE.merge(worker, new Late(1, worker.isInterrupted()), Late::plus);
       worker.interrupt();
     }
     state = INTERRUPTED;
@@ -134,11 +142,14 @@ final class Interrupter implements Runnable {
       // For a few instructions of another thread.
       Thread.onSpinWait();
     }
+    boolean isInterrupted = false;
     if (p.interrupts) {
-      LATE.remove(worker);
       Thread.interrupted();
+      Late rest = LATE.merge(worker, new Late(-1, false), Late::plus);
+      // The time-out of a guard further out stays in force.
+      isInterrupted = rest.timeouts() > 0 || rest.wasInterrupted();
+      LATE.computeIfPresent(worker, (thread, late) -> late.timeouts() > 0 ? late : null);
     }
-    boolean isInterrupted = wasInterrupted;
     if (!areActionsOver) {
       isInterrupted |= awaitActions();
     }
@@ -171,7 +182,7 @@ final class Interrupter implements Runnable {
 
   /** Returns whether a guard has interrupted the calling thread because its time is up. */
   static boolean isLate() {
-    return !LATE.isEmpty() && LATE.contains(Thread.currentThread());
+    return !LATE.isEmpty() && LATE.containsKey(Thread.currentThread());
   }
 
   /** Returns whether the interrupt flag of the calling thread is set. */
@@ -196,7 +207,7 @@ final class Interrupter implements Runnable {
     Object at = worker.get();
     if (at instanceof Thread thread && worker.compareAndSet(at, interrupting)) {
       if (isLate) {
-        LATE.add(thread);
+        LATE.merge(thread, new Late(1, false), Late::plus);
       }
       thread.interrupt();
       worker.set(thread);

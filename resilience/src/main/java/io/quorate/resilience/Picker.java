@@ -45,6 +45,11 @@ public interface Picker<T> {
   /** Ends the attempt behind {@code token}. The first call counts, later ones do nothing. */
   void done(long token, Outcome outcome, long nowNanos);
 
+  /** Like {@link #done}, with the kind of failure. Guards end their attempts with this method. */
+  default void ended(long token, Verdict verdict, long nowNanos) {
+    done(token, verdict.outcome(), nowNanos);
+  }
+
   /**
    * The attempt behind {@code token} has timed out, or nobody waits for it any more, while its work
    * may go on at the target. A picker that counts what is running judges the target by {@code
@@ -85,6 +90,11 @@ public interface Picker<T> {
       @Override
       public void done(long token, Outcome outcome, long nowNanos) {
         picker.done(token, outcome, nowNanos);
+      }
+
+      @Override
+      public void ended(long token, Verdict verdict, long nowNanos) {
+        picker.ended(token, verdict, nowNanos);
       }
 
       @Override

@@ -152,16 +152,22 @@ final class Pipeline {
    *
    * @param thrown by the last attempt; a {@link BadResultException} for a result that counts as
    *     failed
+   * @param isRefusedByTarget whether the target of a picker refused it, so that another may not
    * @param remainingNanos until the deadline
    */
   long delayBefore(
-      int next, Throwable thrown, Outcome outcome, long nowNanos, long remainingNanos) {
+      int next,
+      Throwable thrown,
+      Outcome outcome,
+      boolean isRefusedByTarget,
+      long nowNanos,
+      long remainingNanos) {
     if (retry == null || next > retry.maxAttempts()) {
       return GIVE_UP;
     }
     Throwable failure = Failures.unwrapped(thrown);
     try {
-      if (!isRetryable(failure, outcome)) {
+      if (!isRefusedByTarget && !isRetryable(failure, outcome)) {
         return GIVE_UP;
       }
       long delayNanos = retry.delayNanos(next, failure, randomness.nextUnit());
@@ -259,6 +265,7 @@ final class Pipeline {
   void retrying(int number, long delayNanos, Throwable thrown) {
     retries.increment();
     listener.onRetry(name, number, delayNanos, Failures.unwrapped(thrown));
+    BadResultException.discard(thrown);
   }
 
   /** Pays back what was taken out for attempt {@code number}, which will not be made. */
@@ -303,9 +310,9 @@ final class Pipeline {
   }
 
   /** The attempt behind {@code pick} has ended. */
-  <T> void endPick(Picker<T> picker, long pick, Outcome outcome, long nowNanos) {
+  <T> void endPick(Picker<T> picker, long pick, Verdict verdict, long nowNanos) {
     try {
-      picker.done(pick, outcome, nowNanos);
+      picker.ended(pick, verdict, nowNanos);
     } catch (RuntimeException | Error e) {
       // A picker of the user's: the call has its result all the same.
       log.warn("picker failed to release a pick guard={}", name, e);

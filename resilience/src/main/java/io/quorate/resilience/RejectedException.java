@@ -4,8 +4,9 @@ import java.time.Duration;
 import java.util.function.BooleanSupplier;
 
 /**
- * A call was refused here, before it was sent: it has had no effect and never will. Refusals are
- * not retried by this library and do not count against the one that would have been called.
+ * A call was refused here, before it was sent: it has had no effect and never will. Refusals do
+ * not count for a circuit breaker. They are retried only if the target of a {@link Picker} has
+ * refused: the call then goes to another target, and the balancer avoids the first.
  *
  * <p>Made to be cheap: no stack trace, and the message is put together when it is asked for. Once
  * serialised, a refusal keeps its words alone.

@@ -18,8 +18,9 @@ import java.util.function.Predicate;
 /**
  * Whether, when and how often to try again. A value; {@link Guard} carries it out.
  *
- * <p>Never retried, whatever is set here: refusals ({@link RejectedException}), cancellation,
- * interruption, what a guard further in has given up after retries of its own, and anything beyond
+ * <p>Never retried, whatever is set here: refusals ({@link RejectedException}) other than by the
+ * target of a {@link Picker}, cancellation, interruption,
+ * what a guard further in has given up after retries of its own, and anything beyond
  * the deadline or the budget.
  *
  * @param maxAttempts attempts in all, the first included; 1 to 10,000,000

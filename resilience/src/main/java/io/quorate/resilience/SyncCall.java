@@ -1,5 +1,6 @@
 package io.quorate.resilience;
 
+import io.quorate.resilience.judge.Discarded;
 import java.util.List;
 import java.util.concurrent.CancellationException;
 
@@ -22,6 +23,13 @@ final class SyncCall {
     Uncounted(Throwable cause, long admission) {
       super(null, cause, false, false);
       this.admission = admission;
+    }
+  }
+
+  /** Carries the refusal of a picker's target, as opposed to one of this guard. */
+  private static final class RefusedByTarget extends RuntimeException {
+    RefusedByTarget(Throwable cause) {
+      super(null, cause, false, false);
     }
   }
 
@@ -86,14 +94,13 @@ final class SyncCall {
         uncounted = failure.admission;
       } catch (Throwable failure) {
         thrown = failure;
-        boolean isSent = !(Failures.unwrapped(failure) instanceof RejectedException);
-        uncounted = isSent ? CircuitBreaker.REFUSED : uncounted;
+        uncounted = isRefusal(failure) ? uncounted : CircuitBreaker.REFUSED;
       }
       if (!goesOn(p, bounded, endNanos, number, thrown, giveUps)) {
         p.countFailure(uncounted);
         throw Failures.<RuntimeException>sneak(lastWord(p, thrown, earlier, number));
       }
-      earlier = p.remember(earlier, thrown);
+      earlier = p.remember(earlier, unpacked(thrown));
       if (picker != null) {
         tried = tried.count() == 0 ? Tried.empty() : tried;
         tried.add(target);
@@ -102,14 +109,24 @@ final class SyncCall {
     }
   }
 
+  private static Throwable unpacked(Throwable thrown) {
+    return thrown instanceof RefusedByTarget ? thrown.getCause() : thrown;
+  }
+
+  private static boolean isRefusal(Throwable thrown) {
+    return Failures.unwrapped(unpacked(thrown)) instanceof RejectedException;
+  }
+
   private static Throwable lastWord(
       Pipeline p, Throwable thrown, List<Throwable> earlier, int number) {
     if (thrown instanceof BrokenPart) {
       return thrown.getCause();
     }
-    boolean refused = Failures.unwrapped(thrown) instanceof RejectedException;
-    int attempts = refused ? number - 1 : number;
-    Throwable told = p.lastWord(thrown, earlier, attempts);
+    int attempts = isRefusal(thrown) && !(thrown instanceof RefusedByTarget) ? number - 1 : number;
+    Throwable told = p.lastWord(unpacked(thrown), earlier, attempts);
+    if (told != thrown) {
+      BadResultException.discard(thrown);
+    }
     if (attempts > 1) {
       GiveUps.add(Failures.unwrapped(told));
     }
@@ -118,7 +135,8 @@ final class SyncCall {
 
   /** Returns whether another attempt follows attempt {@code number}; then it is time for it. */
   private static boolean goesOn(
-      Pipeline p, boolean bounded, long endNanos, int number, Throwable thrown, long giveUps) {
+      Pipeline p, boolean bounded, long endNanos, int number, Throwable packed, long giveUps) {
+    Throwable thrown = unpacked(packed);
     Throwable failure = Failures.unwrapped(thrown);
     if (thrown instanceof BrokenPart) {
       p.failures.increment();
@@ -133,7 +151,8 @@ final class SyncCall {
     if (mayRetry) {
       long nowNanos = p.clock.getAsLong();
       long remainingNanos = bounded ? endNanos - nowNanos : Long.MAX_VALUE;
-      long delayNanos = p.delayBefore(number + 1, thrown, outcome, nowNanos, remainingNanos);
+      long delayNanos =
+          p.delayBefore(number + 1, thrown, outcome, packed != thrown, nowNanos, remainingNanos);
       if (delayNanos != Pipeline.GIVE_UP && slept(p, number + 1, delayNanos, thrown)) {
         return true;
       }
@@ -257,6 +276,9 @@ final class SyncCall {
       }
       failure = thrown;
       outcome = started ? p.outcomeOf(null, thrown) : Outcome.IGNORED;
+      if (started && picker != null && isRefusal(thrown)) {
+        throw new RefusedByTarget(thrown);
+      }
       throw thrown;
     } finally {
       long endNanos = timed ? p.clock.getAsLong() : 0;
@@ -277,7 +299,8 @@ final class SyncCall {
         }
       }
       if (picker != null) {
-        p.endPick(picker, pick, forCallee, endNanos);
+        Verdict verdict = started ? Verdict.of(forCallee, failure) : Verdict.CANCELLED;
+        p.endPick(picker, pick, verdict, endNanos);
       }
       if (started && timed) {
         p.attempted(outcome, endNanos - nowNanos, failure);
@@ -317,6 +340,9 @@ final class SyncCall {
     }
     if (interrupter.stop()) {
       p.timeouts.increment();
+      if (p.interrupts) {
+        Discarded.close(result);
+      }
       TimedOutException timedOut = new TimedOutException(p.name, byDeadline, nanos);
       if (failure != null) {
         Failures.keep(timedOut, failure);

@@ -1,17 +1,20 @@
 package io.quorate.resilience.balance;
 
 import io.quorate.resilience.Outcome;
+import io.quorate.resilience.Verdict;
 import io.quorate.resilience.balance.LoadBalancer.Listener;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
+import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
  * The calls in flight at a balancer's replicas: the target of each call, and the statistics
  * recorded when it ends. Lock-free, allocates nothing.
  */
 final class Calls<T> {
-  /** An ignored call that took less time was refused by a breaker or limit, and not sent. */
+  /** A cancelled call that took less time was not sent. */
   private static final long SENT_NANOS = 50_000;
 
   private static final VarHandle REAP_AT;
@@ -41,6 +44,9 @@ final class Calls<T> {
   private final Runnable onFailing;
 
   private final Failures listenerFailures = new Failures("balancer's listener");
+
+  /** The deployments that are watching a replica. */
+  final List<Soak<T>> soaks = new CopyOnWriteArrayList<>();
 
   private volatile long reapAtNanos;
   private volatile long leaked;
@@ -100,8 +106,8 @@ final class Calls<T> {
   }
 
   /** Ends a call; false if its outcome was recorded before. */
-  boolean end(long token, Outcome outcome, long nowNanos) {
-    Objects.requireNonNull(outcome, "outcome");
+  boolean end(long token, Verdict verdict, long nowNanos) {
+    Objects.requireNonNull(verdict, "verdict");
     Member<T> member = leases.holder(token);
     long startNanos = leases.startNanos(token);
     if (member == null || !leases.release(token)) {
@@ -112,10 +118,10 @@ final class Calls<T> {
       member.abandoned.decrementAndGet();
       return false;
     }
-    learn(member, outcome, startNanos, nowNanos);
+    learn(member, verdict, startNanos, nowNanos);
     member.end();
-    judge(member, outcome, startNanos, nowNanos);
-    tell(member, outcome, nowNanos - startNanos);
+    judge(member, verdict, startNanos, nowNanos);
+    tell(member, verdict.outcome(), nowNanos - startNanos);
     return true;
   }
 
@@ -131,9 +137,10 @@ final class Calls<T> {
       return member == null;
     }
     leases.abandon(token);
-    learn(member, outcome, startNanos, nowNanos);
+    Verdict verdict = outcome == Outcome.FAILURE ? Verdict.TIMED_OUT : Verdict.of(outcome);
+    learn(member, verdict, startNanos, nowNanos);
     member.abandoned.incrementAndGet();
-    judge(member, outcome, startNanos, nowNanos);
+    judge(member, verdict, startNanos, nowNanos);
     tell(member, outcome, nowNanos - startNanos);
     return false;
   }
@@ -157,41 +164,50 @@ final class Calls<T> {
     return leaked;
   }
 
-  private void learn(Member<T> member, Outcome outcome, long startNanos, long nowNanos) {
+  private void learn(Member<T> member, Verdict verdict, long startNanos, long nowNanos) {
     long latencyNanos = Math.max(0, nowNanos - startNanos);
     int tick = decay.tick(nowNanos);
     long before = member.latency.word();
-    switch (outcome) {
-      case SUCCESS -> {
+    switch (verdict) {
+      case ANSWERED -> {
         member.latency.record(latencyNanos, tick);
         // Reads first, so that the healthy case writes no shared memory.
         if (member.consecutiveFailures.get() != 0) {
           member.consecutiveFailures.set(0);
         }
+        if (member.congestion.get() != 0) {
+          member.congestion.set(0);
+        }
       }
-      case FAILURE -> {
+      case FAILED, TIMED_OUT, REFUSED -> {
+        if (verdict != Verdict.FAILED) {
+          member.congestion.incrementAndGet();
+        }
         member.failures.incrementAndGet();
         member.latency.penalize(latencyNanos, penaltyNanos, tick);
       }
-      case IGNORED -> learnIgnored(member, latencyNanos, tick);
-      default -> throw new AssertionError("unhandled outcome " + outcome);
+      case INVALID, CANCELLED -> learnIgnored(member, verdict, latencyNanos, tick);
+      default -> throw new AssertionError("unhandled verdict " + verdict);
     }
     if (member.latency.word() != before) {
       member.costsAnew();
     }
   }
 
-  private static void learnIgnored(Member<?> member, long latencyNanos, int tick) {
+  private static void learnIgnored(Member<?> member, Verdict verdict, long latencyNanos, int tick) {
     member.ignored.incrementAndGet();
-    if (latencyNanos >= SENT_NANOS) {
+    if (verdict == Verdict.INVALID || latencyNanos >= SENT_NANOS) {
       member.fruitless.incrementAndGet();
     }
     member.latency.abandon(latencyNanos, tick);
   }
 
-  private void judge(Member<T> member, Outcome outcome, long startNanos, long nowNanos) {
-    boolean success = outcome == Outcome.SUCCESS;
-    if (outcome == Outcome.IGNORED) {
+  private void judge(Member<T> member, Verdict verdict, long startNanos, long nowNanos) {
+    if (!soaks.isEmpty()) {
+      soaks.forEach(soak -> soak.add(member.target, verdict, nowNanos));
+    }
+    boolean success = verdict == Verdict.ANSWERED;
+    if (!success && !verdict.isAgainstTarget()) {
       return;
     }
     if (member.onProbation) {

@@ -6,12 +6,14 @@ import io.quorate.resilience.Picker;
 import io.quorate.resilience.RealTime;
 import io.quorate.resilience.Timer;
 import io.quorate.resilience.Tried;
+import io.quorate.resilience.Verdict;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.locks.ReentrantLock;
@@ -86,7 +88,7 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
    *
    * @param latencyNanos what a call is expected to take; 0 if nothing is known
    * @param picks calls begun
-   * @param failures calls that failed
+   * @param failures calls that failed, or that the replica refused
    */
   public record ReplicaStats<T>(
       Replica<T> replica,
@@ -220,12 +222,33 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
 
   @Override
   public void done(long token, Outcome outcome, long nowNanos) {
-    calls.end(token, outcome, nowNanos);
+    ended(token, Verdict.of(Objects.requireNonNull(outcome, "outcome")), nowNanos);
+  }
+
+  @Override
+  public void ended(long token, Verdict verdict, long nowNanos) {
+    calls.end(token, verdict, nowNanos);
   }
 
   /** {@link #done}; false if the call has been judged before. */
-  boolean tryDone(long token, Outcome outcome, long nowNanos) {
-    return calls.end(token, outcome, nowNanos);
+  boolean tryDone(long token, Verdict verdict, long nowNanos) {
+    return calls.end(token, verdict, nowNanos);
+  }
+
+  /** Records all calls for a comparison of {@code targets} with the rest, until {@link #endSoak}. */
+  Soak<T> beginSoak(Set<T> targets) {
+    Soak<T> soak = new Soak<>(targets, clock.getAsLong());
+    calls.soaks.add(soak);
+    return soak;
+  }
+
+  void endSoak(Soak<T> soak) {
+    calls.soaks.remove(soak);
+  }
+
+  /** Ends the ejection and probation of a replica that has been replaced. */
+  void redeployed(T target) {
+    roster.redeployed(target);
   }
 
   /**

@@ -53,6 +53,10 @@ final class Member<T> {
   private volatile long idleCost;
 
   final AtomicInteger consecutiveFailures = new AtomicInteger();
+
+  /** Time-outs and refusals since the last answer. */
+  final AtomicInteger congestion = new AtomicInteger();
+
   final AtomicLong failures = new AtomicLong();
   final AtomicLong ignored = new AtomicLong();
 

@@ -1,7 +1,12 @@
 package io.quorate.resilience.balance;
 
+import io.quorate.resilience.judge.Comparison;
+import java.util.ArrayList;
 import java.util.Collection;
-import java.util.OptionalDouble;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -17,8 +22,11 @@ final class Outliers {
    */
   private static final double USUAL_FAILURE_RATE = 0.06;
 
-  /** The number of standard deviations by which a success rate must be below the required one. */
-  private static final double SIGNIFICANT = 3;
+  /** The evidence that a success rate is below the required one: three standard deviations. */
+  private static final double SIGNIFICANT = 4.5;
+
+  /** So many calls that their rate has no uncertainty: the required rate has its own margin. */
+  private static final double EXACT = 1e7;
 
   private Outliers() {}
 
@@ -30,45 +38,65 @@ final class Outliers {
    */
   static <T> boolean isFailing(
       Member<T> member, Collection<Member<T>> members, int failuresThatEject) {
-    double usual = usualFailureRate(member, members);
-    double factor =
-        usual <= USUAL_FAILURE_RATE ? 1 : Math.log(USUAL_FAILURE_RATE) / Math.log(usual);
-    return usual < 1 && member.consecutiveFailures.get() >= failuresThatEject * factor;
+    int failures = member.consecutiveFailures.get();
+    double needed = -failuresThatEject * Math.log(USUAL_FAILURE_RATE);
+    Predicate<Member<T>> isBetter =
+        peer ->
+            rate(peer) <= USUAL_FAILURE_RATE / 2
+                || Comparison.evidence(
+                        failures, failures, peer.recentFailures(), peer.recentCalls())
+                    >= needed;
+    // Replicas in other zones may have had no call since an outage long ago.
+    String zone = member.replica.zone();
+    Stream<Member<T>> near = members.stream().filter(other -> other.replica.zone().equals(zone));
+    return failures >= failuresThatEject
+        && (median(member, members.stream()).map(isBetter::test).orElse(true)
+            || median(member, near).filter(isBetter).isPresent());
+  }
+
+  /** The peer with the median failure rate, which stays low when up to half of them are down. */
+  private static <T> Optional<Member<T>> median(Member<T> member, Stream<Member<T>> members) {
+    // Rates are read once, since calls end during the sort.
+    List<Map.Entry<Member<T>, Double>> peers =
+        members
+            .filter(other -> other != member && other.recentCalls() >= MIN_CALLS)
+            .map(other -> Map.entry(other, rate(other)))
+            .sorted(Map.Entry.comparingByValue())
+            .toList();
+    return peers.stream()
+        .skip(Math.max(0, peers.size() - 1) / 2)
+        .findFirst()
+        .map(Map.Entry::getKey);
+  }
+
+  private static double rate(Member<?> member) {
+    return (double) member.recentFailures() / Math.max(1, member.recentCalls());
   }
 
   /**
-   * The failure rate of all others, or of those in the same zone if that is lower. Other zones may
-   * have had no call since an outage long ago.
+   * The members whose success rate is significantly below the required share of the others'. Starts
+   * a new stretch of calls for each member with a clear result.
    */
-  private static <T> double usualFailureRate(Member<T> member, Collection<Member<T>> members) {
-    String zone = member.replica.zone();
-    Stream<Member<T>> near = members.stream().filter(other -> other.replica.zone().equals(zone));
-    return Math.min(
-        medianRate(member, members.stream()).orElse(0), medianRate(member, near).orElse(1));
-  }
-
-  /** The median failure rate of the others: it stays low when up to half of them are down. */
-  private static <T> OptionalDouble medianRate(Member<T> member, Stream<Member<T>> members) {
-    double[] rates =
-        members
-            .filter(other -> other != member && other.recentCalls() >= MIN_CALLS)
-            .mapToDouble(other -> likelyRate(other.recentFailures(), other.recentCalls()))
-            .sorted()
-            .toArray();
-    return rates.length == 0
-        ? OptionalDouble.empty()
-        : OptionalDouble.of(rates[(rates.length - 1) / 2]);
-  }
-
-  /** The highest plausible failure rate, given these calls. */
-  private static double likelyRate(double failures, double calls) {
-    double rate = failures / calls;
-    return Math.min(1, rate + 2 * Math.sqrt(rate * (1 - rate) / calls));
-  }
-
-  /** Returns whether a success rate over some calls is significantly below the required one. */
-  static boolean isBelow(double rate, long calls, double required) {
-    double deviation = Math.sqrt(required * (1 - required) / calls);
-    return rate < required - SIGNIFICANT * deviation;
+  static <T> List<Member<T>> belowRequiredRate(
+      Collection<Member<T>> members, EjectionOptions options) {
+    long calls = members.stream().mapToLong(Member::callsSinceJudged).sum();
+    long failures = members.stream().mapToLong(Member::failuresSinceJudged).sum();
+    List<Member<T>> worse = new ArrayList<>();
+    for (Member<T> member : members) {
+      long own = member.callsSinceJudged();
+      long others = calls - own;
+      if (own >= options.minCalls() && others >= options.minCalls()) {
+        long failed = member.failuresSinceJudged();
+        double allowed = 1 - options.minSuccessRate() * (others - (failures - failed)) / others;
+        double evidence = Comparison.evidence(failed, own, allowed * EXACT, EXACT);
+        if (evidence >= SIGNIFICANT) {
+          worse.add(member);
+        }
+        if (evidence >= SIGNIFICANT || evidence == 0) {
+          member.judged();
+        }
+      }
+    }
+    return worse;
   }
 }

@@ -60,7 +60,7 @@ final class Pause {
     // A replica that has worked for longer than that starts over.
     long soonNanos = Math.max(FIRST_EJECTIONS * firstNanos, 2 * nanos);
     boolean again = failedAgain || nanos > 0 && nowNanos - untilNanos < soonNanos;
-    nanos = again ? Math.min(2 * nanos, longestNanos) : firstNanos;
+    nanos = again ? Math.min(Math.max(firstNanos, 2 * nanos), longestNanos) : firstNanos;
     untilNanos = nowNanos + nanos;
     callsBefore = calls;
     leastCalls = again ? Math.min(Math.max(1, 2 * leastCalls), MIN_CALLS) : 0;
@@ -96,6 +96,12 @@ final class Pause {
   /** Ends the pause early. */
   void end(long nowNanos) {
     nanos -= untilNanos - nowNanos;
+    untilNanos = nowNanos;
+  }
+
+  /** Ends the pause, so that the next one is a first one. */
+  void clear(long nowNanos) {
+    nanos = 0;
     untilNanos = nowNanos;
   }
 

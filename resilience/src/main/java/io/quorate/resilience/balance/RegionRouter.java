@@ -6,6 +6,7 @@ import io.quorate.resilience.Picker;
 import io.quorate.resilience.RealTime;
 import io.quorate.resilience.Timer;
 import io.quorate.resilience.Tried;
+import io.quorate.resilience.Verdict;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -274,9 +275,14 @@ public final class RegionRouter<T> implements Picker<T>, AutoCloseable {
 
   @Override
   public void done(long token, Outcome outcome, long nowNanos) {
+    ended(token, Verdict.of(Objects.requireNonNull(outcome, "outcome")), nowNanos);
+  }
+
+  @Override
+  public void ended(long token, Verdict verdict, long nowNanos) {
     Region<T> region = regionOf(token);
-    Outcome forRegion = forRegion(region, token & TOKEN_MASK, outcome);
-    if (region.balancer.tryDone(token & TOKEN_MASK, outcome, nowNanos)) {
+    Outcome forRegion = forRegion(region, token & TOKEN_MASK, verdict.outcome());
+    if (region.balancer.tryDone(token & TOKEN_MASK, verdict, nowNanos)) {
       regions.judge(region, forRegion);
     }
   }

@@ -1,6 +1,7 @@
 package io.quorate.resilience.balance;
 
 import io.quorate.resilience.Timer;
+import io.quorate.resilience.judge.Comparison;
 import java.time.Duration;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
@@ -20,8 +21,9 @@ import org.slf4j.LoggerFactory;
  * Replaces the replicas of a service one at a time, without a call failing for it: drains one, has
  * it redeployed, calls it again, watches it for a while, goes on to the next.
  *
- * <p>Stops at the first replica that cannot be redeployed or is not well afterwards, and leaves the
- * rest as they are: a bad version reaches one replica. One that failed to redeploy stays drained.
+ * <p>Stops at the first replica that cannot be redeployed, is unhealthy afterwards, or fails more
+ * calls than its peers. The rest stay as they are, so a bad version reaches one replica. A replica
+ * that failed to redeploy stays drained. Without traffic, health checks alone decide.
  *
  * <p>A replica may come back under another address: if it is no longer a member, whatever has joined
  * since is watched in its place.
@@ -36,8 +38,8 @@ public final class RollingDeploy<T> {
    *     nevertheless
    * @param stepTimeout how long redeploying one replica may take, and how long it then may take
    *     until health checks find it well
-   * @param soak how long a redeployed replica is watched; at its end it must be neither unhealthy
-   *     nor ejected
+   * @param soak the shortest time for which a redeployed replica is watched. If its calls prove
+   *     nothing by then, it is watched for up to {@code stepTimeout} more. Zero turns this off
    */
   public record Options(Duration drainTimeout, Duration stepTimeout, Duration soak) {
     public Options {
@@ -54,6 +56,8 @@ public final class RollingDeploy<T> {
 
   private static final Logger log = LoggerFactory.getLogger(RollingDeploy.class);
   private static final long LOOK_NANOS = 100_000_000;
+  private static final Set<String> TEMPORARY =
+      Set.of(LoadBalancer.State.EJECTED.name(), LoadBalancer.State.ON_PROBATION.name());
 
   private final LoadBalancer<T> balancer;
   private final Function<? super T, ? extends CompletionStage<?>> redeploy;
@@ -97,12 +101,15 @@ public final class RollingDeploy<T> {
     /** Ends the drain of a replica whose redeployment has not begun. */
     private volatile Runnable undrain = () -> {};
 
+    private volatile Runnable endSoak = () -> {};
+
     Run(Iterator<T> rest) {
       this.rest = rest;
       result.whenComplete(
           (done, failure) -> {
             cancelTimer.run();
             undrain.run();
+            endSoak.run();
           });
     }
 
@@ -137,13 +144,14 @@ public final class RollingDeploy<T> {
             .thenCompose(this::deploy)
             .thenCompose(
                 deployed -> {
+                  balancer.redeployed(target);
                   putBack(target);
                   CompletableFuture<Void> well = new CompletableFuture<>();
                   awaitWell(target, before, options.stepTimeout().toNanos(), well);
                   return well;
                 })
-            .thenCompose(well -> after(options.soak()))
-            .thenRunAsync(() -> requireWell(target, before), timer.executor());
+            .thenCompose(well -> soak(target, before))
+            .thenRunAsync(() -> {}, timer.executor());
       } catch (RuntimeException | Error e) {
         return CompletableFuture.failedFuture(e);
       }
@@ -165,6 +173,72 @@ public final class RollingDeploy<T> {
             () -> awaitWell(target, before, remainingNanos - LOOK_NANOS, well));
       } catch (RuntimeException | Error e) {
         well.completeExceptionally(e);
+      }
+    }
+
+    /** Completes when the calls of the replica have shown that it is as good as its peers. */
+    private CompletableFuture<Void> soak(T target, Set<T> before) {
+      CompletableFuture<Void> good = new CompletableFuture<>();
+      if (options.soak().isZero()) {
+        good.complete(null);
+        return good;
+      }
+      Set<T> targets = new LinkedHashSet<>();
+      watched(target, before).forEach(stats -> targets.add(stats.replica().target()));
+      Soak<T> soak = balancer.beginSoak(targets);
+      endSoak = () -> balancer.endSoak(soak);
+      good.whenComplete((done, failure) -> balancer.endSoak(soak));
+      if (result.isDone()) {
+        endSoak.run();
+      }
+      new Watch(target, before, soak, good).look(0);
+      return good;
+    }
+
+    /** The soak of one replica. */
+    private final class Watch {
+      private final T target;
+      private final Set<T> before;
+      private final Soak<T> soak;
+      private final CompletableFuture<Void> good;
+      private final long picksBefore;
+
+      Watch(T target, Set<T> before, Soak<T> soak, CompletableFuture<Void> good) {
+        this.target = target;
+        this.before = before;
+        this.soak = soak;
+        this.good = good;
+        this.picksBefore = picks();
+      }
+
+      private long picks() {
+        return watched(target, before).stream().mapToLong(LoadBalancer.ReplicaStats::picks).sum();
+      }
+
+      void look(long elapsedNanos) {
+        long overNanos = elapsedNanos - options.soak().toNanos();
+        boolean isLast = overNanos >= options.stepTimeout().toNanos();
+        Optional<Comparison.Result> found = soak.result(picks() - picksBefore, isLast);
+        Optional<String> problem = notWell(target, before);
+        // A short outage ejects a good replica too, so the comparison decides about ejections.
+        boolean mayRecover = problem.filter(TEMPORARY::contains).isPresent() && !isLast;
+        if (found.equals(Optional.of(Comparison.Result.WORSE))) {
+          stop("worse than its peers: " + soak);
+        } else if (overNanos >= 0 && problem.isPresent() && !mayRecover) {
+          stop(problem.get());
+        } else if (overNanos >= 0
+            && problem.isEmpty()
+            && (isLast || found.orElse(Comparison.Result.GOOD) == Comparison.Result.GOOD)) {
+          good.complete(null);
+        } else {
+          long nanos = overNanos < 0 ? Math.min(LOOK_NANOS, -overNanos) : LOOK_NANOS;
+          schedule(Duration.ofNanos(nanos), () -> look(elapsedNanos + nanos));
+        }
+      }
+
+      private void stop(String problem) {
+        good.completeExceptionally(
+            new IllegalStateException(target + " after its redeployment is " + problem));
       }
     }
 
@@ -222,12 +296,6 @@ public final class RollingDeploy<T> {
       return bounded;
     }
 
-    private CompletableFuture<Void> after(Duration delay) {
-      CompletableFuture<Void> over = new CompletableFuture<>();
-      schedule(delay, () -> over.complete(null));
-      return over;
-    }
-
     private Runnable schedule(Duration delay, Runnable task) {
       Runnable cancel = timer.schedule(delay.toNanos(), task);
       cancelTimer = cancel;
@@ -273,22 +341,22 @@ public final class RollingDeploy<T> {
             });
   }
 
-  /** The problem with the redeployed replica, or with the replicas that joined in its place. */
-  private Optional<String> notWell(T target, Set<T> before) {
+  /** The redeployed replica, or the replicas that joined in its place. */
+  private List<LoadBalancer.ReplicaStats<T>> watched(T target, Set<T> before) {
     List<LoadBalancer.ReplicaStats<T>> replicas = balancer.stats().replicas();
-    boolean gone = replicas.stream().noneMatch(stats -> stats.replica().target().equals(target));
-    List<LoadBalancer.State> watched =
-        replicas.stream()
-            .filter(
-                stats ->
-                    gone
-                        ? !before.contains(stats.replica().target())
-                        : stats.replica().target().equals(target))
-            .map(LoadBalancer.ReplicaStats::state)
-            .toList();
-    return watched.isEmpty()
+    List<LoadBalancer.ReplicaStats<T>> own =
+        replicas.stream().filter(stats -> stats.replica().target().equals(target)).toList();
+    return own.isEmpty()
+        ? replicas.stream().filter(stats -> !before.contains(stats.replica().target())).toList()
+        : own;
+  }
+
+  private Optional<String> notWell(T target, Set<T> before) {
+    List<LoadBalancer.State> states =
+        watched(target, before).stream().map(LoadBalancer.ReplicaStats::state).toList();
+    return states.isEmpty()
         ? Optional.of("no longer a member, nor another in its place")
-        : watched.stream().filter(state -> !isWell(state)).findFirst().map(Enum::name);
+        : states.stream().filter(state -> !isWell(state)).findFirst().map(Enum::name);
   }
 
   private static boolean isWell(LoadBalancer.State state) {

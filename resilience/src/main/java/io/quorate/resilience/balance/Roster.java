@@ -53,6 +53,7 @@ final class Roster<T> {
 
   private final ReentrantLock lock = new ReentrantLock();
   private final Map<T, Member<T>> members = new LinkedHashMap<>();
+  private final Overload overload = new Overload();
   /** Calls to members that have left, modulo 2^40 as all counts of calls. */
   private long pastCalls;
   /** Members that the change at hand takes out for good or to drain. */
@@ -400,6 +401,22 @@ final class Roster<T> {
         });
   }
 
+  void redeployed(T target) {
+    change(nowNanos -> Optional.ofNullable(members.get(target)).ifPresent(m -> pardon(m, nowNanos)));
+  }
+
+  /** Returns a member to service without probation or slow start; true if it was out. */
+  private boolean pardon(Member<T> member, long nowNanos) {
+    boolean wasOut = member.ejected || member.onProbation;
+    member.ramping &= !member.established;
+    if (member.ejected) {
+      readmit(member, nowNanos);
+    }
+    member.pause.clear(nowNanos);
+    member.onProbation = false;
+    return wasOut;
+  }
+
   Member<T> find(T target) {
     lock.lock();
     try {
@@ -441,6 +458,8 @@ final class Roster<T> {
             }
             member.onProbation = false;
             comeBack(member, nowNanos);
+            // After a wider outage the fleet needs the capacity at once.
+            member.ramping &= all().stream().noneMatch(other -> other.ejected || other.onProbation);
           } else if (member.ejected) {
             endTrial(member, tookNanos, nowNanos);
           } else {
@@ -490,7 +509,7 @@ final class Roster<T> {
    */
   private void ejectLocked(
       Member<T> member, boolean failedAgain, long tookNanos, long nowNanos) {
-    if (member.removed || member.ejected) {
+    if (member.removed || member.ejected || member.healthy && overload.update(all(), nowNanos)) {
       return;
     }
     long ejected = members.values().stream().filter(m -> m.ejected).count();
@@ -503,6 +522,10 @@ final class Roster<T> {
     member.onProbation = false;
     long nanos = member.pause.begin(failedAgain, tookNanos, calls(), nowNanos);
     notices.add(listener -> listener.onEjected(member.target, nanos));
+  }
+
+  private Collection<Member<T>> all() {
+    return members.values();
   }
 
   /** Calls to all members so far, present and past. */
@@ -533,8 +556,11 @@ final class Roster<T> {
       long nowNanos = clock.getAsLong();
       long calls = calls();
       boolean changed = fleet.ramping || outdated;
+      boolean isOverloaded = overload.update(all(), nowNanos);
       for (Member<T> member : members.values()) {
-        if (member.ejected && member.pause.isOver(calls, nowNanos)) {
+        if (isOverloaded && member.healthy) {
+          changed |= pardon(member, nowNanos);
+        } else if (member.ejected && member.pause.isOver(calls, nowNanos)) {
           readmit(member, nowNanos);
           changed = true;
         } else if (member.ejected) {
@@ -544,6 +570,10 @@ final class Roster<T> {
         }
         if (member.spared && (member.ejected || hasAnswered(member))) {
           member.spared = false;
+          if (!member.ejected) {
+            // Replicas that failed together often recover together.
+            all().stream().filter(m -> m.ejected).forEach(m -> m.pause.cutShort(nowNanos));
+          }
           changed = true;
         }
         changed |= member.reviewFruitless();
@@ -582,31 +612,9 @@ final class Roster<T> {
 
   /** Compares the success rate of each that has had enough calls with that of the others. */
   private boolean judge(long nowNanos) {
-    long calls = 0;
-    long failures = 0;
-    for (Member<T> member : members.values()) {
-      calls += member.callsSinceJudged();
-      failures += member.failuresSinceJudged();
-    }
-    List<Member<T>> judged = new ArrayList<>();
-    for (Member<T> member : members.values()) {
-      long own = member.callsSinceJudged();
-      long others = calls - own;
-      if (own >= ejection.minCalls() && others >= ejection.minCalls()) {
-        double rate = 1 - (double) member.failuresSinceJudged() / own;
-        double othersRate = 1 - (double) (failures - member.failuresSinceJudged()) / others;
-        double required = ejection.minSuccessRate() * othersRate;
-        boolean worse = Outliers.isBelow(rate, own, required);
-        if (worse) {
-          ejectLocked(member, false, 0, nowNanos);
-        }
-        if (worse || rate >= required) {
-          judged.add(member);
-        } // Otherwise more calls have to show whether that was chance.
-      }
-    }
-    judged.forEach(Member::judged);
-    return judged.stream().anyMatch(member -> member.ejected);
+    List<Member<T>> worse = Outliers.belowRequiredRate(all(), ejection);
+    worse.forEach(member -> ejectLocked(member, false, 0, nowNanos));
+    return worse.stream().anyMatch(member -> member.ejected);
   }
 
   /** The clock has stepped back: so do all times that were taken from it. */

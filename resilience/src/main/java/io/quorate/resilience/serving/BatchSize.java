@@ -7,6 +7,12 @@ package io.quorate.resilience.serving;
 final class BatchSize {
   private static final double SMALLER = 0.9;
 
+  /** A batch within this factor of the fixed time shows that rows cost little. */
+  private static final double FLAT = 1.5;
+
+  /** The first batches of a model may include its warm-up. */
+  private static final int FIRST_BATCHES = 3;
+
   /**
    * Under overload, the oldest requests are always close to their deadlines. Without a margin, each
    * batch that takes longer than usual would be wasted.
@@ -32,14 +38,25 @@ final class BatchSize {
   /** Batches of this size and above fail, although their halves do not. */
   private int tooLarge = Integer.MAX_VALUE;
 
+  /** True once a batch was too large. From then on, batches grow by one request at a time. */
+  private boolean hasFailed;
+
   /** The largest batch that has succeeded lately. */
   private int largest;
 
   private long batches;
   private double typicalNanos;
 
-  /** An upper bound for the time that one request takes: that of the last single one, or less. */
-  private long singleNanos = Long.MAX_VALUE;
+  /** The mean duration of about the last eight batches. */
+  private double meanNanos;
+
+  /** The part of a batch's duration that smaller batches would not save; an upper bound. */
+  private double fixedNanos;
+
+  /** The size and duration of the batches when they began to shrink; 0 while they do not. */
+  private int shrunkFromRows;
+
+  private double shrunkFromNanos;
 
   BatchSize(BatchOptions options) {
     this.options = options;
@@ -77,21 +94,55 @@ final class BatchSize {
       largest = 0;
     }
     largest = Math.max(largest, count);
-    singleNanos = requests == 1 ? tookNanos : Math.min(singleNanos, tookNanos);
+    estimateFixedTime(requests, count, tookNanos, sample);
     int perRequest = count / requests;
     if (tookNanos > limitNanos()) {
-      rows = Math.max(1, rows * SMALLER);
+      if (typicalNanos > limitNanos()) {
+        shrink(count);
+      }
     } else if (count > rows(most) - perRequest) {
-      rows = Math.min(Math.min(options.maxRows(), tooLarge - 1), rows + perRequest);
+      shrunkFromRows = 0;
+      rows = Math.min(Math.min(options.maxRows(), tooLarge - 1), grown(requests, count, tookNanos));
     }
+  }
+
+  private void estimateFixedTime(int requests, int count, long tookNanos, double sample) {
+    boolean isEarly = batches <= FIRST_BATCHES;
+    meanNanos = isEarly ? sample : meanNanos + (sample - meanNanos) / 8;
+    if (requests == 1) {
+      fixedNanos = isEarly ? tookNanos : (fixedNanos + tookNanos) / 2;
+    } else if (2 * count <= shrunkFromRows && typicalNanos > 0.8 * shrunkFromNanos) {
+      // Half the rows take as long: the model has become slower, whatever the size.
+      fixedNanos = typicalNanos;
+      meanNanos = typicalNanos;
+      shrunkFromRows = 0;
+    } else {
+      double bound = isEarly ? FLAT * tookNanos : meanNanos;
+      fixedNanos = batches == 1 ? tookNanos : Math.min(fixedNanos, bound);
+    }
+  }
+
+  private void shrink(int count) {
+    if (shrunkFromRows < count || typicalNanos > FLAT * shrunkFromNanos) {
+      shrunkFromRows = count;
+      shrunkFromNanos = typicalNanos;
+    }
+    rows = Math.max(1, Math.min(rows, 2 * count) * SMALLER);
+  }
+
+  /** The size after a full batch: a multiple while the time stays flat, else one request more. */
+  private double grown(int requests, int count, long tookNanos) {
+    boolean isFlat = tookNanos <= FLAT * fixedNanos;
+    double factor = isFlat && requests > 1 ? 4 : 2 * tookNanos <= limitNanos() ? 2 : 1;
+    return Math.max(hasFailed ? 0 : factor * count, rows + (double) count / requests);
   }
 
   /**
    * The time that a batch may take. A model may need more than the target for a single request.
    * Smaller batches would not help then: requests would only wait longer for their turn.
    */
-  private long limitNanos() {
-    return Math.max(options.target().toNanos(), 2 * Math.min(singleNanos, Long.MAX_VALUE / 2));
+  private double limitNanos() {
+    return Math.max(options.target().toNanos(), 2 * fixedNanos);
   }
 
   /**
@@ -102,6 +153,7 @@ final class BatchSize {
     if (count <= largest) {
       return;
     }
+    hasFailed = true;
     tooLarge = Math.max(2, count);
     rows = Math.max(1, Math.min(rows, count / 2));
   }

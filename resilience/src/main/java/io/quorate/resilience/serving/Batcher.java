@@ -154,9 +154,10 @@ public final class Batcher<I, O> implements AutoCloseable {
       Model<I, O> current = newest;
       current.check(input);
       rows = current.rows(input);
-      if (rows < 1 || rows > current.maxRows()) {
+      int most = Math.min(current.maxRows(), options.maxRows());
+      if (rows < 1 || rows > most) {
         throw new IllegalArgumentException(
-            "input must have 1 to " + current.maxRows() + " rows, had " + rows);
+            "input must have 1 to " + most + " rows, had " + rows + "; divide it or raise maxRows");
       }
     } catch (RuntimeException | Error e) {
       return CompletableFuture.failedFuture(e);

@@ -1,6 +1,7 @@
 package io.quorate.resilience.serving;
 
 import java.util.List;
+import java.util.Optional;
 
 /**
  * A model that computes answers. The library calls {@link #predict} from one thread at a time, and
@@ -34,6 +35,11 @@ public interface Model<I, O> extends AutoCloseable {
   /** An estimate of the memory that the model occupies, for {@link ModelServer}. */
   default long bytes() {
     return 0;
+  }
+
+  /** The inputs and outputs, if this is a model of tensors that declares them. */
+  default Optional<Signature> signature() {
+    return Optional.empty();
   }
 
   /** Releases the memory of the model. Called once, when no call of {@link #predict} is running. */

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiPredicate;
 
 /**
  * Divides a limited memory between models. Models that wait for memory get it in the order of
@@ -71,9 +72,10 @@ final class ModelMemory<S extends ModelMemory.Share> {
    * Grants claims and moves models to be closed to {@code evicted}, no more than necessary.
    *
    * @param idle models that are not in use, the first to be closed first
+   * @param mayEvict whether the first model may take the memory of the second
    * @return the granted claims
    */
-  List<Claim<S>> grant(List<S> idle, List<S> evicted) {
+  List<Claim<S>> grant(List<S> idle, BiPredicate<S, S> mayEvict, List<S> evicted) {
     List<Claim<S>> granted = new ArrayList<>();
     long freeBytes = maxBytes - usedBytes;
     long comingBytes = closingBytes;
@@ -89,10 +91,11 @@ final class ModelMemory<S extends ModelMemory.Share> {
         continue;
       }
       long missingBytes = neededBytes - freeBytes - comingBytes;
-      if (idle.stream().mapToLong(share -> share.bytes).sum() < missingBytes) {
+      List<S> weaker = idle.stream().filter(share -> mayEvict.test(claim.share(), share)).toList();
+      if (weaker.stream().mapToLong(share -> share.bytes).sum() < missingBytes) {
         continue;
       }
-      for (S share : victims(idle, missingBytes)) {
+      for (S share : victims(weaker, missingBytes)) {
         idle.remove(share);
         evicted.add(share);
         closing(share);

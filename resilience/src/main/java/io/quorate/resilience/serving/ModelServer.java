@@ -8,18 +8,20 @@ import io.quorate.resilience.Timer;
 import io.quorate.resilience.serving.ModelSlot.Key;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 
 /**
  * Serves many models and versions within one memory limit. Thread-safe.
  *
  * <p>The first request for a model loads it, and waits for it within the request's deadline. When
- * memory is short, the least recently used idle models are closed first, as many as necessary. A
- * model in use is never closed: others wait for up to 10 s until it has been idle for the time that
- * it took to load, at most 5 s. A model that can never fit is refused at once, without closing
- * others.
+ * memory is short, idle models are closed, the least popular first, but never for a model that is
+ * requested far less often. A model in use is never closed: others wait for up to 10 s until it has
+ * been idle for the time that it took to load, at most 5 s. A model that can never fit is refused
+ * at once, without closing others.
  *
  * @param <I> the type of inputs
  * @param <O> the type of answers
@@ -38,6 +40,11 @@ public final class ModelServer<I, O> implements AutoCloseable {
     default long bytes(String name, String version) {
       return 0;
     }
+
+    /** The versions of a model, the default one last; empty if the loader knows none. May block. */
+    default List<String> versions(String name) throws Exception {
+      return List.of();
+    }
   }
 
   /**
@@ -47,6 +54,7 @@ public final class ModelServer<I, O> implements AutoCloseable {
    */
   public record Loaded(String name, String version, long bytes) {}
 
+  private final Loader<I, O> loader;
   private final ServingOptions options;
   private final Timer timer;
   private final ModelTable<I, O> models;
@@ -54,6 +62,7 @@ public final class ModelServer<I, O> implements AutoCloseable {
   private ModelServer(
       Loader<I, O> loader, ServingOptions options, LongSupplier clock, Timer timer) {
     this.options = Objects.requireNonNull(options, "options");
+    this.loader = loader;
     this.timer = timer;
     this.models = new ModelTable<>(Objects.requireNonNull(loader, "loader"), options, clock, timer);
   }
@@ -74,7 +83,8 @@ public final class ModelServer<I, O> implements AutoCloseable {
 
   /**
    * Computes an answer with one version of a model. Fails like {@link Batcher#submit}, or with the
-   * reason why the model cannot be loaded.
+   * reason why the model cannot be loaded. An {@link IllegalArgumentException} always means an
+   * invalid request: one from the loader is wrapped in an {@link IllegalStateException}.
    */
   public CompletableFuture<O> predict(String name, String version, I input, Deadline deadline) {
     Objects.requireNonNull(input, "input");
@@ -82,7 +92,7 @@ public final class ModelServer<I, O> implements AutoCloseable {
     if (models.isClosed()) {
       return CompletableFuture.failedFuture(ModelTable.closedServer());
     }
-    ModelSlot<I, O> slot = models.use(new Key(name, version));
+    ModelSlot<I, O> slot = models.use(new Key(name, version), false);
     if (!slot.ready.isDone() && slot.requests > options.batches().maxWaiting()) {
       models.release(slot);
       return CompletableFuture.failedFuture(
@@ -113,7 +123,7 @@ public final class ModelServer<I, O> implements AutoCloseable {
               slot.ready.whenComplete(
                   (batcher, failure) -> {
                     if (failure != null) {
-                      answer.completeExceptionally(unwrapped(failure));
+                      answer.completeExceptionally(notLoaded(slot, unwrapped(failure)));
                     } else if (!answer.isDone()) {
                       forward(batcher.submit(input, deadline), answer, () -> {});
                     }
@@ -145,6 +155,12 @@ public final class ModelServer<I, O> implements AutoCloseable {
         });
   }
 
+  private static Throwable notLoaded(ModelSlot<?, ?> slot, Throwable reason) {
+    return reason instanceof IllegalArgumentException
+        ? new IllegalStateException(slot.key + " is not loaded: " + reason.getMessage(), reason)
+        : reason;
+  }
+
   static Throwable unwrapped(Throwable failure) {
     return failure instanceof CompletionException && failure.getCause() != null
         ? failure.getCause()
@@ -162,24 +178,67 @@ public final class ModelServer<I, O> implements AutoCloseable {
       return CompletableFuture.failedFuture(ModelTable.closedServer());
     }
     models.forgetFailure(key);
-    ModelSlot<I, O> slot = models.use(key);
-    CompletableFuture<Void> loaded = new CompletableFuture<>();
-    slot.ready.whenComplete(
-        (batcher, failure) -> {
-          models.release(slot);
-          if (failure == null) {
-            loaded.complete(null);
-          } else {
-            loaded.completeExceptionally(failure);
+    return whenLoaded(models.use(key, true), model -> null);
+  }
+
+  /**
+   * Loads a version again, after its files have changed, and switches to the new copy without a
+   * failed request. Both copies need memory meanwhile. If the future fails, the former copy keeps
+   * serving. A version that is not loaded is simply loaded.
+   */
+  public CompletableFuture<Void> reload(String name, String version) {
+    if (models.isClosed() || !models.contains(new Key(name, version))) {
+      return load(name, version);
+    }
+    // Held as by a request, so that the new copy cannot evict the one that is serving.
+    ModelSlot<I, O> former = models.use(new Key(name, version), true);
+    CompletableFuture<Void> loaded = whenLoaded(models.replace(former), model -> null);
+    return loaded.whenComplete((done, failure) -> models.release(former));
+  }
+
+  /**
+   * The inputs and outputs that a version declares. Loads the version as a request would, and fails
+   * with the reason if it cannot be loaded.
+   */
+  public CompletableFuture<Optional<Signature>> signature(String name, String version) {
+    return models.isClosed()
+        ? CompletableFuture.failedFuture(ModelTable.closedServer())
+        : whenLoaded(models.use(new Key(name, version), false), Model::signature);
+  }
+
+  /** Asks the loader for the versions of a model, the default one last. */
+  public CompletableFuture<List<String>> versions(String name) {
+    Objects.requireNonNull(name, "name");
+    return CompletableFuture.supplyAsync(
+        () -> {
+          try {
+            return List.copyOf(loader.versions(name));
+          } catch (Exception e) {
+            throw new CompletionException(e);
           }
-        });
+        },
+        timer.executor());
+  }
+
+  private <V> CompletableFuture<V> whenLoaded(ModelSlot<I, O> slot, Function<Model<I, O>, V> read) {
+    CompletableFuture<V> loaded = new CompletableFuture<>();
+    slot.ready
+        .thenApply(batcher -> read.apply(slot.model))
+        .whenComplete(
+            (value, failure) -> {
+              models.release(slot);
+              if (failure == null) {
+                loaded.complete(value);
+              } else {
+                loaded.completeExceptionally(unwrapped(failure));
+              }
+            });
     return loaded;
   }
 
   /**
-   * Closes a version after its current requests, to free its memory or to load changed files. The
-   * next request loads the version again. The future completes when the version is closed, at once
-   * if it was not loaded.
+   * Closes a version after its current requests, to free its memory. The next request loads the
+   * version again. The future completes when the version is closed, at once if it was not loaded.
    */
   public CompletableFuture<Void> unload(String name, String version) {
     return models.unload(new Key(name, version));
@@ -196,6 +255,11 @@ public final class ModelServer<I, O> implements AutoCloseable {
    */
   public Measured measuredAs(String name) {
     return models.measuredAs(Objects.requireNonNull(name, "name"));
+  }
+
+  /** Returns whether {@link #close} has been called. */
+  public boolean isClosed() {
+    return models.isClosed();
   }
 
   /** Refuses waiting requests, and closes each model after its last batch. */

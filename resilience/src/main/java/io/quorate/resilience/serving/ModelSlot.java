@@ -37,6 +37,7 @@ final class ModelSlot<I, O> extends ModelMemory.Share {
   }
 
   final Key key;
+  final ModelUse use;
   final CompletableFuture<Batcher<I, O>> ready = new CompletableFuture<>();
   Model<I, O> model;
   Batcher<I, O> batcher;
@@ -54,13 +55,21 @@ final class ModelSlot<I, O> extends ModelMemory.Share {
 
   boolean isFailed;
 
+  /** True if the application asked for the load, so that the model need not be popular yet. */
+  boolean isWanted;
+
+  /** Increases with each slot, so that a slow reload cannot replace a later one. */
+  final long number;
+
   /** Completes when the model has been closed or could not be loaded. */
   final CompletableFuture<Void> ended = new CompletableFuture<>();
 
   /** Requests that wait for {@link #ready}. A future could not drop those that have expired. */
   private final Queue<Runnable> waiting = new ConcurrentLinkedQueue<>();
 
-  ModelSlot(Key key) {
+  ModelSlot(Key key, ModelUse use, long number) {
+    this.use = use;
+    this.number = number;
     this.key = key;
     ready.whenComplete((batcher, failure) -> runWaiting());
   }

@@ -1,29 +1,22 @@
 package io.quorate.resilience.serving;
 
-import io.quorate.resilience.Bulkhead;
 import io.quorate.resilience.Figure;
-import io.quorate.resilience.Guard;
 import io.quorate.resilience.Measured;
 import io.quorate.resilience.RejectedException;
 import io.quorate.resilience.Timer;
 import io.quorate.resilience.serving.ModelMemory.Claim;
 import io.quorate.resilience.serving.ModelServer.Loaded;
 import io.quorate.resilience.serving.ModelSlot.Key;
-import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Queue;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
@@ -47,10 +40,13 @@ final class ModelTable<I, O> {
   /** The number of failures that are remembered. Names may come from users. */
   private static final int MAX_FAILURES = 1_000;
 
-  /** The number of models that may be in memory before their size is known and has been granted. */
-  private static final int MAX_UNCOUNTED = 4;
+  /** The number of models whose frequency of use is remembered. */
+  private static final int MAX_USES = 10_000;
 
-  private final ModelServer.Loader<I, O> loader;
+  /** The interval at which waiting models check whether a popular model has gone out of use. */
+  private static final long LOOK_NANOS = 500_000_000;
+
+  private final ModelLoads<I, O> loads;
   private final ServingOptions options;
   private final LongSupplier clock;
   private final Timer timer;
@@ -60,6 +56,11 @@ final class ModelTable<I, O> {
   /** The least recently used first. */
   private final Map<Key, ModelSlot<I, O>> slots = new LinkedHashMap<>(16, 0.75f, true);
 
+  /** The least recently used first. Outlives evictions, so that a model can earn its place. */
+  private final Map<Key, ModelUse> uses = new LinkedHashMap<>(16, 0.75f, true);
+
+  private long slotCount;
+
   /** Models that could not be loaded lately, the oldest first. */
   private final Map<Key, ModelSlot<I, O>> failures = new LinkedHashMap<>();
 
@@ -67,12 +68,6 @@ final class ModelTable<I, O> {
   private final Queue<ModelSlot<I, O>> leaving = new ConcurrentLinkedQueue<>();
 
   private final ModelMemory<ModelSlot<I, O>> memory;
-
-  /** Interrupts loaders that hang. */
-  private final Guard loading;
-
-  /** Queues the loads of models whose size the loader does not state. */
-  private final Guard uncounted;
 
   /** True if a warning has named a model of unknown size. */
   private final AtomicBoolean isSizeMissing = new AtomicBoolean();
@@ -89,19 +84,21 @@ final class ModelTable<I, O> {
 
   ModelTable(
       ModelServer.Loader<I, O> loader, ServingOptions options, LongSupplier clock, Timer timer) {
-    this.loader = loader;
+    this.loads = new ModelLoads<>(loader, options, clock, timer, this::fail);
     this.options = options;
     this.memory = new ModelMemory<>(options.maxBytes());
     this.clock = clock;
     this.timer = timer;
-    this.loading =
-        Guard.named("model loader").time(clock, timer).timeout(options.loadTimeout()).build();
-    this.uncounted =
-        Guard.named("model loader")
-            .time(clock, timer)
-            .limit(Bulkhead.of("loads of unknown size", MAX_UNCOUNTED))
-            .waitForPermit(options.loadTimeout())
-            .build();
+  }
+
+  /** Returns whether a version is loaded or being loaded. */
+  boolean contains(Key key) {
+    lock.lock();
+    try {
+      return slots.containsKey(key);
+    } finally {
+      lock.unlock();
+    }
   }
 
   /** Removes the memory of a failed load, so that the next request tries again. */
@@ -155,22 +152,28 @@ final class ModelTable<I, O> {
   }
 
   /** Returns a version for one request, and begins to load the version if necessary. */
-  ModelSlot<I, O> use(Key key) {
+  ModelSlot<I, O> use(Key key, boolean isWanted) {
     ModelSlot<I, O> slot;
     boolean load = false;
     lock.lock();
     try {
       slot = slots.get(key);
+      uses.computeIfAbsent(key, any -> new ModelUse()).add(clock.getAsLong());
+      if (uses.size() > MAX_USES) {
+        uses.remove(uses.keySet().iterator().next());
+      }
       if (slot == null) {
         ModelSlot<I, O> failed = failures.get(key);
         if (failed != null && !isOutdated(failed)) {
           failed.requests++;
           return failed;
         }
-        slot = new ModelSlot<>(key);
+        slot = new ModelSlot<>(key, uses.get(key), slotCount++);
         slots.put(key, slot);
         load = true;
       }
+      uses.put(key, slot.use);
+      slot.isWanted |= isWanted;
       slot.requests++;
     } finally {
       lock.unlock();
@@ -179,6 +182,36 @@ final class ModelTable<I, O> {
       load(slot);
     }
     return slot;
+  }
+
+  /** Loads a second copy of a version, for one request; it replaces the first when it is ready. */
+  ModelSlot<I, O> replace(ModelSlot<I, O> former) {
+    ModelSlot<I, O> slot;
+    lock.lock();
+    try {
+      slot = new ModelSlot<>(former.key, former.use, slotCount++);
+      slot.isWanted = true;
+      slot.requests++;
+    } finally {
+      lock.unlock();
+    }
+    load(slot);
+    return slot;
+  }
+
+  /** Makes a loaded model the one that serves its key; returns the one to close after its use. */
+  private ModelSlot<I, O> install(ModelSlot<I, O> slot) {
+    ModelSlot<I, O> present = slot.isUnloaded ? slot : slots.getOrDefault(slot.key, slot);
+    ModelSlot<I, O> outdated = present.number < slot.number ? present : slot;
+    if (present != slot) {
+      outdated.isUnloaded = true;
+      leave(outdated);
+    }
+    if (!slot.isUnloaded) {
+      slots.put(slot.key, slot);
+      failures.remove(slot.key);
+    }
+    return outdated;
   }
 
   private boolean isOutdated(ModelSlot<I, O> failed) {
@@ -209,9 +242,8 @@ final class ModelTable<I, O> {
     Executor executor = timer.executor();
     CompletableFuture<Void> start = new CompletableFuture<>();
     start
-        .thenApplyAsync(
-            now -> bounded(slot, () -> loader.bytes(slot.key.name(), slot.key.version())), executor)
-        .thenCompose(bytes -> bytes > 0 ? claim(slot, bytes) : turn(slot))
+        .thenApplyAsync(now -> loads.bytes(slot), executor)
+        .thenCompose(bytes -> bytes > 0 ? claim(slot, bytes) : loads.turn(slot))
         .thenApplyAsync(room -> open(slot), executor)
         .thenCompose(model -> begin(slot, model))
         .whenComplete(
@@ -223,59 +255,11 @@ final class ModelTable<I, O> {
     start.complete(null);
   }
 
-  /** Completes when a model of unknown size may be loaded. The turn ends with the load. */
-  private CompletableFuture<Void> turn(ModelSlot<I, O> slot) {
-    CompletableFuture<Void> turn = new CompletableFuture<>();
-    uncounted
-        .callAsync(
-            attempt -> {
-              turn.complete(null);
-              return slot.ready.handle((batcher, failure) -> slot);
-            })
-        .whenComplete(
-            (done, refusal) -> {
-              if (refusal != null) {
-                turn.completeExceptionally(refusal);
-              }
-            });
-    return turn;
-  }
-
   private Model<I, O> open(ModelSlot<I, O> slot) {
     if (closed) {
       throw closedServer();
     }
-    AtomicReference<Model<I, O>> model = new AtomicReference<>();
-    long startNanos = clock.getAsLong();
-    try {
-      Model<I, O> loaded =
-          bounded(
-              slot,
-              () -> {
-                model.set(loader.load(slot.key.name(), slot.key.version()));
-                return Objects.requireNonNull(model.get(), "loaded model");
-              });
-      slot.loadNanos = clock.getAsLong() - startNanos;
-      return loaded;
-    } catch (CompletionException e) {
-      close(model.get());
-      throw e;
-    }
-  }
-
-  /** Runs code of the loader. The load fails in time even if the code ignores interrupts. */
-  private <V> V bounded(ModelSlot<I, O> slot, Callable<V> code) {
-    Duration limit = options.loadTimeout();
-    String reason = slot.key + " was not loaded within " + limit.toSeconds() + " s";
-    Runnable cancel =
-        timer.schedule(limit.toNanos(), () -> fail(slot, new TimeoutException(reason)));
-    try {
-      return loading.call(code::call);
-    } catch (Exception e) {
-      throw new CompletionException(e);
-    } finally {
-      cancel.run();
-    }
+    return loads.open(slot);
   }
 
   boolean isClosed() {
@@ -299,6 +283,7 @@ final class ModelTable<I, O> {
               Batcher<I, O> batcher =
                   Batcher.of(slot.key.toString(), model, options.batches(), clock, timer);
               boolean isOver;
+              ModelSlot<I, O> outdated;
               lock.lock();
               try {
                 if (closed) {
@@ -310,14 +295,15 @@ final class ModelTable<I, O> {
                 slot.model = model;
                 slot.batcher = batcher;
                 slot.usedNanos = clock.getAsLong();
-                isOver = isOver(slot);
+                outdated = install(slot);
+                isOver = isOver(outdated);
               } finally {
                 lock.unlock();
               }
               loaded.increment();
               slot.ready.complete(batcher);
               if (isOver) {
-                end(slot);
+                end(outdated);
               } else {
                 grant(); // The model is idle already if all its requests have expired.
               }
@@ -325,7 +311,7 @@ final class ModelTable<I, O> {
         .whenComplete(
             (done, failure) -> {
               if (failure != null) {
-                close(model);
+                ModelLoads.close(model);
               }
             });
   }
@@ -358,7 +344,7 @@ final class ModelTable<I, O> {
       slot.failedNanos = clock.getAsLong();
       slots.remove(slot.key, slot);
       failures.remove(slot.key);
-      if (!(reason instanceof OutOfMemory)) {
+      if (!(reason instanceof OutOfMemory) && !slots.containsKey(slot.key)) {
         failures.put(slot.key, slot);
       }
       if (failures.size() > MAX_FAILURES) {
@@ -434,7 +420,14 @@ final class ModelTable<I, O> {
           againNanos = Math.min(againNanos, keptNanos);
         }
       }
-      granted = memory.grant(idle, evicted);
+      // The sort is stable: among models that are out of use, the least recently used go first.
+      idle.sort(Comparator.comparingDouble(slot -> slot.use.popularity(nowNanos)));
+      granted =
+          memory.grant(
+              idle,
+              (slot, other) -> slot.isWanted || !other.use.outweighs(slot.use, nowNanos),
+              evicted);
+      againNanos = idle.isEmpty() ? againNanos : Math.min(againNanos, LOOK_NANOS);
       evicted.forEach(this::leave);
       boolean isWaiting = memory.hasClaims() && againNanos < Long.MAX_VALUE && !isGrantPlanned;
       isGrantPlanned |= isWaiting;
@@ -490,16 +483,6 @@ final class ModelTable<I, O> {
     }
     slot.ended.complete(null);
     grant();
-  }
-
-  private static void close(Model<?, ?> model) {
-    if (model != null) {
-      try {
-        model.close();
-      } catch (RuntimeException | Error e) {
-        log.warn("model not closed", e);
-      }
-    }
   }
 
   List<Loaded> loaded() {

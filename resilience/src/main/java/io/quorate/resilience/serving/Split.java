@@ -52,6 +52,12 @@ public final class Split {
 
   private final TreeSet<String> rolledBack;
 
+  /**
+   * The number of the split in which {@link #allowing} last lifted each version's rollback. Not
+   * encoded, and no part of the value: it tells a router that the change is deliberate.
+   */
+  private final TreeMap<String, Long> allowed = new TreeMap<>();
+
   private Split(
       long number,
       String salt,
@@ -96,7 +102,17 @@ public final class Split {
       Map<String, BitSet> nextTrials,
       Map<String, Double> nextShadows,
       SortedSet<String> nextRolledBack) {
-    return new Split(number + 1, salt, nextMain, nextTrials, nextShadows, nextRolledBack);
+    return derived(new Split(number + 1, salt, nextMain, nextTrials, nextShadows, nextRolledBack));
+  }
+
+  private Split derived(Split next) {
+    next.allowed.putAll(allowed);
+    return next;
+  }
+
+  /** Returns whether {@code version} was allowed since {@code earlier} rolled it back. */
+  boolean lifts(String version, Split earlier) {
+    return allowed.getOrDefault(version, 0L) > earlier.allowed.getOrDefault(version, 0L);
   }
 
   /**
@@ -105,7 +121,7 @@ public final class Split {
    */
   public Split withSalt(String salt) {
     Objects.requireNonNull(salt, "salt");
-    return new Split(number + 1, salt, main, trials, shadows, rolledBack);
+    return derived(new Split(number + 1, salt, main, trials, shadows, rolledBack));
   }
 
   /**
@@ -210,7 +226,9 @@ public final class Split {
   public Split allowing(String version) {
     TreeSet<String> next = new TreeSet<>(rolledBack);
     next.remove(version);
-    return next(main, trials, shadows, next);
+    Split lifted = next(main, trials, shadows, next);
+    lifted.allowed.put(version, lifted.number);
+    return lifted;
   }
 
   /** The number of this split; a split with a higher number replaces this one. */

@@ -5,7 +5,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
-import java.util.Set;
 
 /**
  * A typed array with a shape. The values are not copied: do not change them afterwards.
@@ -13,25 +12,52 @@ import java.util.Set;
  * <p>If the shape has dimensions, the first one is the number of rows, that is, examples.
  */
 public final class Tensor {
-  private static final Set<Class<?>> TYPES =
-      Set.of(
-          float[].class,
-          double[].class,
-          long[].class,
-          int[].class,
-          short[].class,
-          byte[].class,
-          boolean[].class,
-          String[].class);
+  /** The type of the elements. Unsigned integers and 16-bit floats are stored as their bits. */
+  public enum Type {
+    BOOL(boolean[].class),
+    INT8(byte[].class),
+    INT16(short[].class),
+    INT32(int[].class),
+    INT64(long[].class),
+    FP32(float[].class),
+    FP64(double[].class),
+    /** Texts in a {@code String[]}, or arbitrary bytes in a {@code byte[][]}. */
+    BYTES(String[].class),
+    UINT8(byte[].class),
+    UINT16(short[].class),
+    UINT32(int[].class),
+    UINT64(long[].class),
+    FP16(short[].class),
+    BF16(short[].class);
 
+    private final Class<?> array;
+
+    Type(Class<?> array) {
+      this.array = array;
+    }
+
+    private boolean isStoredIn(Object values) {
+      return values.getClass() == array || this == BYTES && values instanceof byte[][];
+    }
+  }
+
+  private static final List<Type> TYPES = List.of(Type.values());
+
+  private final Type type;
   private final Object values;
   private final long[] shape;
 
-  private Tensor(Object values, long[] shape) {
-    Objects.requireNonNull(values, "values");
-    if (!TYPES.contains(values.getClass())) {
+  /** True if the type was stated, and not inferred from the array. */
+  private final boolean isTyped;
+
+  private Tensor(Type type, boolean isTyped, Object values, long[] shape) {
+    if (!type.isStoredIn(Objects.requireNonNull(values, "values"))) {
       throw new IllegalArgumentException(
-          "values must be an array of numbers, booleans or texts, were "
+          "values of the type "
+              + type
+              + " must be "
+              + type.array.getSimpleName()
+              + ", were "
               + values.getClass().getSimpleName());
     }
     long size = 1;
@@ -50,6 +76,8 @@ public final class Tensor {
               + ", were "
               + Array.getLength(values));
     }
+    this.type = type;
+    this.isTyped = isTyped;
     this.values = values;
     this.shape = shape.clone();
   }
@@ -62,12 +90,41 @@ public final class Tensor {
    *     fastest
    */
   public static Tensor of(Object values, long... shape) {
-    return new Tensor(values, shape);
+    Objects.requireNonNull(values, "values");
+    for (Type type : TYPES) {
+      if (type.isStoredIn(values)) {
+        return new Tensor(type, false, values, shape);
+      }
+    }
+    throw new IllegalArgumentException(
+        "values must be an array of numbers, booleans or texts, were "
+            + values.getClass().getSimpleName());
+  }
+
+  /**
+   * Creates a tensor whose array does not determine its type, such as {@code FP16} or {@code
+   * UINT8}.
+   */
+  public static Tensor typed(Type type, Object values, long... shape) {
+    return new Tensor(Objects.requireNonNull(type, "type"), true, values, shape);
+  }
+
+  /** The type of the elements; for {@link #of}, the signed or full-size type of the array. */
+  public Type type() {
+    return type;
+  }
+
+  /**
+   * Returns whether this tensor is valid input of a type. A tensor from {@link #of} fits every type
+   * that is stored in its kind of array.
+   */
+  public boolean fits(Type wanted) {
+    return isTyped ? type == wanted : wanted.isStoredIn(values);
   }
 
   /** Creates one row of numbers, of the shape {@code [1, n]}. */
   public static Tensor row(float... values) {
-    return new Tensor(values, new long[] {1, values.length});
+    return new Tensor(Type.FP32, false, values, new long[] {1, values.length});
   }
 
   /** The array, not copied. */
@@ -95,7 +152,8 @@ public final class Tensor {
 
   /** Returns whether both tensors have the same type and the same shape of each row. */
   public boolean hasRowsLike(Tensor other) {
-    return values.getClass() == other.values.getClass()
+    return type == other.type
+        && values.getClass() == other.values.getClass()
         && shape.length == other.shape.length
         && Arrays.equals(
             shape,
@@ -125,7 +183,7 @@ public final class Tensor {
       at += own;
       rows += tensor.rows();
     }
-    return new Tensor(all, withRows(first.shape, rows));
+    return new Tensor(first.type, first.isTyped, all, withRows(first.shape, rows));
   }
 
   /**
@@ -138,10 +196,12 @@ public final class Tensor {
     Object some = Array.newInstance(values.getClass().getComponentType(), count * width);
     if (some instanceof String[] texts) {
       Arrays.fill(texts, "");
+    } else if (some instanceof byte[][] blobs) {
+      Arrays.fill(blobs, new byte[0]);
     }
     int present = Math.max(0, Math.min(count, rows() - from));
     System.arraycopy(values, from * width, some, 0, present * width);
-    return new Tensor(some, withRows(shape, count));
+    return new Tensor(type, isTyped, some, withRows(shape, count));
   }
 
   private static long[] withRows(long[] shape, int rows) {
@@ -156,7 +216,7 @@ public final class Tensor {
 
   @Override
   public String toString() {
-    return values.getClass().getComponentType().getSimpleName().toLowerCase(Locale.ROOT)
-        + text(shape);
+    String element = isTyped ? type.name() : values.getClass().getComponentType().getSimpleName();
+    return element.toLowerCase(Locale.ROOT) + text(shape);
   }
 }

@@ -179,7 +179,11 @@ class SplitRouterTest {
 
   @Test
   void a_slow_shadow_does_not_delay_callers_and_its_copies_are_dropped() {
-    SplitRouter router = router(Split.all("v7").shadow("v9", 100));
+    SplitRouter router =
+        SplitRouter.builder(Split.all("v7").shadow("v9", 100))
+            .executor(Runnable::run)
+            .maxShadows(16)
+            .build();
     AtomicInteger copies = new AtomicInteger();
     for (int i = 0; i < 100; i++) {
       CompletableFuture<String> answer =
@@ -195,11 +199,21 @@ class SplitRouterTest {
       assertThat(answer).isCompletedWithValue("v7");
     }
     assertThat(copies.get()).isEqualTo(16);
+    assertThat(router.measuredAs("ranker").figures())
+        .anyMatch(
+            f ->
+                f.name().equals("resilience.split.shadows.dropped")
+                    && f.value().getAsDouble() == 84);
   }
 
   @Test
   void copies_continue_after_a_shadow_has_hung() {
-    SplitRouter router = router(Split.all("v7").shadow("v9", 100));
+    SplitRouter router =
+        SplitRouter.builder(Split.all("v7").shadow("v9", 100))
+            .clock(time)
+            .executor(Runnable::run)
+            .maxShadows(16)
+            .build();
     AtomicInteger copies = new AtomicInteger();
     for (int i = 0; i < 200; i++) {
       boolean hangs = i < 100;
@@ -375,7 +389,11 @@ class SplitRouterTest {
 
   @Test
   void a_shadow_that_hangs_takes_no_copies_from_another() {
-    SplitRouter router = router(Split.all("v7").shadow("v8", 100).shadow("v9", 100));
+    SplitRouter router =
+        SplitRouter.builder(Split.all("v7").shadow("v8", 100).shadow("v9", 100))
+            .executor(Runnable::run)
+            .maxShadows(16)
+            .build();
     AtomicInteger copies = new AtomicInteger();
     for (int i = 0; i < 100; i++) {
       router.call(
