@@ -30,7 +30,7 @@ final class JointRequests {
   private static final double ABSOLUTE_ERROR = 0.001;
 
   /** A factor that is not round, since quantisation may represent round multiples exactly. */
-  private static final float OUTLIER = (float) (10 * Math.PI);
+  static final float OUTLIER = (float) (10 * Math.PI);
 
   private final UnaryOperator<Tensors> model;
 
@@ -86,11 +86,11 @@ final class JointRequests {
     }
   }
 
-  private static Tensors copies(Tensors request, int row, int count) {
+  static Tensors copies(Tensors request, int row, int count) {
     return joined(Collections.nCopies(count, rows(request, row, 1)));
   }
 
-  private static boolean haveEqualValues(Tensors a, Tensors b) {
+  static boolean haveEqualValues(Tensors a, Tensors b) {
     return a.byName().keySet().stream()
         .allMatch(name -> Objects.deepEquals(a.get(name).values(), b.get(name).values()));
   }
@@ -158,8 +158,8 @@ final class JointRequests {
           && haveRows(bAlone, b.rows())
           && isLike(aAlone, rows(both, 0, a.rows()))
           && isLike(bAlone, rows(both, a.rows(), b.rows()))
-          && ignoresOtherRows(input, both, 0, OUTLIER)
-          && ignoresOtherRows(input, both, input.rows() - 1, -OUTLIER);
+          && ignoresOtherRows(model, input, both, 0, OUTLIER)
+          && ignoresOtherRows(model, input, both, input.rows() - 1, -OUTLIER);
     } catch (IllegalArgumentException e) {
       // A traced model may declare any number of rows, and still work for one number only.
       log.debug("requests cannot be computed together", e);
@@ -172,7 +172,8 @@ final class JointRequests {
    * outliers for floats. The shapes stay the same, so no bit may change. This finds influences that
    * are smaller than rounding errors among ordinary requests.
    */
-  private boolean ignoresOtherRows(Tensors input, Tensors output, int row, float factor) {
+  static boolean ignoresOtherRows(
+      UnaryOperator<Tensors> model, Tensors input, Tensors output, int row, float factor) {
     Tensors changed = copies(input, row, input.rows());
     Tensors answer;
     try {
@@ -198,7 +199,7 @@ final class JointRequests {
     return copy;
   }
 
-  private static boolean isLike(Tensors one, Tensors other) {
+  static boolean isLike(Tensors one, Tensors other) {
     for (Map.Entry<String, Tensor> output : one.byName().entrySet()) {
       Object values = output.getValue().values();
       Object others = other.get(output.getKey()).values();

@@ -8,6 +8,7 @@ import ai.onnxruntime.OrtException;
 import ai.onnxruntime.OrtSession;
 import ai.onnxruntime.TensorInfo;
 import io.quorate.resilience.serving.Model;
+import io.quorate.resilience.serving.Signature;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 import java.nio.file.FileSystems;
@@ -20,6 +21,7 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 
@@ -28,7 +30,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * types, with a fixed or a variable number of rows, in one file or in two.
  *
  * <p>A model that was exported for a fixed number of rows gets that number: missing rows are copies
- * of a given row, and more rows are computed in several steps. Requests whose rows differ in shape,
+ * of a given row, and more rows are computed in several steps. If the rows affect each other, as
+ * the steps of a sequence do, any other number is refused. Requests whose rows differ in shape,
  * such as texts of different length, are computed separately. So are those of a model whose outputs
  * do not have one row for each row of the input, such as the objects found in all images.
  */
@@ -48,6 +51,12 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
 
   private final AtomicBoolean closed = new AtomicBoolean();
   private final JointRequests together = new JointRequests(this::computeRows);
+
+  /** Tests the rows of a model with a fixed number of them, before any are added or split. */
+  private final IndependentRows fixed = new IndependentRows(this::compute);
+
+  /** Set before the model is shared. */
+  private boolean keepsHalves;
 
   private OnnxModel(OrtSession session, long bytes) throws OrtException {
     this.session = session;
@@ -155,6 +164,29 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     return List.copyOf(outputs.keySet());
   }
 
+  /** Makes outputs of 16-bit floats keep their type, as clients over a network expect. */
+  OnnxModel withHalfOutputs() {
+    keepsHalves = true;
+    return this;
+  }
+
+  @Override
+  public Optional<Signature> signature() {
+    return Optional.of(new Signature("onnx_onnxv1", ports(inputs), ports(outputs)));
+  }
+
+  private static List<Signature.Port> ports(Map<String, TensorInfo> tensors) {
+    List<Signature.Port> ports = new ArrayList<>();
+    tensors.forEach(
+        (name, info) ->
+            ports.add(
+                new Signature.Port(
+                    name,
+                    OrtTensors.typeOf(info),
+                    Arrays.stream(info.getShape()).boxed().toList())));
+    return ports;
+  }
+
   TensorInfo input(String name) {
     return inputs.get(name);
   }
@@ -179,7 +211,8 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     // Some exports, such as that of YOLO with a dynamic size, declare no shape at all.
     boolean fits =
         (wanted.length == 0 || shape.length == wanted.length)
-            && OrtTensors.fits(tensor.values(), info.type);
+            && tensor.fits(OrtTensors.typeOf(info))
+            && !(tensor.values() instanceof byte[][]);
     for (int i = joins ? 1 : 0; i < wanted.length && fits; i++) {
       fits = wanted[i] < 0 || wanted[i] == shape[i];
     }
@@ -199,7 +232,8 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
 
   @Override
   public int rows(Tensors input) {
-    return joins ? Math.max(1, input.rows()) : 1;
+    // A request of the exported size is one step of the model, however many rows that has.
+    return joins && input.rows() != fixedRows ? Math.max(1, input.rows()) : 1;
   }
 
   /**
@@ -231,7 +265,20 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     TreeMap<String, List<Tensor>> parts = new TreeMap<>();
     // Even a request without rows is computed, since only the answer shows its shape.
     for (int from = 0; from < Math.max(1, rows); from += fixedRows) {
-      compute(filled(input, from))
+      Tensors step = filled(input, from);
+      Tensors output = compute(step);
+      if (!fixed.holdFor(step, output)) {
+        String name = input.byName().firstKey();
+        throw new IllegalArgumentException(
+            "input "
+                + name
+                + " must be "
+                + OrtTensors.text(inputs.get(name))
+                + ", was "
+                + input.get(name)
+                + ": the rows of this model affect each other, so none can be added or split off");
+      }
+      output
           .byName()
           .forEach((name, part) -> parts.computeIfAbsent(name, key -> new ArrayList<>()).add(part));
     }
@@ -273,7 +320,8 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
       try (OrtSession.Result result = session.run(given)) {
         TreeMap<String, Tensor> answers = new TreeMap<>();
         for (Map.Entry<String, OnnxValue> output : result) {
-          answers.put(output.getKey(), OrtTensors.fromOrt((OnnxTensor) output.getValue()));
+          answers.put(
+              output.getKey(), OrtTensors.fromOrt((OnnxTensor) output.getValue(), keepsHalves));
         }
         return new Tensors(answers);
       }

@@ -1,5 +1,6 @@
 package io.quorate.onnx;
 
+import ai.onnxruntime.OnnxJavaType;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.RejectedException;
 import io.quorate.resilience.serving.BatchOptions;
@@ -34,8 +35,8 @@ public final class OnnxReplica implements AutoCloseable {
       boolean fits =
           model.inputNames().size() == 1
               && model.input(input).getShape().length == 2
-              && OrtTensors.fits(new float[0], model.input(input).type)
-              && OrtTensors.fits(new float[0], model.output(output).type);
+              && model.input(input).type == OnnxJavaType.FLOAT
+              && model.output(output).type == OnnxJavaType.FLOAT;
       if (!fits) {
         String found =
             model.inputNames().stream()

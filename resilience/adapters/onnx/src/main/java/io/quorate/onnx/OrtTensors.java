@@ -29,18 +29,26 @@ final class OrtTensors {
 
   private OrtTensors() {}
 
-  /** Returns whether an array has the type that a model input requires. */
-  static boolean fits(Object values, OnnxJavaType type) {
-    return switch (type) {
-      case FLOAT -> values instanceof float[];
-      case DOUBLE -> values instanceof double[];
-      case INT64 -> values instanceof long[];
-      case INT32 -> values instanceof int[];
-      case INT16, FLOAT16, BFLOAT16 -> values instanceof short[];
-      case INT8, UINT8 -> values instanceof byte[];
-      case BOOL -> values instanceof boolean[];
-      case STRING -> values instanceof String[];
-      default -> false;
+  static Tensor.Type typeOf(TensorInfo info) {
+    return switch (info.onnxType) {
+      case ONNX_TENSOR_ELEMENT_DATA_TYPE_UINT16 -> Tensor.Type.UINT16;
+      case ONNX_TENSOR_ELEMENT_DATA_TYPE_UINT32 -> Tensor.Type.UINT32;
+      case ONNX_TENSOR_ELEMENT_DATA_TYPE_UINT64 -> Tensor.Type.UINT64;
+      default ->
+          switch (info.type) {
+            case FLOAT -> Tensor.Type.FP32;
+            case DOUBLE -> Tensor.Type.FP64;
+            case FLOAT16 -> Tensor.Type.FP16;
+            case BFLOAT16 -> Tensor.Type.BF16;
+            case INT8 -> Tensor.Type.INT8;
+            case UINT8 -> Tensor.Type.UINT8;
+            case INT16 -> Tensor.Type.INT16;
+            case INT32 -> Tensor.Type.INT32;
+            case INT64 -> Tensor.Type.INT64;
+            case BOOL -> Tensor.Type.BOOL;
+            case STRING -> Tensor.Type.BYTES;
+            default -> throw new IllegalArgumentException("unsupported type of a tensor: " + info);
+          };
     };
   }
 
@@ -95,9 +103,15 @@ final class OrtTensors {
     throw new AssertionError("unhandled " + tensor);
   }
 
-  static Tensor fromOrt(OnnxTensor tensor) throws OrtException {
+  /** Converts an output; 16-bit floats become {@code float[]} unless {@code keepsHalves} is set. */
+  static Tensor fromOrt(OnnxTensor tensor, boolean keepsHalves) throws OrtException {
     TensorInfo info = tensor.getInfo();
-    return Tensor.of(
+    Tensor.Type type = typeOf(info);
+    boolean isHalf = type == Tensor.Type.FP16 || type == Tensor.Type.BF16;
+    if (isHalf && keepsHalves) {
+      return Tensor.typed(type, shorts(tensor), info.getShape());
+    }
+    Object elements =
         switch (info.type) {
           case FLOAT, FLOAT16, BFLOAT16 -> {
             FloatBuffer floats = tensor.getFloatBuffer();
@@ -123,12 +137,7 @@ final class OrtTensors {
             ints.get(values);
             yield values;
           }
-          case INT16 -> {
-            ShortBuffer shorts = tensor.getShortBuffer();
-            short[] values = new short[shorts.remaining()];
-            shorts.get(values);
-            yield values;
-          }
+          case INT16 -> shorts(tensor);
           case INT8, UINT8 -> bytes(tensor);
           case BOOL -> {
             byte[] bytes = bytes(tensor);
@@ -140,8 +149,16 @@ final class OrtTensors {
           }
           case STRING -> flat(tensor.getValue());
           default -> throw new IllegalArgumentException("unknown type of an output: " + info);
-        },
-        info.getShape());
+        };
+    Tensor plain = Tensor.of(elements, info.getShape());
+    return isHalf || plain.type() == type ? plain : Tensor.typed(type, elements, info.getShape());
+  }
+
+  private static short[] shorts(OnnxTensor tensor) {
+    ShortBuffer buffer = tensor.getShortBuffer();
+    short[] values = new short[buffer.remaining()];
+    buffer.get(values);
+    return values;
   }
 
   private static byte[] bytes(OnnxTensor tensor) {

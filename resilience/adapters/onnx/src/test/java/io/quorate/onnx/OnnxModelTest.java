@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.serving.BatchOptions;
 import io.quorate.resilience.serving.Batcher;
+import io.quorate.resilience.serving.Model;
+import io.quorate.resilience.serving.Signature;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 import java.nio.ByteBuffer;
@@ -13,6 +15,7 @@ import java.nio.ByteOrder;
 import java.nio.file.FileSystem;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -96,6 +99,50 @@ class OnnxModelTest {
         }
       }
       model.close();
+    }
+  }
+
+  @Test
+  void a_fixed_first_dimension_whose_rows_affect_each_other_is_neither_filled_nor_split() {
+    Protobuf axis = new Protobuf().number(2, INT64).text(8, "axis").bytes(9, new byte[8]);
+    Protobuf runningSum =
+        new Protobuf()
+            .message(1, new Protobuf().text(1, "x").text(1, "axis").text(2, "y").text(4, "CumSum"))
+            .text(2, "sequence")
+            .message(5, axis)
+            .message(11, value("x", FLOAT, 3, 1))
+            .message(12, value("y", FLOAT, 3, 1));
+    try (OnnxModel model = OnnxModel.open(model(runningSum))) {
+      for (int steps : new int[] {6, 2}) {
+        Tensors other = Tensors.of("x", Tensor.of(new float[steps], steps, 1));
+        assertThatThrownBy(() -> answer(model, other))
+            .isInstanceOf(IllegalArgumentException.class)
+            .hasMessageContaining("input x must be float[3, 1]");
+      }
+      assertThat(answer(model, Tensors.of("x", Tensor.of(new float[] {1, 2, 3}, 3, 1))))
+          .containsExactly(1, 3, 6);
+    }
+  }
+
+  @Test
+  void a_folder_orders_versions_and_takes_no_name_for_a_path() throws Exception {
+    Path models = directory.resolve("models");
+    for (String version : List.of("10", "9", ".upload")) {
+      Files.write(
+          Files.createDirectories(models.resolve("sums/" + version)).resolve("model.onnx"),
+          inOneFile(ANY));
+    }
+    Files.write(directory.resolve("outside.onnx"), inOneFile(ANY));
+    OnnxFolder folder = OnnxFolder.of(models);
+
+    assertThat(folder.versions("sums")).containsExactly("9", "10");
+    assertThatThrownBy(() -> folder.load("../outside", "1"))
+        .isInstanceOf(NoSuchFileException.class);
+    assertThatThrownBy(() -> folder.load("sums", "../sums/9"))
+        .isInstanceOf(NoSuchFileException.class);
+    try (Model<Tensors, Tensors> model = folder.load("sums", "9")) {
+      assertThat(model.signature().orElseThrow().inputs())
+          .containsExactly(new Signature.Port("x", Tensor.Type.FP32, List.of(-1L, 2L)));
     }
   }
 
