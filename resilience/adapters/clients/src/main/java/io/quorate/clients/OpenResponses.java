@@ -1,0 +1,67 @@
+package io.quorate.clients;
+
+import java.net.URI;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.Predicate;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The responses of one call's attempts. Closes each that the caller does not receive. Thread-safe.
+ */
+final class OpenResponses<R> {
+  private static final Logger log = LoggerFactory.getLogger(OpenResponses.class);
+
+  private record Entry<R>(R response, AutoCloseable resource, boolean isFailed) {}
+
+  private final Queue<Entry<R>> open = new ConcurrentLinkedQueue<>();
+  private volatile boolean isOver;
+
+  /** Registers a response and returns it, or throws if its status counts as a failure. */
+  R add(URI replica, R response, int status, AutoCloseable resource) throws FailedResponse {
+    open.add(new Entry<>(response, resource, HttpCalls.isFailure(status)));
+    if (isOver) {
+      close(entry -> true);
+    }
+    if (HttpCalls.isFailure(status)) {
+      throw new FailedResponse(replica, status, response);
+    }
+    return response;
+  }
+
+  /** Frees the connections of failed attempts, before the next attempt needs one. */
+  void closeFailed() {
+    close(Entry::isFailed);
+  }
+
+  /**
+   * Ends the call, and returns the response for the caller: {@code answer}, or the one behind
+   * {@code failure} if that is still open.
+   */
+  Optional<R> end(R answer, Throwable failure) {
+    Object wanted = failure instanceof FailedResponse failed ? failed.response() : answer;
+    Optional<R> kept = Optional.empty();
+    for (Entry<R> entry : open) {
+      if (entry.response() == wanted && open.remove(entry)) {
+        kept = Optional.of(entry.response());
+      }
+    }
+    isOver = true;
+    close(entry -> true);
+    return kept;
+  }
+
+  private void close(Predicate<Entry<R>> isUnwanted) {
+    for (Entry<R> entry : open) {
+      if (isUnwanted.test(entry) && open.remove(entry)) {
+        try {
+          entry.resource().close();
+        } catch (Exception e) {
+          log.warn("discarded response not closed", e);
+        }
+      }
+    }
+  }
+}

@@ -1,0 +1,2 @@
+/** Adds a balancer and a guard to the JDK's HTTP client, Spring's clients and gRPC. */
+package io.quorate.clients;
