@@ -420,6 +420,8 @@
         <module>resilience/adapters/geodns</module>
         <module>resilience/adapters/redis</module>
         <module>resilience/adapters/onnx</module>
+        <module>resilience/adapters/inference</module>
+        <module>resilience/adapters/clients</module>
         <module>consensus/adapters/bucket4j</module>
         <module>consensus/adapters/shedlock</module>
         <module>consensus/adapters/spring-integration</module>
@@ -427,6 +429,7 @@
         <module>replication/adapters/pytorch</module>
         <module>replication/adapters/s3</module>
         <module>replication/adapters/spark</module>
+        <module>examples/inference</module>
         <module>examples/systems</module>
       </modules>
     </profile>

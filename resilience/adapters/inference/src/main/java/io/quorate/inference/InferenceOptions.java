@@ -1,0 +1,78 @@
+package io.quorate.inference;
+
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.Optional;
+import javax.net.ssl.SSLContext;
+
+/**
+ * The options of an {@link InferenceServer}.
+ *
+ * @param address the address to listen on; port 0 takes a free port
+ * @param tls the server's key and certificate; empty for plain HTTP
+ * @param maxRequestBytes the limit for a body, for the body after decompression, and for its
+ *     tensors in memory; 1 KiB to 1 GiB. All requests together may hold four times as much
+ * @param timeout the deadline of a request that states none, and the longest that it may state
+ * @param clientTimeout the time that a client has to send a request or to read a response; an idle
+ *     connection is closed after it
+ * @param repository whether clients may list, load and unload models
+ */
+public record InferenceOptions(
+    InetSocketAddress address,
+    Optional<SSLContext> tls,
+    int maxRequestBytes,
+    Duration timeout,
+    Duration clientTimeout,
+    boolean repository) {
+  public InferenceOptions {
+    Objects.requireNonNull(address, "address");
+    Objects.requireNonNull(tls, "tls");
+    if (maxRequestBytes < 1 << 10 || maxRequestBytes > 1 << 30) {
+      throw new IllegalArgumentException(
+          "maxRequestBytes must be 1 KiB to 1 GiB, was " + maxRequestBytes);
+    }
+    check("timeout", timeout);
+    check("clientTimeout", clientTimeout);
+  }
+
+  private static void check(String name, Duration value) {
+    if (value.isNegative() || value.isZero() || value.compareTo(Duration.ofDays(1)) > 0) {
+      throw new IllegalArgumentException(
+          name + " must be positive and at most a day, was " + value);
+    }
+  }
+
+  /** Plain HTTP on the loopback address, requests of up to 16 MiB, and time-outs of a minute. */
+  public static InferenceOptions port(int port) {
+    InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), port);
+    Duration minute = Duration.ofMinutes(1);
+    return new InferenceOptions(address, Optional.empty(), 16 << 20, minute, minute, false);
+  }
+
+  public InferenceOptions withAddress(InetSocketAddress address) {
+    return new InferenceOptions(address, tls, maxRequestBytes, timeout, clientTimeout, repository);
+  }
+
+  public InferenceOptions withTls(SSLContext context) {
+    return new InferenceOptions(
+        address, Optional.of(context), maxRequestBytes, timeout, clientTimeout, repository);
+  }
+
+  public InferenceOptions withMaxRequestBytes(int maxRequestBytes) {
+    return new InferenceOptions(address, tls, maxRequestBytes, timeout, clientTimeout, repository);
+  }
+
+  public InferenceOptions withTimeout(Duration timeout) {
+    return new InferenceOptions(address, tls, maxRequestBytes, timeout, clientTimeout, repository);
+  }
+
+  public InferenceOptions withClientTimeout(Duration clientTimeout) {
+    return new InferenceOptions(address, tls, maxRequestBytes, timeout, clientTimeout, repository);
+  }
+
+  public InferenceOptions withRepository(boolean repository) {
+    return new InferenceOptions(address, tls, maxRequestBytes, timeout, clientTimeout, repository);
+  }
+}

@@ -1,0 +1,191 @@
+package io.quorate.inference;
+
+import io.netty.bootstrap.ServerBootstrap;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.group.ChannelGroup;
+import io.netty.channel.group.DefaultChannelGroup;
+import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.socket.nio.NioServerSocketChannel;
+import io.netty.handler.codec.http.HttpServerCodec;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import io.quorate.resilience.RealTime;
+import io.quorate.resilience.serving.ModelServer;
+import io.quorate.resilience.serving.Tensors;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
+import javax.net.ssl.SSLEngine;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Serves the models of a {@link ModelServer} by the Open Inference Protocol over HTTP/1.1.
+ * Thread-safe. Its threads keep the JVM alive until it is closed. The caller closes the models.
+ *
+ * <p>The server does not authenticate clients.
+ */
+@SuppressWarnings("FutureReturnValueIgnored") // the end of the event loops completes ended
+public final class InferenceServer implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(InferenceServer.class);
+
+  /** Further connections are closed at once. Each may hold a few KiB outside the memory budget. */
+  private static final int MAX_CONNECTIONS = 4096;
+
+  private final InferenceOptions options;
+  private final Endpoints<?, ?> endpoints;
+  private final AtomicLong budget;
+  private final EventLoopGroup loops;
+  private final ChannelGroup connections;
+  private final Channel listener;
+  private final InetSocketAddress address;
+  private final CompletableFuture<Void> ended = new CompletableFuture<>();
+  private volatile boolean isClosing;
+
+  private InferenceServer(Endpoints<?, ?> endpoints, InferenceOptions options) {
+    this.options = options;
+    this.endpoints = endpoints;
+    this.budget = new AtomicLong(4L * options.maxRequestBytes());
+    // The other half of the processors is left to the models.
+    int threads = Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
+    loops =
+        new MultiThreadIoEventLoopGroup(
+            threads, new DefaultThreadFactory("quorate-inference"), NioIoHandler.newFactory());
+    loops.terminationFuture().addListener(done -> ended.complete(null));
+    connections = new DefaultChannelGroup(loops.next());
+    ChannelFuture bound =
+        new ServerBootstrap()
+            .group(loops)
+            .channel(NioServerSocketChannel.class)
+            .childHandler(
+                new ChannelInitializer<Channel>() {
+                  @Override
+                  protected void initChannel(Channel channel) {
+                    accept(channel);
+                  }
+                })
+            .bind(options.address())
+            .awaitUninterruptibly();
+    if (!bound.isSuccess()) {
+      loops.shutdownGracefully(0, 0, TimeUnit.SECONDS);
+      throw new UncheckedIOException(
+          new IOException(
+              "cannot listen on " + options.address() + ": " + bound.cause(), bound.cause()));
+    }
+    listener = bound.channel();
+    address = (InetSocketAddress) listener.localAddress();
+    if (options.tls().isEmpty() && !address.getAddress().isLoopbackAddress()) {
+      log.warn("serving without TLS beyond the loopback address; use withTls address={}", address);
+    }
+  }
+
+  /**
+   * Starts a server for models of tensors.
+   *
+   * @throws UncheckedIOException if the address cannot be bound
+   */
+  public static InferenceServer open(
+      ModelServer<Tensors, Tensors> models, InferenceOptions options) {
+    return open(models, Function.identity(), Function.identity(), options);
+  }
+
+  /**
+   * Starts a server for models of other types. Both functions must not block.
+   *
+   * @param toInput converts a request; an {@link IllegalArgumentException} becomes status 400
+   * @throws UncheckedIOException if the address cannot be bound
+   */
+  public static <I, O> InferenceServer open(
+      ModelServer<I, O> models,
+      Function<Tensors, I> toInput,
+      Function<O, Tensors> toOutputs,
+      InferenceOptions options) {
+    return new InferenceServer(new Endpoints<>(models, toInput, toOutputs, options), options);
+  }
+
+  private void accept(Channel channel) {
+    connections.add(channel);
+    if (isClosing || connections.size() > MAX_CONNECTIONS) {
+      channel.close();
+      return;
+    }
+    options
+        .tls()
+        .ifPresent(
+            context -> {
+              SSLEngine engine = context.createSSLEngine();
+              engine.setUseClientMode(false);
+              channel.pipeline().addLast(new SslHandler(engine));
+            });
+    channel.pipeline().addLast(new HttpServerCodec(), new Connection(endpoints, options, budget));
+  }
+
+  /** The bound address, with the actual port. */
+  public InetSocketAddress address() {
+    return address;
+  }
+
+  /** The URI of the bound address, for a {@link RemoteModel}. */
+  public URI uri() {
+    String host = address.getAddress().getHostAddress();
+    return URI.create(
+        (options.tls().isPresent() ? "https://" : "http://")
+            + (host.contains(":") ? "[" + host + "]" : host)
+            + ":"
+            + address.getPort());
+  }
+
+  /**
+   * Closes the server without failing a request that it has begun to read. It reports "not ready"
+   * at once, keeps serving for {@code notice}, and then closes each connection after its request.
+   *
+   * @param notice the time that clients need to notice; default health checks take up to 7 s
+   */
+  public CompletableFuture<Void> drain(Duration notice) {
+    if (notice.isNegative()) {
+      throw new IllegalArgumentException("notice must not be negative, was " + notice);
+    }
+    endpoints.setNotReady();
+    Runnable cancel =
+        RealTime.timer()
+            .schedule(
+                notice.toNanos(),
+                () -> {
+                  isClosing = true;
+                  listener.close();
+                  connections.forEach(
+                      channel -> channel.pipeline().fireUserEventTriggered(Connection.DRAIN));
+                  connections.newCloseFuture().addListener(closed -> shutdown());
+                });
+    ended.thenRun(cancel);
+    return ended();
+  }
+
+  /** Closes all connections at once. The future completes when the port is free. */
+  public CompletableFuture<Void> shutdown() {
+    isClosing = true;
+    loops.shutdownGracefully(0, 1, TimeUnit.SECONDS);
+    return ended();
+  }
+
+  /** Completes when the server has closed. */
+  public CompletableFuture<Void> ended() {
+    return ended.copy();
+  }
+
+  /** Closes all connections, and waits until the port is free. */
+  @Override
+  public void close() {
+    shutdown().join();
+  }
+}
