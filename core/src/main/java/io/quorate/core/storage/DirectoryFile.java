@@ -62,6 +62,8 @@ final class DirectoryFile implements StorageFile {
   public int read(long position, ByteBuffer target) {
     int limit = target.limit();
     int before = target.position();
+    // The platform closes the channel of an interrupted reader, although other readers share it.
+    boolean interrupted = Thread.interrupted();
     try {
       while (target.position() < limit) {
         target.limit(Math.min(limit, target.position() + MAX_TRANSFER_BYTES));
@@ -75,6 +77,9 @@ final class DirectoryFile implements StorageFile {
           at("read", position + target.position() - before), file, e);
     } finally {
       target.limit(limit);
+      if (interrupted) {
+        Thread.currentThread().interrupt();
+      }
     }
   }
 
