@@ -59,6 +59,12 @@ final class BlockIndex {
     return (int) (offsets[block + 1] - offsets[block]);
   }
 
+  /** The number of the block that contains the byte at {@code offset}. */
+  int blockAt(long offset) {
+    int found = Arrays.binarySearch(offsets, 0, ends.length, offset);
+    return found >= 0 ? found : -found - 2;
+  }
+
   /** The end of the last block. */
   long end() {
     return offsets[ends.length];

@@ -12,26 +12,29 @@ final class DeletedRanges {
   static final int MIN_DELETIONS = 64;
   private static final int MAX_RANGES = 64;
 
-  /** The first key of each range, and the first key after it. Ranges do not overlap. */
+  /** The first key of each range, and the first key after it or null. Ranges do not overlap. */
   private final TreeMap<byte[], byte[]> ranges = new TreeMap<>(Arrays::compareUnsigned);
 
   private Map.Entry<byte[], byte[]> containing(byte[] key) {
     Map.Entry<byte[], byte[]> range = ranges.floorEntry(key);
-    return range == null || Arrays.compareUnsigned(key, range.getValue()) >= 0 ? null : range;
+    return range == null || !isAfter(range.getValue(), key) ? null : range;
   }
 
-  /** Returns the first key from {@code key} on that may have a value. */
+  /** Returns the first key from {@code key} on that may have a value; null if there is none. */
   byte[] skip(byte[] key) {
     Map.Entry<byte[], byte[]> range = containing(key);
     return range == null ? key : range.getValue();
   }
 
-  /** Notes that a scan has found no value but {@code deletions} in {@code [from, to)}. */
+  /**
+   * Notes that a scan has found no value but {@code deletions} in {@code [from, to)}; a null {@code
+   * to} is no end.
+   */
   void add(byte[] from, byte[] to, int deletions) {
     Map.Entry<byte[], byte[]> former = containing(from);
     if (former == null ? deletions >= MIN_DELETIONS : isAfter(to, former.getValue())) {
       byte[] first = former == null ? from : former.getKey();
-      ranges.subMap(first, to).clear();
+      (to == null ? ranges.tailMap(first) : ranges.subMap(first, to)).clear();
       ranges.put(first, to);
       if (ranges.size() > MAX_RANGES) {
         ranges.pollFirstEntry();
@@ -39,8 +42,9 @@ final class DeletedRanges {
     }
   }
 
+  /** Compares two bounds; null follows all keys. */
   private static boolean isAfter(byte[] key, byte[] other) {
-    return Arrays.compareUnsigned(key, other) > 0;
+    return other != null && (key == null || Arrays.compareUnsigned(key, other) > 0);
   }
 
   /** Notes that {@code key} gets a value. */

@@ -1,12 +1,12 @@
 package io.quorate.core.lsm;
 
 import io.quorate.core.codec.ByteReader;
+import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.StorageException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * A sorted map that may be larger than memory: a log-structured merge tree. Changes are kept in
@@ -20,14 +20,6 @@ import org.slf4j.LoggerFactory;
  * @see <a href="https://doi.org/10.1007/s002360050048">The log-structured merge-tree</a>
  */
 public final class LsmTree<V> implements AutoCloseable {
-  private static final Logger log = LoggerFactory.getLogger(LsmTree.class);
-
-  /** Files are merged in slices, so that more urgent files are written in between. */
-  private static final long SLICE_BYTES = 1 << 20;
-
-  /** A merge takes at most so many bytes of the disk for each byte that it leaves free. */
-  private static final int TAKEN_PER_LEFT = 7;
-
   private final RunFolder folder;
   private final ValueFormat<V> format;
   private final RunBlock block = new RunBlock();
@@ -41,7 +33,13 @@ public final class LsmTree<V> implements AutoCloseable {
   private List<SortedRun<V>> runs = List.of();
 
   private long flushes;
-  private boolean merging;
+
+  /** Completes when the merge or the search for dead entries in progress ends; null if none is. */
+  private CompletableFuture<Boolean> merging;
+
+  /** The runs in which the last search found too few dead entries. */
+  private List<SortedRun<V>> searched = List.of();
+
   private volatile boolean closed;
 
   /** Creates an empty map. */
@@ -80,12 +78,16 @@ public final class LsmTree<V> implements AutoCloseable {
     return found == format.deleted() ? null : found;
   }
 
-  private static <V> V getFrom(List<SortedRun<V>> runs, byte[] key, RunBlock block) {
+  private V getFrom(List<SortedRun<V>> files, byte[] key, RunBlock buffer) {
     V found = null;
-    if (!runs.isEmpty()) {
+    if (!files.isEmpty()) {
       long hash = BloomFilter.hash(key);
-      for (int i = 0; found == null && i < runs.size(); i++) {
-        found = runs.get(i).get(key, hash, block);
+      try {
+        for (int i = 0; found == null && i < files.size(); i++) {
+          found = files.get(i).get(key, hash, buffer);
+        }
+      } catch (CorruptionException e) {
+        throw folder.damaged(e);
       }
     }
     return found;
@@ -108,13 +110,7 @@ public final class LsmTree<V> implements AutoCloseable {
    * absent keys and each file.
    */
   public boolean mayBeInFiles(byte[] key) {
-    long hash = BloomFilter.hash(key);
-    for (SortedRun<V> run : runs) {
-      if (run.mayContain(hash)) {
-        return true;
-      }
-    }
-    return false;
+    return SortedRun.mayContain(runs, key);
   }
 
   /**
@@ -154,7 +150,19 @@ public final class LsmTree<V> implements AutoCloseable {
       memory.visit(from, to, visitor);
       return;
     }
-    Cursor<V> entries = cursor(memory, full, runs, deleted.skip(from), to);
+    byte[] start = deleted.skip(from);
+    if (start != null) {
+      try {
+        visitFrom(cursor(memory, full, runs, start, to), from, to, visitor);
+      } catch (CorruptionException e) {
+        throw folder.damaged(e);
+      }
+    }
+  }
+
+  /** Visits {@code entries}, and remembers the deletions before the first value. */
+  private void visitFrom(
+      Cursor<V> entries, byte[] from, byte[] to, ByteTree.Visitor<? super V> visitor) {
     int deletions = 0;
     V first = null;
     while (first == null && entries.next()) {
@@ -165,7 +173,7 @@ public final class LsmTree<V> implements AutoCloseable {
         first = value;
       }
     }
-    if (deletions > 0 && (first != null || to != null)) {
+    if (deletions > 0) {
       deleted.add(from, first == null ? to : entries.key(), deletions);
     }
     if (first != null && visitor.visit(entries.key(), first)) {
@@ -259,13 +267,17 @@ public final class LsmTree<V> implements AutoCloseable {
      * LsmTree#getRecent} does not find.
      */
     public V getFromFiles(byte[] key) {
-      V found = getFrom(runs, key, block);
+      V found = tree.getFrom(runs, key, block);
       return found == tree.format.deleted() ? null : found;
     }
 
     /** As {@link LsmTree#visit}. */
     public void visit(byte[] from, byte[] to, ByteTree.Visitor<? super V> visitor) {
-      tree.visit(cursor(memory, full, runs, from, to), visitor);
+      try {
+        tree.visit(cursor(memory, full, runs, from, to), visitor);
+      } catch (CorruptionException e) {
+        throw tree.folder.damaged(e);
+      }
     }
 
     @Override
@@ -375,114 +387,74 @@ public final class LsmTree<V> implements AutoCloseable {
   }
 
   private void merge(Optional<MergePolicy.Window> window) {
-    if (window.isPresent() && !merging && !closed) {
-      merging = true;
-      int to = window.get().to();
-      Merge merge = new Merge(runs.subList(window.get().from(), to), to == runs.size());
-      folder.write(merge::begin);
+    if (window.isPresent() && merging == null && !closed) {
+      merging = new CompletableFuture<>();
+      begin(new Merge<>(folder, format, runs, window.get(), () -> closed));
     }
   }
 
-  /** Writes several runs as one. */
-  private final class Merge {
-    private final List<SortedRun<V>> inputs;
-
-    /** True if there are no older runs, so that deletions need not be remembered. */
-    private final boolean oldest;
-
-    private RunWriter<V> writer;
-    private Cursor<V> entries;
-
-    Merge(List<SortedRun<V>> inputs, boolean oldest) {
-      this.inputs = List.copyOf(inputs);
-      this.oldest = oldest;
-      inputs.forEach(SortedRun::retain);
+  /**
+   * Rewrites one file without its deleted and overwritten entries, if these take a third of it.
+   * That needs free space only for the rest of this file. Changes in memory do not count.
+   *
+   * @return completes on the owner, with whether files were replaced; waits for a merge in progress
+   *     instead of beginning another one
+   */
+  public synchronized CompletableFuture<Boolean> reclaim() {
+    if (merging == null && (closed || runs.equals(searched))) {
+      return CompletableFuture.completedFuture(false);
     }
-
-    void begin() {
-      attempt(
-          () -> {
-            long keys = inputs.stream().mapToLong(run -> run.size().keys()).sum();
-            String name = folder.newName();
-            writer = new RunWriter<>(folder.storage, folder.directory, name, format, keys);
-            entries =
-                new MergeCursor<>(
-                    inputs.stream().map(run -> run.cursor(new byte[0], null)).toList());
-            slice();
-          });
+    if (merging == null) {
+      merging = new CompletableFuture<>();
+      DeadEntries.search(folder, runs, this::rewrite);
     }
+    return merging.copy();
+  }
 
-    private void slice() {
-      long end = writer.bytes() + SLICE_BYTES;
-      while (!closed && entries.next()) {
-        V value = entries.value();
-        if (!oldest || value != format.deleted()) {
-          writer.add(entries.key(), value);
-        }
-        if (writer.bytes() >= end) {
-          requireRoom();
-          folder.write(() -> attempt(this::slice));
-          return;
-        }
-      }
-      if (closed) {
-        writer.abandon();
-        release();
-        return;
-      }
-      SortedRun<V> merged = writer.finish();
-      release();
-      folder.own(() -> merged(inputs, merged));
+  private synchronized void rewrite(DeadEntries.Found<V> found) {
+    if (found.run().isPresent() && !closed) {
+      begin(Merge.purging(folder, format, runs, found.run().get(), () -> closed));
+    } else {
+      searched = found.lacksRoom() ? List.of() : found.searched();
+      endMerge(false, this::mergeIfDue);
     }
+  }
 
-    /** Ends the merge before it fills the disk, which would stop the writes of users. */
-    private void requireRoom() {
-      long usable = folder.storage.usableBytes();
-      if (usable < writer.bytes() / TAKEN_PER_LEFT) {
-        throw new StorageException(
-            StorageException.Problem.FULL,
-            "only " + usable + " bytes are left on the disk: delete data or enlarge the disk");
-      }
-    }
+  private void begin(Merge<V> merge) {
+    merge.begin(run -> merged(merge.inputs(), run), () -> notMerged(merge.inputs()));
+  }
 
-    private void attempt(Runnable work) {
-      try {
-        work.run();
-      } catch (RuntimeException e) {
-        log.warn("files not merged, reading them stays slower directory={}", folder.directory, e);
-        if (writer != null) {
-          writer.abandon();
-        }
-        release();
-        folder.own(() -> notMerged(inputs));
-      }
-    }
-
-    private void release() {
-      inputs.forEach(SortedRun::release);
-    }
+  private void endMerge(boolean replaced, Runnable next) {
+    CompletableFuture<Boolean> ended = merging;
+    merging = null;
+    next.run();
+    ended.complete(replaced);
   }
 
   /** Merges newer runs, which would pile up if the same merge failed after each flush. */
   private synchronized void notMerged(List<SortedRun<V>> inputs) {
-    merging = false;
-    merge(MergePolicy.similar(sizes().subList(0, runs.indexOf(inputs.get(inputs.size() - 1)))));
+    int newer = runs.indexOf(inputs.get(inputs.size() - 1));
+    endMerge(false, () -> merge(MergePolicy.similar(sizes().subList(0, newer))));
   }
 
   private synchronized void merged(List<SortedRun<V>> inputs, SortedRun<V> run) {
-    merging = false;
-    if (closed) {
+    boolean kept = !closed && run.size().keys() > 0;
+    if (!kept) {
       run.release();
       folder.unused(run.id());
-      return;
     }
-    List<SortedRun<V>> all = new ArrayList<>(runs);
-    all.add(all.indexOf(inputs.get(0)), run);
-    all.removeAll(inputs);
-    runs = List.copyOf(all);
-    inputs.forEach(SortedRun::release);
-    inputs.forEach(input -> folder.unused(input.id()));
-    mergeIfDue();
+    if (!closed) {
+      List<SortedRun<V>> all = new ArrayList<>(runs);
+      if (kept) {
+        all.add(all.indexOf(inputs.get(0)), run);
+      }
+      all.removeAll(inputs);
+      runs = List.copyOf(all);
+      searched = List.of();
+      inputs.forEach(SortedRun::release);
+      inputs.forEach(input -> folder.unused(input.id()));
+    }
+    endMerge(!closed, this::mergeIfDue);
   }
 
   /** Closes the files, once no view uses them. They are not deleted. Any thread. */

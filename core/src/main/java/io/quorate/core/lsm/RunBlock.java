@@ -73,6 +73,15 @@ final class RunBlock {
     return Arrays.copyOf(key, keyBytes);
   }
 
+  boolean isDeletion() {
+    return valueBytes < 0;
+  }
+
+  /** The size of the present key and its value; at least 1. */
+  int entryBytes() {
+    return 1 + keyBytes + Math.max(0, valueBytes);
+  }
+
   <V> V value(ValueFormat<V> format) {
     return valueBytes < 0 ? format.deleted() : read(format.codec());
   }

@@ -1,5 +1,6 @@
 package io.quorate.core.lsm;
 
+import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import java.util.Collection;
@@ -8,8 +9,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,6 +40,7 @@ public final class RunFolder {
   private final TreeMap<Long, Set<String>> snapshots = new TreeMap<>();
 
   private long lastSnapshot;
+  private volatile Consumer<CorruptionException> damage = found -> {};
 
   /** True once the files of earlier processes that are of no use have been deleted. */
   private boolean swept;
@@ -71,6 +75,35 @@ public final class RunFolder {
 
   public String directory() {
     return directory;
+  }
+
+  /** Reports all damage that reads of the files find to {@code listener}, on the reading thread. */
+  public void onDamage(Consumer<CorruptionException> listener) {
+    damage = listener;
+  }
+
+  void report(CorruptionException found) {
+    damage.accept(found);
+  }
+
+  /** Reports {@code found}, and returns it for the reader to throw. */
+  CorruptionException damaged(CorruptionException found) {
+    report(found);
+    return found;
+  }
+
+  /**
+   * Returns whether the next snapshot would free files. Completes on the executor that writes
+   * files, once that has handled the snapshots so far.
+   */
+  public CompletableFuture<Boolean> awaitsSnapshot() {
+    CompletableFuture<Boolean> answer = new CompletableFuture<>();
+    write(() -> answer.complete(hasUnused()));
+    return answer;
+  }
+
+  private synchronized boolean hasUnused() {
+    return !unused.isEmpty();
   }
 
   /** Runs {@code task} on the owner. */

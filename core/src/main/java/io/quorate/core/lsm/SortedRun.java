@@ -8,6 +8,7 @@ import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageFile;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.zip.CRC32C;
 
@@ -162,6 +163,27 @@ final class SortedRun<V> {
     } catch (MalformedException e) {
       throw RunBlock.unreadable(file, index.offset(number), e);
     }
+  }
+
+  /** Returns whether one of {@code runs} may contain {@code key}. Reads no file. */
+  static <V> boolean mayContain(List<SortedRun<V>> runs, byte[] key) {
+    long hash = runs.isEmpty() ? 0 : BloomFilter.hash(key);
+    for (SortedRun<V> run : runs) {
+      if (run.mayContain(hash)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** The number of the block at {@code fraction} of the bytes of a run that has entries. */
+  int blockAt(double fraction) {
+    return index.blockAt(FRONT_BYTES + (long) (fraction * (index.end() - FRONT_BYTES)));
+  }
+
+  /** Reads the block with this number. */
+  void load(int number, RunBlock block) {
+    block.load(file, index.offset(number), index.length(number));
   }
 
   /** Reads the keys of {@code [from, to)}; {@code to} may be null for no end. */

@@ -37,6 +37,9 @@ final class SegmentCleaner {
   private boolean copying;
   private boolean paused;
   private boolean copied;
+  /** The end of the log up to which no garbage is tolerated, see {@link #compact}. */
+  private long eagerUntil;
+
   /** The oldest segment cannot be read: it stays. */
   private boolean blocked;
   /** The segment being copied, its bytes, and the position in them. */
@@ -76,6 +79,18 @@ final class SegmentCleaner {
     } finally {
       shared.lock.unlock();
     }
+  }
+
+  /** Tolerates no garbage beyond the live entries, until further writes have filled a segment. */
+  void compact() {
+    shared.lock.lock();
+    try {
+      eagerUntil =
+          shared.end() + shared.segments.liveBytes() + shared.world.options().segmentBytes();
+    } finally {
+      shared.lock.unlock();
+    }
+    advance(shared.durablePosition());
   }
 
   private static void apply(Move move) {
@@ -119,10 +134,11 @@ final class SegmentCleaner {
           && live > 0
           && live < Math.min(segments.oldest().bytes, room) / 4;
     }
-    if (segments.count() <= TOLERATED_SEGMENTS) {
+    int toleratedSegments = shared.end() < eagerUntil ? 0 : TOLERATED_SEGMENTS;
+    if (segments.count() <= Math.max(1, toleratedSegments)) {
       return false;
     }
-    long tolerated = (long) TOLERATED_SEGMENTS * shared.world.options().segmentBytes();
+    long tolerated = (long) toleratedSegments * shared.world.options().segmentBytes();
     return segments.oldest().liveBytes > 0
         && segments.garbageBytes() > Math.max(tolerated, segments.liveBytes());
   }
@@ -157,6 +173,10 @@ final class SegmentCleaner {
     world.storage().syncDirectory(world.directory());
     stopTrimming();
     shared.roomWasMade();
+    if (shared.durablePosition() < eagerUntil) {
+      // No further sync may follow that would begin the next copy.
+      advance(shared.durablePosition());
+    }
   }
 
   private void store(Manifest next) {

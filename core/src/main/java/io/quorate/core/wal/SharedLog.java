@@ -391,6 +391,11 @@ final class SharedLog implements WriteAheadLog {
     unlockAndWake();
   }
 
+  @Override
+  public void compact() {
+    runOnFiles(cleaner::compact);
+  }
+
   /** The writer has synced all before {@code position}. */
   void synced(long position) {
     durable = position;

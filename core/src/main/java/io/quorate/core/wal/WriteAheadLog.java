@@ -86,6 +86,12 @@ public interface WriteAheadLog extends AutoCloseable {
    */
   long sizeBytes();
 
+  /**
+   * Frees the files that few live entries keep, by copying these entries. A busy log tolerates
+   * three files of dead records; call this when writes have paused. Returns at once.
+   */
+  default void compact() {}
+
   /** Calls {@code listener} on {@code loop} whenever more has become durable. */
   void listen(EventLoop loop, DurabilityListener listener);
 

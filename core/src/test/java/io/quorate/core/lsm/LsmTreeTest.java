@@ -22,6 +22,8 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -447,5 +449,80 @@ class LsmTreeTest {
     List<String> first = new ArrayList<>();
     tree.visit(bytes("queue/"), bytes("queue0"), (key, value) -> !first.add(text(key)));
     return first.get(0);
+  }
+
+  private void snapshot(LsmTree<byte[]> tree, RunFolder folder) {
+    LsmTree<byte[]>.Flush flush = tree.flush();
+    long number = folder.beginSnapshot(flush.names());
+    finishAll();
+    flush.write();
+    folder.durable(number);
+    finishAll();
+  }
+
+  private long storedBytes() {
+    long bytes = 0;
+    for (String name : runs()) {
+      try (StorageFile file = memory.openToRead("state/" + name)) {
+        bytes += file.size();
+      }
+    }
+    return bytes;
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2, 3, 4})
+  void reclaiming_frees_dead_bytes_of_any_size_and_changes_no_value(int seed) {
+    RunFolder folder = folder(memory);
+    LsmTree<byte[]> tree = new LsmTree<>(folder, FORMAT);
+    SplittableRandom random = new SplittableRandom(seed);
+    TreeMap<String, String> model = new TreeMap<>();
+    for (int round = 0; round < 3; round++) {
+      for (int i = 0; i < 3_000; i++) {
+        // Few keys have large values, and these are deleted or shrink in the later rounds.
+        String key = "key-" + i;
+        if (round == 0 || i % 50 == 0 && random.nextInt(4) > 0) {
+          String value = round == 0 && i % 50 == 0 ? "v".repeat(40_000) : "round " + round;
+          boolean deletes = round > 0 && random.nextBoolean();
+          model.compute(key, (same, former) -> deletes ? null : value);
+          if (deletes) {
+            tree.remove(bytes(key));
+          } else {
+            tree.put(bytes(key), bytes(value));
+          }
+        }
+      }
+      snapshot(tree, folder);
+    }
+    long liveBytes =
+        model.entrySet().stream().mapToLong(each -> 8 + each.getValue().length()).sum();
+    assertThat(storedBytes()).isGreaterThan(4 * liveBytes);
+
+    CompletableFuture<Boolean> replaced;
+    do {
+      replaced = tree.reclaim();
+      finishAll();
+      snapshot(tree, folder);
+    } while (replaced.join());
+
+    assertThat(storedBytes()).isLessThan(2 * liveBytes);
+    assertThat(content(tree)).isEqualTo(model.entrySet().stream().map(Object::toString).toList());
+  }
+
+  @Test
+  void a_scan_without_an_end_passes_the_same_deletions_only_once() {
+    RunFolder folder = folder(memory);
+    LsmTree<byte[]> tree = new LsmTree<>(folder, FORMAT);
+    IntStream.range(0, 200).forEach(i -> tree.put(bytes("key-" + i), bytes("value")));
+    snapshot(tree, folder);
+    IntStream.range(0, 200).forEach(i -> tree.remove(bytes("key-" + i)));
+    assertThat(content(tree)).isEmpty();
+
+    // A scan that read the file again would find the damage.
+    try (StorageFile file = memory.open("state/" + runs().get(0))) {
+      file.write(20, ByteBuffer.allocate(8));
+    }
+
+    assertThat(content(tree)).isEmpty();
   }
 }
