@@ -103,6 +103,11 @@ public final class Raft implements AutoCloseable {
     return host.self();
   }
 
+  /** The settings with which this node's groups run. */
+  public RaftOptions options() {
+    return host.options();
+  }
+
   /** The environment of this node. */
   public Environment environment() {
     return host.environment();

@@ -1,8 +1,10 @@
 package io.quorate.consensus.raft;
 
 import io.quorate.consensus.time.Spans;
+import io.quorate.core.Text;
 import java.time.Duration;
 import java.util.Objects;
+import java.util.Optional;
 
 /**
  * Settings of all groups of one node. The election time-out should be the same on all nodes, and may
@@ -25,6 +27,8 @@ import java.util.Objects;
  *     from the others; it has no vote until it has caught up. To find damage before its log is
  *     open, each start then reads the newest snapshots once more. A group whose majority is damaged, or
  *     that has one node alone, then has no leader and waits
+ * @param leaderZone the {@linkplain io.quorate.core.Environment#zone zone} to which leaders hand
+ *     over whenever it has a voter that can lead; empty for none. Give all nodes the same one
  */
 public record RaftOptions(
     boolean durable,
@@ -34,7 +38,9 @@ public record RaftOptions(
     long maxQueuedBytes,
     long snapshotLogBytes,
     Duration sessionTimeout,
-    boolean repair) {
+    boolean repair,
+    Optional<String> leaderZone) {
+
   private static final int MIB = 1 << 20;
   private static final int MAX_COMMAND_BYTES = 2 * MIB;
 
@@ -42,6 +48,8 @@ public record RaftOptions(
     electionTimeout = Spans.countable(Objects.requireNonNull(electionTimeout, "electionTimeout"));
     operationTimeout = Spans.countable(operationTimeout);
     sessionTimeout = Spans.countable(sessionTimeout);
+    Objects.requireNonNull(leaderZone, "leaderZone")
+        .ifPresent(zone -> Text.requireName("leaderZone", zone));
     if (electionTimeout.toMillis() < 20) {
       throw new IllegalArgumentException(
           "electionTimeout must be at least 20 ms, was " + electionTimeout);
@@ -68,6 +76,21 @@ public record RaftOptions(
     }
   }
 
+  /** Creates options without a preferred zone for leaders. */
+  public RaftOptions(
+      boolean durable,
+      Duration electionTimeout,
+      Duration operationTimeout,
+      int maxCommandBytes,
+      long maxQueuedBytes,
+      long snapshotLogBytes,
+      Duration sessionTimeout,
+      boolean repair) {
+    this(
+        durable, electionTimeout, operationTimeout, maxCommandBytes, maxQueuedBytes,
+        snapshotLogBytes, sessionTimeout, repair, Optional.empty());
+  }
+
   /** Durable; 300 ms to an election, 5 s to a failure, commands of 1 MiB, 64 MiB of log. */
   public static RaftOptions defaults() {
     return new RaftOptions(
@@ -85,43 +108,50 @@ public record RaftOptions(
   public RaftOptions unsafeInMemory() {
     return new RaftOptions(
         false, electionTimeout, operationTimeout, maxCommandBytes, maxQueuedBytes,
-        snapshotLogBytes, sessionTimeout, repair);
+        snapshotLogBytes, sessionTimeout, repair, leaderZone);
   }
 
   public RaftOptions withElectionTimeout(Duration electionTimeout) {
     return new RaftOptions(
         durable, electionTimeout, operationTimeout, maxCommandBytes, maxQueuedBytes,
-        snapshotLogBytes, sessionTimeout, repair);
+        snapshotLogBytes, sessionTimeout, repair, leaderZone);
   }
 
   public RaftOptions withOperationTimeout(Duration operationTimeout) {
     return new RaftOptions(
         durable, electionTimeout, operationTimeout, maxCommandBytes, maxQueuedBytes,
-        snapshotLogBytes, sessionTimeout, repair);
+        snapshotLogBytes, sessionTimeout, repair, leaderZone);
   }
 
   public RaftOptions withMaxCommandBytes(int maxCommandBytes) {
     return new RaftOptions(
         durable, electionTimeout, operationTimeout, maxCommandBytes, maxQueuedBytes,
-        snapshotLogBytes, sessionTimeout, repair);
+        snapshotLogBytes, sessionTimeout, repair, leaderZone);
   }
 
   public RaftOptions withSnapshotLogBytes(long snapshotLogBytes) {
     return new RaftOptions(
         durable, electionTimeout, operationTimeout, maxCommandBytes, maxQueuedBytes,
-        snapshotLogBytes, sessionTimeout, repair);
+        snapshotLogBytes, sessionTimeout, repair, leaderZone);
   }
 
   public RaftOptions withSessionTimeout(Duration sessionTimeout) {
     return new RaftOptions(
         durable, electionTimeout, operationTimeout, maxCommandBytes, maxQueuedBytes,
-        snapshotLogBytes, sessionTimeout, repair);
+        snapshotLogBytes, sessionTimeout, repair, leaderZone);
   }
 
   /** As {@link #repair} says. */
   public RaftOptions withRepair(boolean repair) {
     return new RaftOptions(
         durable, electionTimeout, operationTimeout, maxCommandBytes, maxQueuedBytes,
-        snapshotLogBytes, sessionTimeout, repair);
+        snapshotLogBytes, sessionTimeout, repair, leaderZone);
+  }
+
+  /** These options with a preferred zone for the leaders of all groups, see {@link #leaderZone}. */
+  public RaftOptions withLeaderZone(String zone) {
+    return new RaftOptions(
+        durable, electionTimeout, operationTimeout, maxCommandBytes, maxQueuedBytes,
+        snapshotLogBytes, sessionTimeout, repair, Optional.of(zone));
   }
 }

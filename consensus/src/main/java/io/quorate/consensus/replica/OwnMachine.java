@@ -5,6 +5,7 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.lsm.RunFile;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 
 /**
@@ -81,6 +82,27 @@ public interface OwnMachine<C, R> extends StateMachine<C, R> {
    * they must not be deleted until it is restored or a newer snapshot is durable.
    */
   default void received(List<RunFile> files) {}
+
+  /**
+   * An estimate of the bytes of the latest snapshot that have been deleted or overwritten since.
+   * Thread-safe.
+   *
+   * @param snapshotBytes the size of that snapshot, without the files to which it refers
+   * @param stateBytes the last result of {@link #stateBytes}
+   */
+  default long deadBytes(long snapshotBytes, long stateBytes) {
+    return 0;
+  }
+
+  /**
+   * Rewrites a file of the state that is mostly dead, if there is one. Called on the executor of
+   * commands.
+   *
+   * @return whether files were replaced, which a further snapshot must release
+   */
+  default CompletableFuture<Boolean> reclaim() {
+    return CompletableFuture.completedFuture(false);
+  }
 
   /** Returns whether the group may stop its heartbeats while it is idle. */
   default boolean mayRest() {

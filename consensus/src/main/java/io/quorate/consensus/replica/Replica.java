@@ -3,6 +3,7 @@ package io.quorate.consensus.replica;
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -57,6 +58,12 @@ public interface Replica<C, R> {
    * time. Thread-safe.
    */
   long fitting(long bytes);
+
+  /**
+   * Reports that a read has found a damaged file of the state. This node then stops applying
+   * entries, and hands over its leadership. Thread-safe.
+   */
+  void damaged(CorruptionException damage);
 
   /** The size of the largest command. */
   int maxCommandBytes();

@@ -25,6 +25,9 @@ interface Access extends AutoCloseable {
 
   <T> CompletableFuture<T> submit(StoreCommand command, Function<StoreResult, T> answer);
 
+  /** Submits a command of the library itself. The future completes on an event loop. */
+  CompletableFuture<StoreResult> submitInternally(StoreCommand command);
+
   /** Calls {@code answer} with the record of {@code key}, or null if there is none. */
   <T> CompletableFuture<T> get(byte[] key, Read mode, Function<Record, T> answer);
 

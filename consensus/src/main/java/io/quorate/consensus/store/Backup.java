@@ -37,11 +37,11 @@ final class Backup {
   private static final int MAX_BLOCK_BYTES = 64 << 20;
 
   private final Access access;
-  private final Executor blocking;
+  private final StreamThreads threads;
 
   Backup(Access access) {
     this.access = access;
-    this.blocking = access.environment().blockingExecutor("store-backup");
+    this.threads = StreamThreads.of(access.environment());
   }
 
   CompletableFuture<Long> write(OutputStream out) {
@@ -51,8 +51,12 @@ final class Backup {
             .freeze()
             .thenCompose(
                 now ->
-                    presentMillis(now)
-                        .thenApplyAsync(contained(millis -> write(now, millis, out)), blocking)
+                    threads
+                        .use(
+                            blocking ->
+                                presentMillis(now)
+                                    .thenApplyAsync(
+                                        contained(millis -> write(now, millis, out)), blocking))
                         .whenComplete((count, failure) -> now.close())));
   }
 
@@ -119,11 +123,12 @@ final class Backup {
 
   CompletableFuture<Long> read(InputStream in) {
     BlockStream.Reader blocks = new BlockStream.Reader(in, MAGIC, "backup", MAX_BLOCK_BYTES);
-    return Reply.of(access.environment(), putAll(blocks, 0));
+    return Reply.of(access.environment(), threads.use(blocking -> putAll(blocks, 0, blocking)));
   }
 
   /** Restores block by block: the next one is read after this one is stored. */
-  private CompletableFuture<Long> putAll(BlockStream.Reader blocks, long before) {
+  private CompletableFuture<Long> putAll(
+      BlockStream.Reader blocks, long before, Executor blocking) {
     return CompletableFuture.supplyAsync(
             () -> contained(any -> readBlock(blocks, before)).apply(null), blocking)
         .thenCompose(
@@ -132,7 +137,7 @@ final class Backup {
                     ? CompletableFuture.completedFuture(before)
                     : put(changes)
                         .exceptionallyCompose(error -> interrupted(before, Failures.cause(error)))
-                        .thenCompose(done -> putAll(blocks, before + changes.size())));
+                        .thenCompose(done -> putAll(blocks, before + changes.size(), blocking)));
   }
 
   /** Adds to {@code cause} that earlier blocks have taken effect. */
@@ -167,7 +172,9 @@ final class Backup {
   /** Writes all items together if possible: the store may accept only smaller commands. */
   private CompletableFuture<Void> put(List<Change> changes) {
     try {
-      return access.submit(new StoreCommand(List.of(), changes, List.of()), result -> null);
+      return access
+          .submitInternally(new StoreCommand(List.of(), changes, List.of()))
+          .thenApply(result -> null);
     } catch (IllegalArgumentException e) {
       if (changes.size() == 1) {
         throw e;

@@ -1,11 +1,14 @@
 package io.quorate.consensus.store;
 
 import io.quorate.consensus.raft.Raft;
-import io.quorate.consensus.raft.RaftClient;
 import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.raft.node.MemberRouter;
 import io.quorate.consensus.raft.node.NodeHost;
 import io.quorate.consensus.replica.Claim;
+import io.quorate.consensus.replica.Decoding;
+import io.quorate.consensus.replica.OwnKeys;
 import io.quorate.consensus.time.Spans;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
@@ -29,7 +32,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
-import java.util.function.Function;
 
 /**
  * A map that all its nodes agree on: every operation on it is linearizable, on every node. Writes
@@ -83,12 +85,17 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
         options.onDisk()
             ? Optional.of(raft.environment().blockingExecutor(Text.nameOfPath(name) + "-state"))
             : Optional.empty();
-    StoreMachine machine = new StoreMachine(WATCH_BYTES, executor);
+    StoreMachine machine =
+        keys instanceof OwnKeys own
+            ? new StoreMachine(WATCH_BYTES, executor, own)
+            : new StoreMachine(WATCH_BYTES, executor);
     var node =
         raft.group(name).members(members).open(machine, StoreCommand.CODEC, StoreResult.CODEC);
     StoreMember member = new StoreMember(NodeHost.idOf(name), node, machine).begin();
     return new ConsistentStore<>(
-        new LocalAccess(node, machine, member, isQuick(keys) && isQuick(values)), keys, values);
+        new LocalAccess(node, machine, member, Decoding.of(keys, values) != Decoding.CALLBACK),
+        keys,
+        values);
   }
 
   /**
@@ -104,15 +111,23 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
       Collection<NodeId> members,
       Codec<K> keys,
       Codec<V> values) {
-    RaftClient<StoreCommand, StoreResult> client =
-        RaftClient.open(environment, name, members, StoreCommand.CODEC, StoreResult.CODEC);
-    Hosts hosts = new Hosts(environment, NodeHost.idOf(name), client::members);
-    return new ConsistentStore<>(new RemoteAccess(client, hosts), keys, values);
+    return remote(environment, name, members, keys, values, RaftOptions.defaults());
   }
 
-  /** Returns whether the codec is one of those that come with the library. */
-  private static boolean isQuick(Codec<?> codec) {
-    return codec == Codec.STRING || codec == Codec.BYTES || codec == Codec.LONG;
+  /**
+   * As above.
+   *
+   * @param options only the time-outs, {@code maxCommandBytes} and {@code maxQueuedBytes} are used
+   */
+  public static <K, V> ConsistentStore<K, V> remote(
+      Environment environment,
+      String name,
+      Collection<NodeId> members,
+      Codec<K> keys,
+      Codec<V> values,
+      RaftOptions options) {
+    MemberRouter router = new MemberRouter(environment, name, members, options);
+    return new ConsistentStore<>(new RemoteAccess(router, Decoding.of(keys, values)), keys, values);
   }
 
   /**
@@ -247,7 +262,8 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
    */
   public <L, W> ConsistentStore<L, W> view(K prefix, Codec<L> viewKeys, Codec<W> viewValues) {
     return new ConsistentStore<>(
-        new ViewAccess(access, encode(prefix)),
+        new ViewAccess(
+            access, encode(prefix), Decoding.of(viewKeys, viewValues) == Decoding.CALLBACK),
         Objects.requireNonNull(viewKeys, "viewKeys"),
         Objects.requireNonNull(viewValues, "viewValues"));
   }

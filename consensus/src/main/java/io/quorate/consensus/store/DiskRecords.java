@@ -10,12 +10,14 @@ import io.quorate.core.lsm.LsmTree;
 import io.quorate.core.lsm.RunFile;
 import io.quorate.core.lsm.RunFolder;
 import io.quorate.core.lsm.ValueFormat;
+import io.quorate.core.membership.View;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * Records on disk, of which only recent changes, indexes and filters are in the heap.
@@ -177,6 +179,16 @@ final class DiskRecords implements Records {
         folder.durable(snapshot);
       }
     };
+  }
+
+  @Override
+  public CompletableFuture<Boolean> reclaim() {
+    return records
+        .reclaim()
+        .thenCombine(expiries.reclaim(), Boolean::logicalOr)
+        .thenCompose(
+            replaced ->
+                replaced ? CompletableFuture.completedFuture(true) : folder.awaitsSnapshot());
   }
 
   @Override

@@ -279,8 +279,7 @@ final class Keeping implements Kept, Releasable {
 
   /** Submits {@code then} on condition that the values still have their version, in their log. */
   private CompletableFuture<StoreResult> submitIfUnchanged(List<Change> then) {
-    return access.submit(
-        new StoreCommand(unchanged(), then, List.of(), logId), Function.identity());
+    return access.submitInternally(new StoreCommand(unchanged(), then, List.of(), logId));
   }
 
   private List<Condition> unchanged() {

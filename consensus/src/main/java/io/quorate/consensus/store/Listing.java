@@ -1,7 +1,7 @@
 package io.quorate.consensus.store;
 
-import io.quorate.consensus.raft.RaftClient;
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.raft.node.GroupClient;
 import io.quorate.core.RefusedException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -18,7 +18,7 @@ import java.util.concurrent.CompletableFuture;
 final class Listing {
   private static final int MAX_RESTARTS = 4;
 
-  private final RaftClient<StoreCommand, StoreResult> client;
+  private final GroupClient<StoreCommand, StoreResult> client;
   private final Access.Range range;
 
   /** The common prefix of both ends, which covers the keys of the range and perhaps others. */
@@ -38,13 +38,15 @@ final class Listing {
   private int pageLimit;
 
   private int restarts;
+  private ScanSize size;
 
-  Listing(RaftClient<StoreCommand, StoreResult> client, Access.Range range) {
+  Listing(GroupClient<StoreCommand, StoreResult> client, Access.Range range) {
     this.client = client;
     this.range = range;
     this.around = commonPrefix(range);
     this.next = range.from();
     this.pageLimit = range.limit();
+    this.size = new ScanSize(client.router().environment());
   }
 
   private static KeyFilter commonPrefix(Access.Range range) {
@@ -86,6 +88,7 @@ final class Listing {
   private CompletableFuture<Access.Stretch> addCurrent(Question.Page page, int limit) {
     index = page.index();
     for (Access.Found found : page.found()) {
+      size.add(found.key(), found.record());
       records.put(found.key(), found.record());
     }
     boolean ended = page.isWhole() && page.found().size() < limit;
@@ -145,6 +148,7 @@ final class Listing {
               + " fewer items at a time");
     }
     records.clear();
+    size = new ScanSize(client.router().environment());
     next = range.from();
     long reached = index;
     index = -1;

@@ -53,6 +53,11 @@ final class LocalAccess implements Access {
   }
 
   @Override
+  public CompletableFuture<StoreResult> submitInternally(StoreCommand command) {
+    return machine.replica().submit(command, Long.MAX_VALUE);
+  }
+
+  @Override
   public <T> CompletableFuture<T> get(byte[] key, Read mode, Function<Record, T> answer) {
     return quick
         ? node.read(replica -> answer.apply(replica.records().get(key)), mode)
@@ -145,13 +150,15 @@ final class LocalAccess implements Access {
     void visit(byte[] from, byte[] to, ByteTree.Visitor<Record> visitor);
   }
 
-  private static Stretch read(long index, Visiting records, Range range) {
+  private Stretch read(long index, Visiting records, Range range) {
+    ScanSize size = new ScanSize(environment());
     List<Found> found = new ArrayList<>();
     long[] bytes = {0};
     records.visit(
         range.from(),
         range.to(),
         (key, record) -> {
+          size.add(key, record);
           found.add(new Found(key, record));
           bytes[0] += key.length + record.value().length;
           return found.size() < range.limit()

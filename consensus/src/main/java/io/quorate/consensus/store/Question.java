@@ -135,21 +135,19 @@ final class Question {
     ByteWriter records = new ByteWriter();
     int[] count = new int[1];
     boolean[] full = new boolean[1];
-    machine
-        .records()
-        .visit(
-            from,
-            to,
-            (key, record) -> {
-              int bytes = key.length + record.value().length + RECORD_OVERHEAD_BYTES;
-              full[0] = count[0] > 0 && records.size() + bytes > MAX_PAGE_BYTES;
-              if (full[0]) {
-                return false;
-              }
-              records.block(key);
-              Record.CODEC.write(records, record);
-              return ++count[0] < limit;
-            });
+    machine.visit(
+        from,
+        to,
+        (key, record) -> {
+          int bytes = key.length + record.value().length + RECORD_OVERHEAD_BYTES;
+          full[0] = count[0] > 0 && records.size() + bytes > MAX_PAGE_BYTES;
+          if (full[0]) {
+            return false;
+          }
+          records.block(key);
+          Record.CODEC.write(records, record);
+          return ++count[0] < limit;
+        });
     return new ByteWriter()
         .bool(!full[0])
         .varint(machine.index())

@@ -1,12 +1,14 @@
 package io.quorate.consensus.store;
 
 import io.quorate.consensus.raft.Frozen;
+import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.lsm.ByteTree;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * The records of a store, ordered by the unsigned bytes of their keys, and their order of expiry.
@@ -48,6 +50,11 @@ interface Records {
 
   /** Replaces all records by those of a snapshot, without its index. Blocks. */
   void restore(int format, DataInputStream in) throws IOException;
+
+  /** As {@link OwnMachine#reclaim}. */
+  default CompletableFuture<Boolean> reclaim() {
+    return CompletableFuture.completedFuture(false);
+  }
 
   /** Releases the files, if any. */
   default void close() {}

@@ -1,34 +1,39 @@
 package io.quorate.consensus.store;
 
-import io.quorate.consensus.raft.RaftClient;
 import io.quorate.consensus.raft.RaftNode;
-import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.raft.node.GroupClient;
+import io.quorate.consensus.raft.node.MemberRouter;
+import io.quorate.consensus.replica.Decoding;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.NoServiceException;
+import io.quorate.core.callback.Reply;
 import io.quorate.core.codec.ByteReader;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.function.Function;
 
 /** Access to replicas on other nodes, for a process that has none. */
 final class RemoteAccess implements Access {
-  private final RaftClient<StoreCommand, StoreResult> client;
+  private final GroupClient<StoreCommand, StoreResult> client;
   private final Hosts hosts;
+  private final Decoding decoding;
   private final KeptValues kept;
 
-  RemoteAccess(RaftClient<StoreCommand, StoreResult> client, Hosts hosts) {
-    this.client = client;
-    this.hosts = hosts;
-    this.kept = new KeptValues(environment(), RaftOptions.defaults().maxCommandBytes());
+  RemoteAccess(MemberRouter router, Decoding decoding) {
+    this.client = new GroupClient<>(router, StoreCommand.CODEC, StoreResult.CODEC);
+    this.hosts = new Hosts(router.environment(), router.groupId(), router::members);
+    this.decoding = decoding;
+    this.kept = new KeptValues(environment(), router.options().maxCommandBytes());
   }
 
   @Override
   public Environment environment() {
-    return client.environment();
+    return client.router().environment();
   }
 
   @Override
@@ -38,26 +43,52 @@ final class RemoteAccess implements Access {
 
   @Override
   public <T> CompletableFuture<T> submit(StoreCommand command, Function<StoreResult, T> answer) {
-    return client.submit(command).thenApply(answer);
+    if (decoding == Decoding.INTERNAL) {
+      return submitInternally(command).thenApply(answer);
+    }
+    Reply<T> reply = new Reply<>(environment());
+    client.submit(
+        command,
+        (result, failure) -> reply.settle(failure == null ? answer.apply(result) : null, failure));
+    return reply;
+  }
+
+  @Override
+  public CompletableFuture<StoreResult> submitInternally(StoreCommand command) {
+    CompletableFuture<StoreResult> future = new CompletableFuture<>();
+    client.submit(
+        command,
+        (result, failure) -> {
+          if (failure == null) {
+            future.complete(result);
+          } else {
+            future.completeExceptionally(failure);
+          }
+        });
+    return future;
   }
 
   @Override
   public <T> CompletableFuture<T> get(byte[] key, Read mode, Function<Record, T> answer) {
-    return client
-        .ask(Question.record(key), mode)
-        .thenApply(found -> answer.apply(Question.readRecord(found.bytes())));
+    return decoding.decode(
+        environment(),
+        client.ask(Question.record(key), mode),
+        found -> answer.apply(Question.readRecord(found.bytes())));
   }
 
   @Override
   public <T> CompletableFuture<T> scan(Range range, Read mode, Function<Stretch, T> answer) {
-    return new Listing(client, range).read(mode).thenApply(answer);
+    // Even the library's codecs take too long for the loop if there are many items.
+    Decoding scans = decoding == Decoding.QUICK ? Decoding.CALLBACK : decoding;
+    return scans.decode(environment(), new Listing(client, range).read(mode), answer);
   }
 
   @Override
   public CompletableFuture<Long> timeMillis(long index) {
-    return client
-        .ask(Question.time(), Read.atLeast(index))
-        .thenApply(answer -> Question.readTime(answer.bytes()));
+    return decoding.decode(
+        environment(),
+        client.ask(Question.time(), Read.atLeast(index)),
+        answer -> Question.readTime(answer.bytes()));
   }
 
   @Override
@@ -68,7 +99,11 @@ final class RemoteAccess implements Access {
 
   @Override
   public Registration watch(long fromIndex, KeyFilter filter, PageReader reader) {
-    return new RemoteWatch(client, hosts, fromIndex, filter, reader).begin();
+    Executor executor =
+        decoding == Decoding.INTERNAL
+            ? environment().eventLoop(StoreService.LOOP)
+            : environment().callbackExecutor();
+    return new RemoteWatch(client, hosts, filter, reader, executor).begin(fromIndex);
   }
 
   @Override

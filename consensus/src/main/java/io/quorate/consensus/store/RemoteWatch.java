@@ -2,16 +2,18 @@ package io.quorate.consensus.store;
 
 import io.quorate.consensus.raft.RaftClient;
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.raft.node.GroupClient;
 import io.quorate.consensus.replica.Ends;
-import io.quorate.core.EventLoop;
+import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.Executor;
 
 /**
  * Queries the members of a store for changes, one page after another. A member answers when there
@@ -28,11 +30,14 @@ final class RemoteWatch implements Registration {
   /** A member answers earlier, even if there are no changes. */
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
-  private final RaftClient<StoreCommand, StoreResult> client;
+  private final GroupClient<StoreCommand, StoreResult> client;
   private final Hosts hosts;
   private final KeyFilter filter;
   private final Access.PageReader reader;
-  private final EventLoop loop;
+  private final Scope scope;
+
+  /** Calls the reader. */
+  private final Executor executor;
 
   /** Owned by the single query in progress, as is {@link #atLeast}. */
   private long next;
@@ -48,20 +53,22 @@ final class RemoteWatch implements Registration {
   private volatile boolean closed;
 
   RemoteWatch(
-      RaftClient<StoreCommand, StoreResult> client,
+      GroupClient<StoreCommand, StoreResult> client,
       Hosts hosts,
-      long fromIndex,
       KeyFilter filter,
-      Access.PageReader reader) {
+      Access.PageReader reader,
+      Executor executor) {
     this.client = client;
     this.hosts = hosts;
     this.filter = filter;
     this.reader = reader;
-    this.next = fromIndex;
-    this.loop = client.environment().eventLoop("store");
+    this.executor = executor;
+    Environment environment = client.router().environment();
+    this.scope = new Scope(environment.eventLoop(StoreService.LOOP), environment.clock(), "watch");
   }
 
-  RemoteWatch begin() {
+  RemoteWatch begin(long fromIndex) {
+    next = fromIndex;
     ask();
     return this;
   }
@@ -103,7 +110,7 @@ final class RemoteWatch implements Registration {
             later();
           }
         },
-        client.environment().callbackExecutor());
+        executor);
   }
 
   /** Runs where users' listeners may block. */
@@ -126,7 +133,7 @@ final class RemoteWatch implements Registration {
   private void poll() {
     client
         .ask(Question.changes(next, filter), Read.atLeast(atLeast))
-        .thenAccept(this::polled)
+        .thenAcceptAsync(this::polled, executor)
         .whenComplete(
             (done, error) -> {
               if (error != null && Ends.isFinal(error)) {
@@ -156,11 +163,6 @@ final class RemoteWatch implements Registration {
   }
 
   private void later(long delayNanos) {
-    try {
-      loop.schedule(delayNanos, this::ask);
-    } catch (RejectedExecutionException e) {
-      // The environment is closed.
-      closed = true;
-    }
+    scope.later(delayNanos, this::ask);
   }
 }

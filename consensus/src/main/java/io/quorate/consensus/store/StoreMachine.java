@@ -2,11 +2,13 @@ package io.quorate.consensus.store;
 
 import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.raft.Frozen;
+import io.quorate.consensus.replica.OwnKeys;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.consensus.replica.Replica;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.lsm.ByteTree;
 import io.quorate.core.lsm.RunFile;
 import io.quorate.core.lsm.RunFolder;
 import java.io.DataInputStream;
@@ -15,12 +17,14 @@ import java.io.InputStream;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** The replica of a store. */
 final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
   private static final byte[] EMPTY = {};
+  private static final OwnKeys USER_KEYS = new OwnKeys() {};
 
   /** The part of the memory for data that one state on disk may use before it is written. */
   private static final int PARTS_OF_BUDGET = 16;
@@ -33,6 +37,7 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
   /** Applies commands if the state is on disk; empty if it is in the heap. */
   private final Optional<Executor> executor;
 
+  private final OwnKeys keys;
   private Records records = new HeapRecords(Optional.empty());
 
   /** Kept by the leader, and no part of the replicated state. */
@@ -56,6 +61,12 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
    *     state is in the heap
    */
   StoreMachine(long watchBytes, Optional<Executor> executor) {
+    this(watchBytes, executor, USER_KEYS);
+  }
+
+  /** As above, for a store that the library uses for itself. */
+  StoreMachine(long watchBytes, Optional<Executor> executor, OwnKeys keys) {
+    this.keys = keys;
     this.recent = new RecentChanges(() -> replica.fitting(watchBytes));
     this.executor = executor;
   }
@@ -112,6 +123,7 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
                         executor.orElse(replica.writer()),
                         replica.writer(),
                         replica.environment().random("runs/" + replica.group())::nextLong));
+    folder.ifPresent(files -> files.onDamage(replica::damaged));
     records =
         executor.isPresent() && folder.isPresent()
             ? new DiskRecords(folder.get())
@@ -134,6 +146,16 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
     return executor.isPresent()
         ? Math.max(0, Math.min(configured, budget / PARTS_OF_BUDGET) - removedBytes.get())
         : configured;
+  }
+
+  @Override
+  public long deadBytes(long snapshotBytes, long stateBytes) {
+    return Math.max(removedBytes.get(), executor.isPresent() ? 0 : snapshotBytes - stateBytes);
+  }
+
+  @Override
+  public CompletableFuture<Boolean> reclaim() {
+    return records.reclaim();
   }
 
   @Override
@@ -241,6 +263,31 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
     index = data.readLong();
     records.restore(format, data);
     recent.jumpedTo(index);
+    keys.restored().ifPresent(prefix -> reportKeys(executor.isPresent() ? prefix : EMPTY));
+  }
+
+  private void reportKeys(byte[] prefix) {
+    records.visit(
+        prefix,
+        ViewAccess.endOf(prefix),
+        (key, record) -> {
+          keys.written(key, record.value(), record.version());
+          return true;
+        });
+  }
+
+  /** As {@link Records#visit}, but looks up single keys on disk where that is possible. */
+  void visit(byte[] from, byte[] to, ByteTree.Visitor<? super Record> visitor) {
+    List<byte[]> few = executor.isEmpty() || to == null ? List.of() : keys.enumerate(from, to);
+    if (few.isEmpty()) {
+      records.visit(from, to, visitor);
+    }
+    for (byte[] key : few) {
+      Record record = records.get(key);
+      if (record != null && !visitor.visit(key, record)) {
+        return;
+      }
+    }
   }
 
   @Override
@@ -256,6 +303,7 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
     }
     records.put(change.key(), new Record(change.value(), at.index(), expiry));
     recent.add(at.index(), change.key(), change.value(), false);
+    keys.written(change.key(), change.value(), at.index());
   }
 
   /** Returns false if {@code key} has no value. */
@@ -270,6 +318,7 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
       lines.changed(key, false);
     }
     recent.add(at, key, null, expired);
+    keys.deleted(key);
     return true;
   }
 

@@ -14,7 +14,11 @@ final class ViewAccess implements Access {
   private final Access store;
   private final byte[] prefix;
 
-  ViewAccess(Access store, byte[] prefix) {
+  /** True if the codecs of the view may block, although those of its store may not. */
+  private final boolean userCodecs;
+
+  ViewAccess(Access store, byte[] prefix, boolean userCodecs) {
+    this.userCodecs = userCodecs;
     this.store = store;
     this.prefix = prefix;
   }
@@ -63,18 +67,25 @@ final class ViewAccess implements Access {
 
   @Override
   public <T> CompletableFuture<T> submit(StoreCommand command, Function<StoreResult, T> answer) {
+    return store.submit(full(command), answer);
+  }
+
+  @Override
+  public CompletableFuture<StoreResult> submitInternally(StoreCommand command) {
+    return store.submitInternally(full(command));
+  }
+
+  private StoreCommand full(StoreCommand command) {
     List<Condition> conditions =
         command.conditions().stream()
             .map(c -> new Condition(full(c.key()), c.kind(), c.version()))
             .toList();
-    return store.submit(
-        new StoreCommand(
-            conditions,
-            full(command.changes()),
-            full(command.otherwise()),
-            command.logId(),
-            command.evenIfFull()),
-        answer);
+    return new StoreCommand(
+        conditions,
+        full(command.changes()),
+        full(command.otherwise()),
+        command.logId(),
+        command.evenIfFull());
   }
 
   private List<Change> full(List<Change> changes) {
@@ -85,7 +96,9 @@ final class ViewAccess implements Access {
 
   @Override
   public <T> CompletableFuture<T> get(byte[] key, Read mode, Function<Record, T> answer) {
-    return store.get(full(key), mode, answer);
+    return userCodecs
+        ? store.get(full(key), mode, found -> found).thenApply(answer)
+        : store.get(full(key), mode, answer);
   }
 
   @Override

@@ -127,7 +127,7 @@ class FullDisksTest {
     await(store.put("kept", new byte[10]));
     simulation.run(Duration.ofSeconds(1));
     nodes.forEach(node -> node.disk().freeBytes(21 << 20));
-    assertThat(fill(store, 500_000)).hasMessageContaining("delete data until a snapshot");
+    assertThat(fill(store, 500_000)).hasMessageContaining("or delete data");
     simulation.run(Duration.ofSeconds(5));
     assertThat(failureOf(store.put("new", new byte[10]))).isInstanceOf(RefusedException.class);
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.raft.Role;
 import io.quorate.core.Environment;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
@@ -392,18 +393,35 @@ class StoreOnDiskTest {
     simulation.run(Duration.ofSeconds(5));
     ConsistentStore<String, String> client = outside();
 
-    // First only c is intact, then only b, whose bit is flipped back.
-    for (List<Integer> flipped : List.of(List.of(0, 1), List.of(1, 2))) {
-      for (int node : flipped) {
-        SimDisk disk = nodes.get(node).disk();
-        disk.paths().stream()
-            .filter(path -> path.contains("/run-"))
-            .forEach(path -> disk.flipBit(path, 800));
-      }
-      for (int i = 0; i < 100; i++) {
-        assertThat(await(client.get(key(i)))).isPresent();
-      }
+    for (int node : List.of(0, 1)) {
+      SimDisk disk = nodes.get(node).disk();
+      disk.paths().stream()
+          .filter(path -> path.contains("/run-"))
+          .forEach(path -> disk.flipBit(path, 800));
     }
+
+    for (int i = 0; i < 100; i++) {
+      assertThat(await(client.get(key(i)))).isPresent();
+    }
+  }
+
+  @Test
+  void a_leader_whose_read_finds_damage_reports_it_and_hands_over() {
+    start();
+    fill(0, 100);
+    simulation.run(Duration.ofSeconds(5));
+    int leader = IDS.indexOf(store(0).node().status().leader().orElseThrow());
+    SimDisk disk = nodes.get(leader).disk();
+    disk.paths().stream()
+        .filter(path -> path.contains("/run-"))
+        .forEach(path -> disk.flipBit(path, 800));
+
+    assertThatThrownBy(() -> await(store(leader).get(key(0)))).hasStackTraceContaining("/run-");
+    simulation.run(Duration.ofSeconds(3));
+
+    assertThat(store(leader).node().failure().orElseThrow()).hasMessageContaining("withRepair");
+    assertThat(store(leader).node().status().role()).isNotEqualTo(Role.LEADER);
+    assertThat(await(store((leader + 1) % 3).get(key(0)))).isPresent();
   }
 
   @Test

@@ -112,7 +112,8 @@ final class CallbackThreads implements Executor {
     int looks = before != null && before.task == task ? before.looks + 1 : 0;
     if (looks == REPORTED_AFTER_LOOKS) {
       log.warn(
-          "callback blocked for over 10 s, other callbacks are not delayed thread={} at={}",
+          "callback blocked for over 10 s, others wait once {} are blocked thread={} at={}",
+          MAX_THREADS,
           thread.getName(),
           List.of(thread.getStackTrace()));
     }

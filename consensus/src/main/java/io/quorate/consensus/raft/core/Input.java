@@ -66,6 +66,9 @@ public sealed interface Input {
   /** {@link Effect.StoreChunk} is done, or undone: the transfer goes on at {@code nextOffset}. */
   record ChunkStored(SnapshotId id, long nextOffset, long nowNanos) implements Input {}
 
+  /** {@code peer} downloads the snapshot that it was offered, so no chunk needs to be repeated. */
+  record SnapshotPulled(NodeId peer, long nowNanos) implements Input {}
+
   /** A snapshot has been received in full, checked, and made durable. */
   record SnapshotReceived(SnapshotId id, SnapshotMark mark, long nowNanos) implements Input {}
 

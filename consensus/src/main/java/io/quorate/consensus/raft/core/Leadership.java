@@ -87,6 +87,10 @@ public final class Leadership {
     replication.snapshotTaken(id);
   }
 
+  void snapshotPulled(NodeId node) {
+    replication.snapshotPulled(node);
+  }
+
   void tick() {
     if (state.nowNanos - heartbeatDueNanos >= 0 && !diskIsStuck()) {
       beat();

@@ -237,6 +237,10 @@ public final class RaftCore {
       }
     } else if (input instanceof Input.SnapshotTaken i) {
       snapshotTaken(i.id(), i.compactTo());
+    } else if (input instanceof Input.SnapshotPulled i) {
+      if (leadership != null) {
+        leadership.snapshotPulled(i.peer());
+      }
     } else if (input instanceof Input.ChunkStored i) {
       following.chunkStored(i.id(), i.nextOffset());
     } else if (input instanceof Input.SnapshotReceived i) {

@@ -143,6 +143,15 @@ public final class Replication {
     latestSnapshot = id;
   }
 
+  /** Counts a request for a piece of the snapshot as an answer to the last chunk. */
+  void snapshotPulled(NodeId node) {
+    Progress peer = peer(node);
+    if (peer != null && peer.mode == Progress.Mode.SNAPSHOT) {
+      peer.chunkRepeats = 0;
+      peer.chunkSentNanos = state.nowNanos;
+    }
+  }
+
   /** Spares what a peer will need once it has the snapshot that it is being sent. */
   long compactible(long index) {
     long spared = index;

@@ -16,12 +16,14 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Queue;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /**
  * Applies committed entries and serves readers, one after the other and concurrently with
@@ -271,6 +273,43 @@ public final class Applier<C, R> {
     }
     paused = false;
     wake();
+  }
+
+  /** Stops the applier after the work in progress, since a file of the state is damaged. */
+  void damaged(CorruptionException damage) {
+    run(
+        new Work() {
+          @Override
+          public Progress run(long endNanos) {
+            stop("a file of the state is damaged", damage);
+            return Progress.ENDED;
+          }
+
+          @Override
+          public void refuse(RaftStoppedException why) {
+            // The first failure has been reported.
+          }
+        });
+  }
+
+  /** Runs {@code work} after all work submitted before; the result is false if it has stopped. */
+  CompletableFuture<Boolean> maintain(Supplier<CompletableFuture<Boolean>> work) {
+    CompletableFuture<Boolean> runs = new CompletableFuture<>();
+    CompletableFuture<Boolean> result = runs.thenCompose(running -> running ? work.get() : runs);
+    run(
+        new Work() {
+          @Override
+          public Progress run(long endNanos) {
+            runs.complete(true);
+            return Progress.ENDED;
+          }
+
+          @Override
+          public void refuse(RaftStoppedException why) {
+            runs.complete(false);
+          }
+        });
+    return result;
   }
 
   /** Stops the applier, and refuses all waiting work. */

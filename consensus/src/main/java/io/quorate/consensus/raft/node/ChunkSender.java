@@ -11,8 +11,9 @@ import java.util.TreeMap;
 import java.util.function.BiConsumer;
 
 /**
- * Sends snapshots, one chunk at a time to each node, and reads the next chunk while one is being
- * sent. Owned by the group's loop.
+ * Pushes snapshots, one chunk at a time to each node, and reads the next chunk while one is being
+ * sent. Only nodes of earlier releases need more than the first chunk, see {@link Download}. Owned
+ * by the group's loop.
  */
 final class ChunkSender {
   /** The time without a request after which a transfer has ended. */
@@ -48,7 +49,9 @@ final class ChunkSender {
 
   private final Map<NodeId, Transfer> transfers = new TreeMap<>();
 
-  /** The last snapshot that was sent to each node up to its end. */
+  private final Map<NodeId, SnapshotId> offered = new TreeMap<>();
+
+  /** The last snapshot that each node was sent up to its end, or has begun to download. */
   private final Map<NodeId, SnapshotId> sent = new TreeMap<>();
 
   /**
@@ -72,7 +75,18 @@ final class ChunkSender {
     return transfers.values().stream().map(Transfer::id).toList();
   }
 
+  /** Notes that {@code node} downloads the snapshot that it was offered last. */
+  void pulled(NodeId node) {
+    SnapshotId id = offered.get(node);
+    if (id != null) {
+      transfers.put(node, new Transfer(id, driver.nowNanos()));
+      sent.put(node, id);
+      ahead.remove(node);
+    }
+  }
+
   void send(Effect.SendChunk effect) {
+    offered.put(effect.to(), effect.id());
     if (effect.offset() > 0) {
       transfers.put(effect.to(), new Transfer(effect.id(), driver.nowNanos()));
     }

@@ -27,12 +27,13 @@ import java.util.function.Consumer;
  * bytes  field
  * 1      version, 1 or 2
  * 1      kind of request: 1 commands, 2 a question, 3 members, 4 nodes to ask, 5 a part of a file,
- *        6 a full disk, 7 as 4, but refused by a member that cannot lead
+ *        6 a full disk, 7 as 4, but refused by a member that cannot lead, 8 the zone of the node
  * 8      id of the group
  * 4      only in version 2: the digest of the client's {@link Roster}
  * rest   1: as in {@link Forwarding}; 2: see {@link Questions}; 3: see {@link MemberRequest};
- *        4: nothing, answered with a {@link Roster}; 5: see {@link PartCopies};
- *        6: nothing, see {@link FullDisks}; 7: as 4
+ *        4: nothing, answered with a {@link Roster}; 5: see {@link Download};
+ *        6: nothing, see {@link FullDisks}; 7: as 4; 8: nothing, answered with the
+ *        zone as a text, which is empty if the node has none
  * </pre>
  *
  * <p>An answer has the same kind as its request. Released nodes have no such service.
@@ -49,6 +50,7 @@ public final class ClientService {
   static final int FILE = 5;
   static final int FULL = 6;
   public static final int SUCCESSOR = 7;
+  static final int ZONE = 8;
   private static final int VERSION = 1;
   private static final int VERSION_WITH_DIGEST = 2;
   private static final long SILENT_NANOS = 30_000_000_000L;
@@ -56,6 +58,7 @@ public final class ClientService {
   private record Follower(long group, Consumer<NodeId> listener) {}
 
   private final NodeId self;
+  private final String zone;
   private final Clock clock;
   private final Endpoint endpoint;
   private final Map<NodeId, Long> silentSinceNanos = new ConcurrentSkipListMap<>();
@@ -66,6 +69,7 @@ public final class ClientService {
 
   private ClientService(Environment environment, EventLoop loop) {
     this.self = environment.self();
+    this.zone = environment.zone().orElse("");
     this.clock = environment.clock();
     this.endpoint =
         LoopbackEndpoint.open(
@@ -179,6 +183,10 @@ public final class ClientService {
       }
       int kind = in.uint8();
       long group = in.int64();
+      if (kind == ZONE) {
+        request.respond(new ByteWriter().text(zone).toByteArray());
+        return;
+      }
       RaftDriver<?, ?> driver = raft == null ? null : raft.driver(group);
       if (driver != null
           && version == VERSION_WITH_DIGEST

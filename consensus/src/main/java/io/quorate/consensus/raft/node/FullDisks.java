@@ -18,7 +18,7 @@ import java.util.TreeSet;
 final class FullDisks {
   /** The end of a refusal. */
   static final String REMEDY =
-      "; add disk space, or delete data until a snapshot of the rest fits into the free space";
+      "; add disk space, or delete data: writes resume once half of it is deleted, or earlier";
 
   private static final Duration PERIOD = Duration.ofSeconds(1);
 

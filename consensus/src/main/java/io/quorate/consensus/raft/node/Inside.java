@@ -5,6 +5,7 @@ import io.quorate.consensus.replica.Replica;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -90,6 +91,11 @@ public final class Inside<C, R> implements Replica<C, R> {
             (result, failure) ->
                 reply.settle(failure == null ? answer.apply(result) : null, failure));
     return reply;
+  }
+
+  @Override
+  public void damaged(CorruptionException damage) {
+    driver.applier().damaged(damage);
   }
 
   @Override

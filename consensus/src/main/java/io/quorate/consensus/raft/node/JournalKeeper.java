@@ -11,6 +11,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 
 /**
  * Keeps the journal of a group: writes persists in their order, holds them back while there is no
@@ -23,6 +24,7 @@ public final class JournalKeeper {
   private static final int NUMBER = 0;
   private static final int LAST_INDEX = 1;
 
+  private final BooleanSupplier reserved;
   private Journal journal;
 
   /** The number of each unit, and the highest index that it still contributes to the log. */
@@ -34,6 +36,11 @@ public final class JournalKeeper {
   private long durablePersist;
   /** Where the log ends, as written. */
   private long lastIndex;
+
+  /** {@code reserved} returns whether the free space of the disk is needed to free more. */
+  JournalKeeper(BooleanSupplier reserved) {
+    this.reserved = reserved;
+  }
 
   void open(Journal newJournal) {
     journal = newJournal;
@@ -89,7 +96,7 @@ public final class JournalKeeper {
 
   /** Returns whether only what frees room should be written. */
   boolean isFull() {
-    return journal.isFull();
+    return journal.isFull() || reserved.getAsBoolean();
   }
 
   /** Returns whether nothing more can be written now. */

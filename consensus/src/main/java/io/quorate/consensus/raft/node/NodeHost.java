@@ -14,6 +14,7 @@ import io.quorate.core.OperationException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
@@ -37,7 +38,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -71,7 +71,10 @@ public final class NodeHost {
   private final Ticker ticker;
   private final Pulse pulse;
   private final GroupMemory memory;
-  private final DiskRelief disk;
+  private final Scope scope;
+
+  /** Null until the log is open, and always null without durability. Written by the loop. */
+  private DiskSpace disk;
 
   /** The drivers by group id. Written by the loop. */
   private final LinkedHashMap<Long, RaftDriver<?, ?>> drivers = new LinkedHashMap<>();
@@ -114,7 +117,7 @@ public final class NodeHost {
             loop, environment.clock()::monotonicNanos, options.electionTimeout().toNanos() / 24);
     this.pulse = new Pulse(this);
     this.memory = new GroupMemory(environment);
-    this.disk = new DiskRelief(loop, drivers.values(), this::isDiskFull);
+    this.scope = new Scope(loop, environment.clock(), "raft");
   }
 
   GroupMemory memory() {
@@ -127,13 +130,32 @@ public final class NodeHost {
   }
 
   private boolean isDiskFull() {
-    return !closed && wal != null && wal.isFull();
+    return disk != null && disk.isFull();
+  }
+
+  /** As {@link DiskSpace#isLow}. */
+  boolean isDiskLow() {
+    return disk != null && disk.isLow();
+  }
+
+  /** As {@link DiskSpace#committed}. */
+  void committed(long bytes) {
+    if (disk != null) {
+      disk.committed(bytes);
+    }
+  }
+
+  /** The life of this host on its loop. */
+  Scope scope() {
+    return scope;
   }
 
   /** Makes groups truncate their logs if these take too much memory, or the disk is full. */
   void relieveMemory() {
     memory.relieve(drivers.values());
-    disk.check();
+    if (disk != null) {
+      disk.check();
+    }
   }
 
   /**
@@ -172,6 +194,7 @@ public final class NodeHost {
       endpoint = environment.transport().open(SERVICE, loop, new Messages());
       ClientService.of(environment).serve(this);
       onLoop(this::openLog);
+      LeaderZone.start(scope, environment, options, drivers.values());
     }
     joined.complete(null);
   }
@@ -206,6 +229,7 @@ public final class NodeHost {
   private CompletableFuture<Void> end() {
     if (!closed) {
       closed = true;
+      scope.close();
       onLoop(this::endNow);
     }
     return ended;
@@ -237,10 +261,7 @@ public final class NodeHost {
 
   /** Runs {@code task} on the loop; does nothing once the loop has ended. */
   private void onLoop(Runnable task) {
-    try {
-      loop.execute(task);
-    } catch (RejectedExecutionException e) {
-      log.debug("raft event loop closed node={}", environment.self(), e);
+    if (!scope.offer(task)) {
       ended.complete(null);
     }
   }
@@ -452,6 +473,7 @@ public final class NodeHost {
 
   private void begin(LogOpening.Opened log) {
     wal = log.log();
+    disk = new DiskSpace(scope, environment, wal, drivers.values());
     fetching = log.fetching();
     member = new Member(environment.self(), log.birth());
     wal.listen(loop, new Durability());

@@ -3,11 +3,9 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.raft.RaftClient;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.StateMachine;
-import io.quorate.core.Environment;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Reply;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.storage.StorageException;
@@ -15,6 +13,7 @@ import io.quorate.core.transport.Request;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * Encodes questions to the state machines of other nodes.
@@ -79,8 +78,7 @@ public final class Questions {
       return;
     }
     byte[] question = in.bytes(in.remaining());
-    Environment environment = driver.environment();
-    Reply<RaftClient.Answer> reply = new Reply<>(environment);
+    CompletableFuture<RaftClient.Answer> reply = new CompletableFuture<>();
     driver
         .callers()
         .read(

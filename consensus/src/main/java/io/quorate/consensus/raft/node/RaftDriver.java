@@ -94,7 +94,7 @@ public final class RaftDriver<C, R> implements Journal.Durable {
             environment.clock()::monotonicNanos,
             new Commands<>(group, options.sessionTimeout().toMillis(), environment.metrics()),
             this::applierStopped);
-    this.journal = new JournalKeeper();
+    this.journal = new JournalKeeper(() -> group.isOwn() && host.isDiskLow());
     this.snapshots = new Snapshots<>(this, host, group.name(), applier, journal);
     this.callers = new Callers<>(this, host, group);
     this.pending = new Pending(environment, loop);

@@ -5,11 +5,12 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.InFlight;
 import io.quorate.core.callback.Reply;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /** A read in progress: the query, and the caller that waits for it. */
 public final class Reader<M, T> extends InFlight.Operation implements Applier.Query {
-  final Reply<T> reply;
+  private final CompletableFuture<T> result;
   final Read mode;
   private final M machine;
   private final Function<? super M, ? extends T> query;
@@ -17,8 +18,10 @@ public final class Reader<M, T> extends InFlight.Operation implements Applier.Qu
   /** The reason why the reader still waits, for the error message. Written by the group's loop. */
   String delay = "not confirmed";
 
-  public Reader(Reply<T> reply, M machine, Function<? super M, ? extends T> query, Read mode) {
-    this.reply = reply;
+  /** Creates a reader. Unless {@code result} is a {@link Reply}, its dependents must not block. */
+  public Reader(
+      CompletableFuture<T> result, M machine, Function<? super M, ? extends T> query, Read mode) {
+    this.result = result;
     this.machine = machine;
     this.query = query;
     this.mode = mode;
@@ -31,7 +34,7 @@ public final class Reader<M, T> extends InFlight.Operation implements Applier.Qu
   /** Evaluates the query while the state does not change, and answers. */
   @Override
   public void serve() {
-    if (!reply.isDone()) {
+    if (!result.isDone()) {
       evaluate().run();
     }
     end();
@@ -41,11 +44,11 @@ public final class Reader<M, T> extends InFlight.Operation implements Applier.Qu
   Runnable evaluate() {
     try {
       T value = query.apply(machine);
-      return () -> reply.settle(value, null);
+      return () -> settle(value, null);
     } catch (Throwable e) {
       // The query has failed, not the state machine: only the reader gets the exception, even an
       // error.
-      return () -> reply.settle(null, e);
+      return () -> settle(null, e);
     }
   }
 
@@ -62,6 +65,16 @@ public final class Reader<M, T> extends InFlight.Operation implements Applier.Qu
   @Override
   protected void fail(OperationException failure) {
     end();
-    reply.settle(null, failure);
+    settle(null, failure);
+  }
+
+  private void settle(T value, Throwable failure) {
+    if (result instanceof Reply<T> reply) {
+      reply.settle(value, failure);
+    } else if (failure == null) {
+      result.complete(value);
+    } else {
+      result.completeExceptionally(failure);
+    }
   }
 }

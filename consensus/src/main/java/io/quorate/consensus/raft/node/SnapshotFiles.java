@@ -21,6 +21,8 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.zip.CRC32C;
 
 /**
@@ -62,6 +64,8 @@ public final class SnapshotFiles {
   private static final String INCOMING = UNFINISHED + ".tmp";
   private static final String WRITING = "writing.tmp";
   private static final String PREFIX = "snapshot-";
+  private static final Pattern PUBLIC_NAME =
+      Pattern.compile("(" + PREFIX + "[0-9]{19}-[0-9]{19})-([0-9a-f]{8})");
   static final String DAMAGED = "damaged-";
 
   /**
@@ -173,15 +177,31 @@ public final class SnapshotFiles {
 
   /** At most {@code maxBytes} of the snapshot from {@code offset} on; empty if it is gone. */
   Optional<byte[]> chunk(SnapshotId id, long offset, int maxBytes) {
-    String path = directory + "/" + name(id);
-    if (!storage.exists(path)) {
+    return chunk(publicName(id), offset, maxBytes);
+  }
+
+  /** As above, for the snapshot with this {@link #publicName}. */
+  Optional<byte[]> chunk(String publicName, long offset, int maxBytes) {
+    Matcher name = PUBLIC_NAME.matcher(publicName);
+    if (!name.matches() || !storage.exists(directory + "/" + name.group(1))) {
       return Optional.empty();
     }
-    try (StorageFile file = storage.open(path)) {
-      ByteBuffer chunk = ByteBuffer.allocate((int) Math.min(maxBytes, id.bytes() - offset));
+    try (StorageFile file = storage.open(directory + "/" + name.group(1))) {
+      long size = file.size();
+      ByteBuffer crc = ByteBuffer.allocate(4);
+      file.read(Math.max(0, size - 4), crc);
+      if (offset > size || crc.getInt(0) != Integer.parseUnsignedInt(name.group(2), 16)) {
+        return Optional.empty();
+      }
+      ByteBuffer chunk = ByteBuffer.allocate((int) Math.min(maxBytes, size - offset));
       file.read(offset, chunk);
       return Optional.of(chunk.array());
     }
+  }
+
+  /** The name for other nodes. It has the CRC32C, since a snapshot may replace one of its index. */
+  static String publicName(SnapshotId id) {
+    return String.format(Locale.ROOT, "%s-%08x", name(id), id.crc());
   }
 
   /**

@@ -34,9 +34,9 @@ final class SnapshotParts {
     return directory + "/" + SnapshotFiles.UNFINISHED + "-" + file.name();
   }
 
-  /** Returns the first of {@code files} that is not here yet. */
-  Optional<RunFile> firstMissing(List<RunFile> files) {
-    return files.stream().filter(file -> !storage.exists(path(file))).findFirst();
+  /** Returns those of {@code files} that are not here yet. */
+  List<RunFile> missing(List<RunFile> files) {
+    return files.stream().filter(file -> !storage.exists(path(file))).toList();
   }
 
   /**
@@ -72,7 +72,8 @@ final class SnapshotParts {
       return 0;
     }
     try (StorageFile copy = storage.open(incoming(file))) {
-      return copy.size();
+      // A copy that is whole has not been checked and renamed, so it begins again.
+      return copy.size() < file.bytes() ? copy.size() : 0;
     }
   }
 

@@ -11,8 +11,9 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Aside;
 import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.lsm.RunFile;
 import io.quorate.core.storage.NoSpaceException;
-import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Request;
 import java.io.IOException;
 import java.util.List;
@@ -29,8 +30,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class Snapshots<C, R> {
   private static final long LARGE_BYTES = 64L << 20;
-  private static final long MAX_UNWRITTEN_BYTES = 4L << 20;
-  private static final long RETRY_NANOS = 1_000_000_000;
+  private static final long SMALL_BYTES = 64 << 10;
   private static final Logger log = LoggerFactory.getLogger(Snapshots.class);
 
   private final RaftDriver<C, R> driver;
@@ -41,18 +41,19 @@ public final class Snapshots<C, R> {
   private final String group;
   private final Applier<C, R> applier;
   private long grownBytes;
+
+  /** The log that the snapshot in progress replaces, or that the last one failed to replace. */
+  private long capturedBytes;
+
   private boolean taking;
   private SnapshotFiles.Stored latest;
 
   private final ChunkSender sending;
   private EventLoop.Timer nextDeletion = () -> {};
 
-  /** Bytes that have been received but not yet written. */
-  private long unwrittenBytes;
-
   private final JournalKeeper journal;
   private final SnapshotParts parts;
-  private final PartCopies copies;
+  private final SnapshotReceiver receiver;
   private final SnapshotAudit audit;
 
   Snapshots(
@@ -71,7 +72,7 @@ public final class Snapshots<C, R> {
     this.applier = applier;
     this.sending = new ChunkSender(driver, files, this::blocking);
     this.parts = new SnapshotParts(host.storage(), group);
-    this.copies = new PartCopies(driver, parts, blocking);
+    this.receiver = new SnapshotReceiver(driver, host, group, this::received);
     this.audit = new SnapshotAudit(driver, files, parts, blocking);
   }
 
@@ -93,6 +94,7 @@ public final class Snapshots<C, R> {
           loop.execute(
               () -> {
                 latest = newest.orElse(null);
+                host.committed(0);
                 then.accept(newest);
               });
         });
@@ -106,11 +108,43 @@ public final class Snapshots<C, R> {
   /** So many bytes of the log are committed. */
   void grew(long bytes) {
     grownBytes += bytes;
+    host.committed(bytes);
   }
 
   /** The size of the log that has been committed since the last snapshot. */
   long grownBytes() {
     return grownBytes;
+  }
+
+  /** The size of the latest snapshot with its files, and of the log since. */
+  long storedBytes() {
+    return uncoveredBytes()
+        + (latest == null
+            ? 0
+            : latest.id().bytes() + latest.parts().stream().mapToLong(RunFile::bytes).sum());
+  }
+
+  /** The size of the largest file of the latest snapshot. */
+  long largestFileBytes() {
+    return latest == null
+        ? 0
+        : latest.parts().stream().mapToLong(RunFile::bytes).reduce(latest.id().bytes(), Math::max);
+  }
+
+  /** Returns whether a snapshot would free at least a quarter of the bytes that it writes. */
+  boolean isWorthTaking() {
+    long written = latest == null ? 0 : latest.id().bytes();
+    long dead =
+        driver.machine() instanceof OwnMachine<?, ?> own
+            ? own.deadBytes(written, applier.stateBytes())
+            : 0;
+    return uncoveredBytes() > 0
+        && uncoveredBytes() + dead >= Math.max(0, written - SMALL_BYTES) / 4;
+  }
+
+  /** The size of the committed log that no durable snapshot covers. */
+  long uncoveredBytes() {
+    return grownBytes + capturedBytes;
   }
 
   /** Returns whether a snapshot is being taken. */
@@ -146,20 +180,50 @@ public final class Snapshots<C, R> {
 
   /** Takes a snapshot of all that is applied now. */
   void take(Consumer<Optional<Throwable>> done) {
+    take(false, done);
+  }
+
+  /** As {@link #take}, even if no entry is new: the state has replaced some of its files. */
+  void takeAgain(Consumer<Optional<Throwable>> done) {
+    take(true, done);
+  }
+
+  private void take(boolean again, Consumer<Optional<Throwable>> done) {
     if (taking) {
       done.accept(Optional.of(new RefusedException("a snapshot is already in progress")));
       return;
     }
     taking = true;
+    capturedBytes += grownBytes;
     grownBytes = 0;
     applier.capture(
-        capture -> loop.execute(() -> write(capture, done)),
+        capture -> loop.execute(() -> write(capture, again, done)),
         cause -> loop.execute(() -> notTaken(cause, done)));
   }
 
-  /** Answers a member that has received a snapshot and lacks a file to which it refers. */
+  /** Answers a request of a {@link Download}. */
   void sendPart(Request request, ByteReader in) {
-    PartCopies.answer(parts, blocking, request, in);
+    String name = in.text(Download.MAX_NAME_BYTES, "name");
+    long offset = in.varint();
+    int maxBytes = in.varint(Download.MAX_PIECE_BYTES, "bytes");
+    if (driver.leads()) {
+      sending.pulled(request.from());
+      driver.step(new Input.SnapshotPulled(request.from(), driver.nowNanos()));
+    }
+    blocking.execute(
+        () -> {
+          try {
+            Optional<byte[]> chunk =
+                RunFile.isName(name)
+                    ? parts.chunk(name, offset, maxBytes)
+                    : files.chunk(name, offset, maxBytes);
+            ByteWriter answer = new ByteWriter(1 + maxBytes).bool(chunk.isPresent());
+            chunk.ifPresent(answer::bytes);
+            request.respond(answer.finish());
+          } catch (RuntimeException e) {
+            request.refuse(e.toString());
+          }
+        });
   }
 
   void sendChunk(Effect.SendChunk effect) {
@@ -182,69 +246,7 @@ public final class Snapshots<C, R> {
   }
 
   void storeChunk(Effect.StoreChunk effect) {
-    int length = effect.bytes().length;
-    long next = effect.offset() + length;
-    unwrittenBytes += length;
-    // The next one may come while this one is written. Whether all is there shows at the end.
-    boolean early = next < effect.id().bytes() && unwrittenBytes <= MAX_UNWRITTEN_BYTES;
-    blocking(
-        "cannot store a snapshot",
-        () -> {
-          Runnable then = writeChunk(effect, next, early);
-          loop.execute(
-              () -> {
-                unwrittenBytes -= length;
-                then.run();
-              });
-        });
-    if (early) {
-      loop.execute(() -> stored(effect.id(), next, Optional.empty()));
-    }
-  }
-
-  /** Blocks; returns the next step, which runs on the loop. */
-  private Runnable writeChunk(Effect.StoreChunk effect, long next, boolean answered) {
-    try {
-      boolean isWhole =
-          files.receive(effect.offset(), effect.bytes()) && next >= effect.id().bytes();
-      Optional<SnapshotFiles.Stored> complete =
-          isWhole ? files.received(effect.id()) : Optional.empty();
-      if (complete.isPresent()) {
-        return complete(effect.id(), complete.get());
-      }
-      return answered ? () -> {} : () -> stored(effect.id(), next, Optional.empty());
-    } catch (StorageException e) {
-      return () -> notStored(effect.id(), e);
-    }
-  }
-
-  /** Publishes a snapshot if all files to which it refers are here, or else copies them first. */
-  private Runnable complete(SnapshotId id, SnapshotFiles.Stored received) {
-    if (!received.parts().isEmpty() && driver.machine() instanceof OwnMachine<?, ?> own) {
-      // This node's own snapshots may delete files meanwhile.
-      own.received(received.parts());
-    }
-    if (parts.firstMissing(received.parts()).isEmpty()) {
-      SnapshotFiles.Stored stored = files.publish(received);
-      return () -> stored(id, id.bytes(), Optional.of(stored));
-    }
-    return () ->
-        copies.copy(
-            received.parts(),
-            problem -> {
-              if (problem.isPresent()) {
-                notStored(id, problem.get());
-              } else {
-                blocking("cannot store a snapshot", () -> loop.execute(complete(id, received)));
-              }
-            });
-  }
-
-  /** Requests a snapshot again, which is safe since nothing relies on it yet. */
-  private void notStored(SnapshotId id, Throwable cause) {
-    log.warn("snapshot not stored, will retry group={}", group, cause);
-    blocking("cannot remove an incomplete snapshot", files::discardIncoming);
-    loop.schedule(RETRY_NANOS, () -> driver.step(new Input.ChunkStored(id, 0, driver.nowNanos())));
+    receiver.store(effect);
   }
 
   /** Replaces the state; what is applied or read later waits. */
@@ -263,23 +265,19 @@ public final class Snapshots<C, R> {
     journal.drop(effect.mark().index());
   }
 
-  private void stored(SnapshotId id, long next, Optional<SnapshotFiles.Stored> complete) {
-    if (complete.isPresent()) {
-      if (latest == null || complete.get().mark().index() > latest.mark().index()) {
-        latest = complete.get();
-      }
-      driver.step(new Input.SnapshotReceived(id, complete.get().mark(), driver.nowNanos()));
-    } else {
-      long resume = next < id.bytes() ? next : 0;
-      driver.step(new Input.ChunkStored(id, resume, driver.nowNanos()));
+  private void received(SnapshotFiles.Stored complete) {
+    if (latest == null || complete.mark().index() >= latest.mark().index()) {
+      latest = complete;
     }
+    driver.step(new Input.SnapshotReceived(complete.id(), complete.mark(), driver.nowNanos()));
   }
 
-  private void write(Applier.Capture capture, Consumer<Optional<Throwable>> done) {
+  private void write(Applier.Capture capture, boolean again, Consumer<Optional<Throwable>> done) {
     if (driver.failure() != null
         || capture.index() == 0
-        || latest != null && capture.index() <= latest.mark().index()) {
+        || latest != null && capture.index() < latest.mark().index() + (again ? 0 : 1)) {
       taking = false;
+      capturedBytes = 0;
       done.accept(Optional.empty());
       return;
     }
@@ -300,7 +298,9 @@ public final class Snapshots<C, R> {
   private void taken(
       SnapshotFiles.Stored stored, Frozen frozen, Consumer<Optional<Throwable>> done) {
     taking = false;
-    if (latest == null || stored.mark().index() > latest.mark().index()) {
+    capturedBytes = 0;
+    // A snapshot of the same index has replaced the file of the latest one.
+    if (latest == null || stored.mark().index() >= latest.mark().index()) {
       latest = stored;
       compact();
       if (host.memory().isScarce()) {
@@ -343,12 +343,22 @@ public final class Snapshots<C, R> {
 
   /** Truncates the log, except for entries that other members will soon need. */
   private void compact() {
-    long index = latest.mark().index();
-    driver.step(
-        new Input.SnapshotTaken(
-            latest.id(),
-            driver.log().indexBehind(index, host.retainedLogBytes()),
-            driver.nowNanos()));
+    compact(host.retainedLogBytes());
+  }
+
+  private void compact(long retainedBytes) {
+    long index = driver.log().indexBehind(latest.mark().index(), retainedBytes);
+    driver.step(new Input.SnapshotTaken(latest.id(), index, driver.nowNanos()));
+  }
+
+  /** Frees the log before the latest snapshot, except for {@code retainedBytes}. */
+  void dropLog(long retainedBytes) {
+    if (latest != null
+        && driver.log().indexBehind(latest.mark().index(), retainedBytes)
+            > driver.log().baseIndex()) {
+      compact(retainedBytes);
+    }
+    journal.drop(driver.log().baseIndex());
   }
 
   /** Truncates the log where it was kept for a member that has caught up since. */

@@ -1,0 +1,214 @@
+package io.quorate.consensus.raft.node;
+
+import io.quorate.consensus.raft.core.Effect;
+import io.quorate.consensus.raft.core.Input;
+import io.quorate.consensus.raft.core.SnapshotId;
+import io.quorate.consensus.replica.OwnMachine;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.storage.StorageException;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Stores the snapshot that a leader sends. The leader pushes the first chunk, and this node then
+ * {@linkplain Download downloads} the rest and the files to which the snapshot refers. A leader of
+ * an earlier release pushes the whole snapshot, one chunk at a time. Owned by the group's loop.
+ */
+final class SnapshotReceiver {
+  private static final Logger log = LoggerFactory.getLogger(Snapshots.class);
+  private static final long MAX_UNWRITTEN_BYTES = 4L << 20;
+  private static final long RETRY_NANOS = 1_000_000_000;
+
+  private final RaftDriver<?, ?> driver;
+  private final NodeHost host;
+  private final Scope scope;
+  private final String group;
+  private final SnapshotFiles files;
+  private final SnapshotParts parts;
+  private final Consumer<SnapshotFiles.Stored> received;
+
+  /** The last snapshot that could not be downloaded, so that it must be pushed; else null. */
+  private SnapshotId pushed;
+
+  /** Bytes that have been pushed but not yet written. */
+  private long unwrittenBytes;
+
+  /** The end of the bytes of the incoming snapshot that are written. Written where files are. */
+  private volatile long writtenBytes;
+
+  /** {@code received} is called with each snapshot that is complete and durable. */
+  SnapshotReceiver(
+      RaftDriver<?, ?> driver,
+      NodeHost host,
+      String group,
+      Consumer<SnapshotFiles.Stored> received) {
+    this.driver = driver;
+    this.host = host;
+    this.scope = host.scope();
+    this.group = group;
+    this.files = new SnapshotFiles(host.storage(), group);
+    this.parts = new SnapshotParts(host.storage(), group);
+    this.received = received;
+  }
+
+  void store(Effect.StoreChunk chunk) {
+    SnapshotId id = chunk.id();
+    int length = chunk.bytes().length;
+    long next = chunk.offset() + length;
+    unwrittenBytes += length;
+    // The next chunk may come while this one is written. A missing chunk shows at the end.
+    boolean early = id.equals(pushed) && next < id.bytes() && unwrittenBytes <= MAX_UNWRITTEN_BYTES;
+    scope.then(
+        scope.blocking(host.blocking(), () -> write(chunk.offset(), chunk.bytes())),
+        (written, failure) -> {
+          unwrittenBytes -= length;
+          if (failure != null) {
+            notStored(id, failure);
+          } else if (!written) {
+            // A chunk that was answered early is followed by another, which asks for the start.
+            if (!early) {
+              continueAt(id, 0);
+            }
+          } else if (next >= id.bytes()) {
+            check(id);
+          } else if (!id.equals(pushed)) {
+            downloadRest(id, next);
+          } else if (!early) {
+            continueAt(id, next);
+          }
+        });
+    if (early) {
+      scope.execute(() -> continueAt(id, next));
+    }
+  }
+
+  /** Blocks; returns false if the incoming snapshot has been discarded. */
+  private boolean write(long offset, byte[] bytes) {
+    boolean written = files.receive(offset, bytes);
+    writtenBytes = written ? offset + bytes.length : 0;
+    return written;
+  }
+
+  private void downloadRest(SnapshotId id, long from) {
+    Download.Part rest =
+        new Download.Part(SnapshotFiles.publicName(id), from, id.bytes(), this::write);
+    scope.then(
+        download(List.of(rest)),
+        (done, failure) -> {
+          if (failure == null) {
+            check(id);
+          } else if (failure instanceof StorageException) {
+            notStored(id, failure);
+          } else {
+            log.debug("snapshot not downloaded, the leader pushes it group={}", group, failure);
+            pushed = failure instanceof Download.GoneException ? id : pushed;
+            // Runs after the writes that are still queued.
+            onDisk(
+                id, () -> writtenBytes, offset -> continueAt(id, offset < id.bytes() ? offset : 0));
+          }
+        });
+  }
+
+  private CompletableFuture<Void> download(List<Download.Part> missing) {
+    return new Download(
+            host, group, () -> driver.isStopped() ? Optional.empty() : driver.leader(), missing)
+        .run();
+  }
+
+  private void check(SnapshotId id) {
+    onDisk(
+        id,
+        () ->
+            writtenBytes == id.bytes()
+                ? files.received(id)
+                : Optional.<SnapshotFiles.Stored>empty(),
+        intact -> intact.ifPresentOrElse(this::complete, () -> continueAt(id, 0)));
+  }
+
+  /** Publishes a snapshot if all files to which it refers are here, or else copies them first. */
+  private void complete(SnapshotFiles.Stored snapshot) {
+    SnapshotId id = snapshot.id();
+    onDisk(
+        id,
+        () -> missingParts(snapshot),
+        missing -> {
+          if (missing.isEmpty()) {
+            onDisk(id, () -> files.publish(snapshot), received);
+            return;
+          }
+          scope.then(
+              download(missing),
+              (done, failure) -> {
+                if (failure == null) {
+                  complete(snapshot);
+                } else {
+                  notStored(id, failure);
+                }
+              });
+        });
+  }
+
+  /** Blocks. */
+  private List<Download.Part> missingParts(SnapshotFiles.Stored snapshot) {
+    if (!snapshot.parts().isEmpty() && driver.machine() instanceof OwnMachine<?, ?> own) {
+      // This node's own snapshots may delete files meanwhile.
+      own.received(snapshot.parts());
+    }
+    return parts.missing(snapshot.parts()).stream()
+        .map(
+            file ->
+                new Download.Part(
+                    file.name(),
+                    parts.copied(file),
+                    file.bytes(),
+                    (offset, bytes) -> parts.append(file, offset, bytes)))
+        .toList();
+  }
+
+  private <T> void onDisk(SnapshotId id, Callable<T> work, Consumer<T> next) {
+    if (driver.isStopped()) {
+      return;
+    }
+    scope.then(
+        scope.blocking(host.blocking(), work),
+        (result, failure) -> {
+          if (failure == null) {
+            next.accept(result);
+          } else if (failure instanceof StorageException) {
+            notStored(id, failure);
+          } else {
+            driver.fail("cannot store a snapshot", failure);
+          }
+        });
+  }
+
+  /** Requests a snapshot again, which is safe since nothing relies on it yet. */
+  private void notStored(SnapshotId id, Throwable cause) {
+    if (driver.isStopped()) {
+      return;
+    }
+    log.warn("snapshot not stored, will retry group={}", group, cause);
+    scope.then(
+        scope.blocking(
+            host.blocking(),
+            () -> {
+              files.discardIncoming();
+              return id;
+            }),
+        (discarded, failure) -> {
+          if (failure != null) {
+            driver.fail("cannot remove an incomplete snapshot", failure);
+          }
+        });
+    scope.later(RETRY_NANOS, () -> continueAt(id, 0));
+  }
+
+  private void continueAt(SnapshotId id, long offset) {
+    driver.step(new Input.ChunkStored(id, offset, scope.nowNanos()));
+  }
+}

@@ -1,0 +1,54 @@
+package io.quorate.consensus.replica;
+
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The key codec of a store that this library uses for itself. A client that is opened with such a
+ * codec completes its futures and calls its watchers on event loops. A replica reports the changes
+ * of its keys to the codec, on the thread that applies commands; these methods must be quick.
+ */
+public interface OwnKeys extends Codec<byte[]> {
+  @Override
+  default void write(ByteWriter out, byte[] key) {
+    out.bytes(key);
+  }
+
+  @Override
+  default byte[] read(ByteReader in) {
+    return in.bytes(in.remaining());
+  }
+
+  /** The library never changes a key, so it needs no copy. */
+  @Override
+  default byte[] encode(byte[] key) {
+    return key;
+  }
+
+  /** Reports that {@code key} has a new value. */
+  default void written(byte[] key, byte[] value, long version) {}
+
+  /** Reports that {@code key} has no value any more. */
+  default void deleted(byte[] key) {}
+
+  /**
+   * Reports that a snapshot has replaced all keys. If a prefix is returned, the replica reports
+   * keys as {@link #written}: all of them if they are in the heap, otherwise those with the prefix.
+   */
+  default Optional<byte[]> restored() {
+    return Optional.empty();
+  }
+
+  /**
+   * Returns all keys that can exist in {@code [from, to)} in ascending order, if they are few. A
+   * store on disk finds single keys faster than a range.
+   *
+   * @return an empty list if the keys are unknown
+   */
+  default List<byte[]> enumerate(byte[] from, byte[] to) {
+    return List.of();
+  }
+}
