@@ -6,58 +6,79 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Repetition;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.partitioning.MalformedPlacementException;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The layout of a store as this node knows it, and its changes. Thread-safe. */
 final class AgreedLayout implements Registration {
+  private static final Logger log = LoggerFactory.getLogger(AgreedLayout.class);
   private static final long POLL_NANOS = 500_000_000L;
 
   /** The time that operations wait for the first layout. */
   private static final Duration PATIENCE = Duration.ofSeconds(5);
 
   private final String name;
-  private final EventLoop loop;
+  private final Scope scope;
   private final AgreedValue<byte[]> agreed;
-  private final Consumer<ShardLayout> follower;
+  private final Optional<Follower> follower;
   private final Registration watch;
   private final CompletableFuture<ShardLayout> first = new CompletableFuture<>();
 
   /** The newest layout; null until there is one. Written by the loop. */
   private volatile ShardLayout newest;
 
-  /** The reason why the layout could not be read last time; null if it could. */
-  private volatile Throwable unreadable;
+  /** The result of the last read. Written by the loop. */
+  private volatile Reading reading = new Unanswered();
 
-  /** True if the agreed layout is that of another store than {@link #newest}. */
-  private volatile boolean replaced;
+  /** True while a read is in progress. Reads never overlap, so their results are in order. */
+  private boolean looking;
 
-  /** True once a read of the layout has ended. */
-  private volatile boolean answered;
+  private boolean lookAgain;
 
-  private volatile boolean closed;
+  /** The part of a node that acts on the layout. Called on the loop. */
+  interface Follower {
+    void follow(ShardLayout next);
 
-  /**
-   * Begins to follow the layout.
-   *
-   * @param follower called on {@code loop} with each new layout
-   */
-  AgreedLayout(
-      String name, EventLoop loop, AgreedValue<byte[]> agreed, Consumer<ShardLayout> follower) {
+    /** Returns whether this node has replicas, which proves that its layout is still in use. */
+    boolean hasReplicas();
+  }
+
+  /** The state of the agreed value. */
+  private sealed interface Reading {}
+
+  private record Unanswered() implements Reading {}
+
+  private record Unreadable(Throwable cause) implements Reading {}
+
+  private record Absent() implements Reading {}
+
+  private record Current() implements Reading {}
+
+  /** The value has gone back, usually because its store was restored from a backup. */
+  private record Outdated() implements Reading {}
+
+  /** The value is the layout of another store with the same name. */
+  private record Replaced() implements Reading {}
+
+  /** Begins to follow the layout. */
+  AgreedLayout(String name, Scope scope, AgreedValue<byte[]> agreed, Optional<Follower> follower) {
     this.name = name;
-    this.loop = loop;
+    this.scope = scope;
     this.agreed = agreed;
     this.follower = follower;
-    this.watch = agreed.watch(changed -> look());
-    look();
+    this.watch = agreed.watch(changed -> scope.execute(this::look));
+    scope.execute(this::look);
   }
 
   /** The newest layout that this node knows; empty if the store is not formed yet. */
@@ -76,19 +97,22 @@ final class AgreedLayout implements Registration {
       return CompletableFuture.completedFuture(newest);
     }
     CompletableFuture<ShardLayout> known = first.copy();
-    loop.schedule(
+    scope.schedule(
         PATIENCE.toNanos(), () -> known.completeExceptionally(new RefusedException(whyNone())));
     return known;
   }
 
   private String whyNone() {
-    Throwable failure = unreadable;
-    return failure == null && answered
-        ? notFormed()
-        : "the layout of store "
-            + name
-            + " cannot be read: "
-            + (failure == null ? "the store with its item does not answer" : failure.getMessage());
+    Reading last = reading;
+    if (last instanceof Absent) {
+      return notFormed();
+    }
+    return "the layout of store "
+        + name
+        + " cannot be read: "
+        + (last instanceof Unreadable unreadable
+            ? unreadable.cause().getMessage()
+            : "the store with its item does not answer");
   }
 
   private String notFormed() {
@@ -100,26 +124,65 @@ final class AgreedLayout implements Registration {
    * formed: with those, nodes would form shards again that have moved since.
    */
   private void look() {
-    agreed
-        .read()
-        .whenCompleteAsync(
-            (present, failure) -> {
-              unreadable = Failures.cause(failure);
-              answered = true;
-              if (failure != null && !closed) {
-                loop.schedule(POLL_NANOS, this::look);
-              } else if (failure == null && present.isPresent()) {
-                follow(present.get().value());
-              }
-            },
-            loop);
+    lookAgain = looking;
+    if (looking || scope.isClosed()) {
+      return;
+    }
+    looking = true;
+    scope.then(
+        CompletableFuture.completedFuture(agreed).thenCompose(AgreedValue::read),
+        (present, failure) -> {
+          looking = false;
+          if (failure == null) {
+            reading = present.map(this::compare).orElseGet(Absent::new);
+          } else if (!(reading instanceof Replaced)) {
+            reading = new Unreadable(failure);
+          }
+          if (failure != null) {
+            scope.later(POLL_NANOS, this::look);
+          } else if (lookAgain) {
+            look();
+          }
+        });
   }
 
-  private void follow(byte[] encoded) {
+  private Reading compare(AgreedValue.Version<byte[]> present) {
+    ShardLayout next;
     try {
-      follow(ShardLayout.decode(encoded));
+      next = ShardLayout.decode(present.value());
     } catch (MalformedException | MalformedPlacementException e) {
-      unreadable = e;
+      return new Unreadable(e);
+    }
+    if (newest != null && !next.hasShardsOf(newest)) {
+      return new Replaced();
+    }
+    if (newest != null && newest.isAfter(next)) {
+      writeBack(present.version(), next);
+      return new Outdated();
+    }
+    if (!scope.isClosed() && (newest == null || !Arrays.equals(next.encode(), newest.encode()))) {
+      newest = next;
+      follower.ifPresent(replicas -> replicas.follow(next));
+      first.complete(next);
+    }
+    return new Current();
+  }
+
+  /** Replaces an older layout, which nodes would follow after a restart. */
+  private void writeBack(long version, ShardLayout older) {
+    if (!(reading instanceof Outdated)) {
+      log.warn(
+          "layout of shards has gone back, nodes with shards restore the newer one store={}"
+              + " found={} known={}",
+          name,
+          older.number(),
+          newest.number());
+    }
+    if (follower.filter(Follower::hasReplicas).isPresent()) {
+      scope.then(
+          CompletableFuture.completedFuture(newest.encode())
+              .thenCompose(bytes -> agreed.compareAndSet(version, bytes)),
+          (written, failure) -> scope.later(POLL_NANOS, this::look));
     }
   }
 
@@ -129,22 +192,11 @@ final class AgreedLayout implements Registration {
    * @throws RefusedException if the store was formed again with other shards
    */
   ShardLayout requireCurrent(ShardLayout known) {
-    if (replaced) {
+    if (reading instanceof Replaced) {
       throw new RefusedException(
           "store " + name + " was formed again with other options: close it and open it again");
     }
     return known;
-  }
-
-  private void follow(ShardLayout next) {
-    replaced =
-        newest != null
-            && (next.shards() != newest.shards() || next.separator() != newest.separator());
-    if (!replaced && !closed && (newest == null || next.isAfter(newest))) {
-      newest = next;
-      follower.accept(next);
-      first.complete(next);
-    }
   }
 
   /** Writes the first layout, and waits until all shards have had a leader. */
@@ -159,10 +211,9 @@ final class AgreedLayout implements Registration {
               return until(
                   patience,
                   () ->
-                      CompletableFuture.completedFuture(
-                          newest != null && !newest.forming()
-                              ? ""
-                              : "a shard has no leader; have all nodes opened the store?"));
+                      newest != null && !newest.forming()
+                          ? CompletableFuture.completedFuture(null)
+                          : notYet("a shard has no leader; have all nodes opened the store?"));
             });
   }
 
@@ -200,101 +251,128 @@ final class AgreedLayout implements Registration {
         .thenApply(done -> null);
   }
 
-  /** Changes the owners of shards, and waits until {@code members} confirms that all have moved. */
+  /**
+   * Changes the owners of shards, and waits until {@code members} confirms that all have moved.
+   *
+   * @param change returns its argument if that includes the change already
+   */
   CompletableFuture<Void> change(
-      UnaryOperator<ShardLayout> next, Duration patience, ShardMembers members) {
+      UnaryOperator<ShardLayout> change, Duration patience, ShardMembers members) {
+    return write(change)
+        .thenCompose(written -> until(patience, () -> confirm(change, written, members)));
+  }
+
+  /** A change of the agreed layout. */
+  record Change(ShardLayout before, ShardLayout after) {}
+
+  /** Applies {@code change} to the agreed layout; the shards move afterwards. */
+  CompletableFuture<Change> write(UnaryOperator<ShardLayout> change) {
+    // Taken before the read, so that only a value that has gone back can be older.
+    ShardLayout known = newest;
     return agreed
         .read()
         .thenCompose(
             present -> {
-              ShardLayout now =
+              ShardLayout read =
                   ShardLayout.decode(
                       present.orElseThrow(() -> new RefusedException(notFormed())).value());
-              if (now.forming()) {
+              if (known != null && known.hasShardsOf(read) && known.isAfter(read)) {
+                scope.execute(this::look);
+                throw new RefusedException(
+                    "the layout of store "
+                        + name
+                        + " has gone back from number "
+                        + known.number()
+                        + " to "
+                        + read.number()
+                        + ": try again once a node with shards has restored it, or reopen the store"
+                        + " if it was formed again");
+              }
+              if (read.forming()) {
                 throw new RefusedException("store " + name + " is still being formed");
               }
-              ShardLayout changed = next.apply(now);
+              ShardLayout changed = change.apply(read);
               return agreed
                   .compareAndSet(present.get().version(), changed.encode())
                   .thenCompose(
                       written ->
                           written
-                              ? until(patience, () -> obstacle(now, changed, members))
+                              ? CompletableFuture.completedFuture(new Change(read, changed))
                               // Another change came first; this one is made on top of it.
-                              : change(next, patience, members));
+                              : write(change));
             });
   }
 
-  /** Returns the reason why shards are not where this or a later change wants them. */
-  private CompletableFuture<String> obstacle(
-      ShardLayout before, ShardLayout changed, ShardMembers members) {
+  /** Succeeds if the newest layout includes {@code change}, and all groups have its members. */
+  private CompletableFuture<Void> confirm(
+      UnaryOperator<ShardLayout> change, Change written, ShardMembers members) {
     ShardLayout now = newest;
-    return now == null || changed.isAfter(now)
-        ? CompletableFuture.completedFuture("this node does not know the change yet")
-        : members.obstacle(before, now);
+    if (now == null || written.after().isAfter(now)) {
+      return notYet("this node does not know the change yet");
+    }
+    if (change.apply(now).isAfter(now)) {
+      return CompletableFuture.failedFuture(
+          new IndeterminateException(
+              "another layout of store "
+                  + name
+                  + " has replaced the change; its members are "
+                  + now.members()));
+    }
+    return members.confirm(written.before(), now);
   }
 
-  /** Waits a few seconds for {@code obstacle} to be empty, or is refused with its last text. */
-  CompletableFuture<Void> await(Supplier<String> obstacle) {
-    return until(PATIENCE, () -> CompletableFuture.completedFuture(obstacle.get()))
+  /** Repeats {@code condition} for a few seconds until it succeeds, or fails as it did last. */
+  CompletableFuture<Void> await(Supplier<CompletableFuture<Void>> condition) {
+    return until(PATIENCE, condition)
         .exceptionally(
             failure -> {
               throw new RefusedException(Failures.cause(failure).getMessage());
             });
   }
 
-  /** Asks for an obstacle until there is none, or fails with the last one. */
+  /** Repeats {@code condition} while it is refused; at the deadline, reports the last refusal. */
   private CompletableFuture<Void> until(
-      Duration patience, Supplier<CompletableFuture<String>> obstacle) {
+      Duration patience, Supplier<CompletableFuture<Void>> condition) {
     CompletableFuture<Void> done = new CompletableFuture<>();
     AtomicReference<String> last = new AtomicReference<>("no answer yet");
+    // The deadline has its own timer, since one attempt waits for silent nodes.
     EventLoop.Timer limit =
-        loop.schedule(
+        scope.schedule(
             patience.toNanos(),
             () ->
                 done.completeExceptionally(
                     new IndeterminateException("not done within " + patience + ": " + last.get())));
-    done.whenComplete((held, failure) -> limit.cancel());
-    ask(obstacle, last, done);
+    Repetition rule =
+        Repetition.pausing(POLL_NANOS, POLL_NANOS)
+            .after(
+                failure -> {
+                  last.set(failure.getMessage());
+                  return failure instanceof RefusedException && !done.isDone();
+                });
+    scope.then(
+        scope.repeat(condition, rule),
+        (held, failure) -> {
+          limit.cancel();
+          if (failure == null) {
+            done.complete(null);
+          } else {
+            // The layout has been written, so even a refusal by the closed scope is no proof.
+            done.completeExceptionally(
+                failure instanceof RefusedException
+                    ? new IndeterminateException(failure.getMessage(), failure)
+                    : failure);
+          }
+        });
     return done;
   }
 
-  private void ask(
-      Supplier<CompletableFuture<String>> obstacle,
-      AtomicReference<String> last,
-      CompletableFuture<Void> done) {
-    if (done.isDone()) {
-      return;
-    }
-    if (closed) {
-      done.completeExceptionally(new IndeterminateException("store " + name + " was closed"));
-      return;
-    }
-    obstacle
-        .get()
-        .whenComplete(
-            (found, failure) -> {
-              if (failure == null && found.isEmpty()) {
-                done.complete(null);
-              } else {
-                last.set(failure == null ? found : Failures.text(Failures.cause(failure)));
-                later(() -> ask(obstacle, last, done));
-              }
-            });
+  static CompletableFuture<Void> notYet(String reason) {
+    return CompletableFuture.failedFuture(new RefusedException(reason));
   }
 
-  private void later(Runnable task) {
-    try {
-      loop.schedule(POLL_NANOS, task);
-    } catch (RejectedExecutionException e) {
-      // The environment has closed, which ends all futures of users.
-      closed = true;
-    }
-  }
-
+  /** Stops following the layout; the owner closes the scope. */
   @Override
   public void close() {
-    closed = true;
     watch.close();
     first.completeExceptionally(new RefusedException("store " + name + " is closed"));
   }

@@ -1,5 +1,7 @@
 package io.quorate.consensus.sharded;
 
+import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.consensus.store.Transaction;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -43,6 +45,21 @@ record Footprint(
     SortedMap<byte[], Optional<Write>> keys = new TreeMap<>(Transactions.ORDER);
     all.forEach(key -> keys.put(key, Optional.ofNullable(writes.get(key))));
     return keys;
+  }
+
+  /** Begins a command that changes nothing unless all keys are as the transaction expects them. */
+  Transaction<byte[], byte[]> check(ConsistentStore<byte[], byte[]> shard) {
+    Transaction<byte[], byte[]> transaction = shard.transaction();
+    for (byte[] key : keys().keySet()) {
+      long lock = held.getOrDefault(key, NOT_LOCKED);
+      if (lock == NOT_LOCKED) {
+        transaction.ifAbsent(StoredKey.lock(key));
+      } else {
+        transaction.ifVersion(StoredKey.lock(key), lock);
+      }
+    }
+    reads.forEach((key, version) -> Expected.unchanged(version).addTo(transaction, key));
+    return transaction;
   }
 
   /** Divides this footprint among the shards of its keys. */

@@ -1,5 +1,6 @@
 package io.quorate.consensus.sharded;
 
+import io.quorate.core.Registration;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
@@ -10,9 +11,10 @@ import java.util.TreeMap;
  * @param id the id of the transaction
  * @param home the shard that will decide
  * @param locks the version of the lock on each key
+ * @param heartbeat shows the shards that the caller is alive, until it is closed
  */
-record Hold(byte[] id, int home, SortedMap<byte[], Long> locks) {
-  static final Hold NONE = new Hold(new byte[0], 0, new TreeMap<>(Transactions.ORDER));
+record Hold(byte[] id, int home, SortedMap<byte[], Long> locks, Registration heartbeat) {
+  static final Hold NONE = new Hold(new byte[0], 0, new TreeMap<>(Transactions.ORDER), () -> {});
 
   boolean isEmpty() {
     return locks.isEmpty();

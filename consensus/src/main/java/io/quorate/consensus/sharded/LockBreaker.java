@@ -1,13 +1,7 @@
 package io.quorate.consensus.sharded;
 
-import io.quorate.consensus.raft.RaftOptions;
-import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.store.ConsistentStore;
-import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.Transaction;
 import io.quorate.consensus.store.Versioned;
-import io.quorate.core.Clock;
-import io.quorate.core.EventLoop;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -16,7 +10,8 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.IntFunction;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.Predicate;
 
 /**
  * Ends the locks of transactions. The home shard of a transaction knows its verdict, so any node
@@ -24,7 +19,7 @@ import java.util.function.IntFunction;
  */
 final class LockBreaker {
   /** The time after which a transaction that has not ended is aborted. */
-  private static final Duration PATIENCE = Duration.ofSeconds(2);
+  static final Duration PATIENCE = Duration.ofSeconds(2);
 
   /** A transaction has at least as many looks at its lock, since slow links delay it too. */
   private static final int MIN_LOOKS = 6;
@@ -37,25 +32,18 @@ final class LockBreaker {
   /** An upper bound for the lengths, version and time to live of one key in a command. */
   private static final int OVERHEAD_BYTES = 48;
 
-  /** The verdicts that are read together. */
-  private static final int PAGE = 1_000;
-
-  private final EventLoop loop;
-  private final Clock clock;
-  private final IntFunction<ConsistentStore<byte[], byte[]>> stores;
+  private final Shards shards;
 
   /** The version of a lock, when it was first seen, and the number of looks since. */
   private record Seen(long version, long sinceNanos, int looks) {}
 
-  LockBreaker(EventLoop loop, Clock clock, IntFunction<ConsistentStore<byte[], byte[]>> stores) {
-    this.loop = loop;
-    this.clock = clock;
-    this.stores = stores;
+  LockBreaker(Shards shards) {
+    this.shards = shards;
   }
 
   /** Returns the lock on {@code key}, if there is one. */
   private CompletableFuture<Optional<Versioned<byte[]>>> lock(int shard, byte[] key) {
-    return stores.apply(shard).get(StoredKey.lock(key));
+    return shards.get(shard).get(StoredKey.lock(key));
   }
 
   /**
@@ -69,18 +57,14 @@ final class LockBreaker {
     ShardLock first = locks.get(locks.firstKey());
     SortedMap<byte[], Optional<Write>> keys = new TreeMap<>(Transactions.ORDER);
     locks.forEach((key, lock) -> keys.put(key, lock.write()));
-    return stores
-        .apply(first.home())
+    return shards
+        .get(first.home())
         .get(StoredKey.transaction(first.transaction()))
         .thenCompose(
             found ->
                 found.isEmpty()
                     ? CompletableFuture.completedFuture(false)
-                    : end(
-                            shard,
-                            version,
-                            keys,
-                            Verdict.CODEC.decode(found.get().value()).committed())
+                    : end(shard, version, keys, Verdict.isCommit(found.get().value()))
                         .thenApply(done -> true));
   }
 
@@ -129,7 +113,7 @@ final class LockBreaker {
               }
               Versioned<byte[]> lock = found.get();
               // Another transaction has its own time.
-              long nowNanos = clock.monotonicNanos();
+              long nowNanos = shards.scope().nowNanos();
               Seen seen =
                   lock.version() == before.version
                       ? new Seen(before.version, before.sinceNanos, before.looks + 1)
@@ -137,16 +121,9 @@ final class LockBreaker {
               boolean overdue =
                   nowNanos - seen.sinceNanos >= PATIENCE.toNanos() && seen.looks >= MIN_LOOKS;
               return settle(shard, key, lock)
-                  .thenCompose(ended -> ended || !overdue ? later() : abort(lock))
+                  .thenCompose(ended -> ended || !overdue ? shards.pause(POLL_NANOS) : abort(lock))
                   .thenCompose(done -> awaitUnlocked(shard, key, seen));
             });
-  }
-
-  /** Completes after a moment. */
-  CompletableFuture<Void> later() {
-    CompletableFuture<Void> later = new CompletableFuture<>();
-    loop.schedule(POLL_NANOS, () -> later.complete(null));
-    return later;
   }
 
   private CompletableFuture<Void> abort(Versioned<byte[]> lock) {
@@ -156,29 +133,92 @@ final class LockBreaker {
 
   /** Aborts a transaction; returns false if it had ended before. */
   CompletableFuture<Boolean> abort(int home, byte[] transaction) {
-    byte[] aborted = Verdict.CODEC.encode(Verdict.ABORTED);
+    return abortion(home, transaction).commit().thenApply(Transaction.Outcome::held);
+  }
+
+  private Transaction<byte[], byte[]> abortion(int home, byte[] transaction) {
     byte[] key = StoredKey.transaction(transaction);
-    return stores
-        .apply(home)
+    return shards
+        .get(home)
         .transaction()
         .evenIfFull()
         .ifAbsent(key)
-        .put(key, aborted, MEMORY)
-        .commit()
-        .thenApply(Transaction.Outcome::held);
+        .put(key, Verdict.CODEC.encode(Verdict.ABORTED), MEMORY);
+  }
+
+  /**
+   * Ends the locks on {@code keys} if their transaction has ended.
+   *
+   * @param version the version of the locks, which one command has taken
+   * @param overdue whether to abort the transaction first, unless it has a {@link Heartbeat}
+   */
+  CompletableFuture<?> resolve(int shard, long version, List<byte[]> keys, boolean overdue) {
+    return lock(shard, keys.get(0))
+        .thenCompose(
+            found ->
+                found.isEmpty() || found.get().version() != version
+                    ? CompletableFuture.completedFuture(false)
+                    : hasEnded(ShardLock.CODEC.decode(found.get().value()), overdue))
+        .thenCompose(
+            ended ->
+                ended
+                    ? settleAll(shard, keys, lock -> lock.version() == version)
+                    : CompletableFuture.completedFuture(null));
+  }
+
+  private CompletableFuture<Boolean> hasEnded(ShardLock lock, boolean overdue) {
+    return shards
+        .get(lock.home())
+        .get(StoredKey.transaction(lock.transaction()))
+        .thenCompose(
+            verdict ->
+                verdict.isPresent() || !overdue
+                    ? CompletableFuture.completedFuture(verdict.isPresent())
+                    : abortion(lock.home(), lock.transaction())
+                        .ifAbsent(StoredKey.heartbeat(lock.transaction()))
+                        .commit()
+                        .thenApply(Transaction.Outcome::held));
+  }
+
+  /** Settles the {@code selected} locks on {@code keys}, which belong to one transaction. */
+  private CompletableFuture<Void> settleAll(
+      int shard, List<byte[]> keys, Predicate<Versioned<byte[]>> selected) {
+    SortedMap<Long, SortedMap<byte[], ShardLock>> byVersion = new ConcurrentSkipListMap<>();
+    return ReadWindow.all(
+            keys,
+            key -> lock(shard, key),
+            TransactionReads::bytesOf,
+            (key, found) -> {
+              found
+                  .filter(selected)
+                  .ifPresent(
+                      lock ->
+                          byVersion
+                              .computeIfAbsent(
+                                  lock.version(),
+                                  version -> new ConcurrentSkipListMap<>(Transactions.ORDER))
+                              .put(key, ShardLock.CODEC.decode(lock.value())));
+              return true;
+            })
+        .thenCompose(
+            read ->
+                CompletableFuture.allOf(
+                    byVersion.entrySet().stream()
+                        .map(taken -> settle(shard, taken.getKey(), taken.getValue()))
+                        .toArray(CompletableFuture[]::new)));
   }
 
   /**
    * Checks that one command can {@link #end} the locks on {@code keys}. That command is larger than
    * the one that takes them, and comes when the transaction is committed already.
    */
-  static void requireEndable(SortedMap<byte[], Optional<Write>> keys) {
+  void requireEndable(SortedMap<byte[], Optional<Write>> keys) {
     long bytes = 0;
     for (var each : keys.entrySet()) {
       int value = each.getValue().flatMap(Write::value).map(its -> its.length).orElse(0);
       bytes += 3L * StoredKey.lock(each.getKey()).length + value + OVERHEAD_BYTES;
     }
-    int limit = RaftOptions.defaults().maxCommandBytes();
+    int limit = shards.maxCommandBytes();
     if (bytes > limit) {
       throw new IllegalArgumentException(
           "the keys and values of one shard need a command of "
@@ -199,7 +239,7 @@ final class LockBreaker {
   CompletableFuture<Void> end(
       int shard, long version, SortedMap<byte[], Optional<Write>> keys, boolean committed) {
     // The values are in the locks already, so they need no further space.
-    Transaction<byte[], byte[]> transaction = stores.apply(shard).transaction().evenIfFull();
+    Transaction<byte[], byte[]> transaction = shards.get(shard).transaction().evenIfFull();
     keys.forEach(
         (key, write) -> {
           transaction.ifVersion(StoredKey.lock(key), version).delete(StoredKey.lock(key));
@@ -222,59 +262,26 @@ final class LockBreaker {
   }
 
   /**
-   * Completes the committed transactions of {@code home} whose callers have died, and forgets them.
+   * Makes all writes of a committed transaction whose caller has not finished it.
    *
-   * @param verdict the stored verdict
+   * @param key the stored key of the verdict
    */
-  CompletableFuture<Void> complete(int home, Scan.Item<byte[], byte[]> verdict) {
-    CompletableFuture<Void> all = CompletableFuture.completedFuture(null);
-    for (var shard : Verdict.CODEC.decode(verdict.value()).locked().entrySet()) {
-      for (byte[] key : shard.getValue()) {
-        all = all.thenCompose(done -> complete(shard.getKey(), key, verdict.key()));
-      }
-    }
-    return all.thenCompose(done -> stores.apply(home).delete(verdict.key(), verdict.version()))
-        .thenApply(done -> null);
-  }
-
-  private CompletableFuture<Void> complete(int shard, byte[] key, byte[] transaction) {
-    return lock(shard, key)
+  CompletableFuture<Void> complete(int home, byte[] key) {
+    Predicate<Versioned<byte[]>> own =
+        lock ->
+            Arrays.equals(
+                StoredKey.transaction(ShardLock.CODEC.decode(lock.value()).transaction()), key);
+    return shards
+        .get(home)
+        .get(key)
         .thenCompose(
             found -> {
-              boolean same =
-                  found.isPresent()
-                      && Transactions.ORDER.compare(
-                              StoredKey.transaction(
-                                  ShardLock.CODEC.decode(found.get().value()).transaction()),
-                              transaction)
-                          == 0;
-              return same
-                  ? settle(shard, key, found.get()).thenApply(done -> null)
-                  : CompletableFuture.completedFuture(null);
-            });
-  }
-
-  /** Up to a page of the commits that a replica of a shard remembers now. */
-  static CompletableFuture<List<Scan.Item<byte[], byte[]>>> commits(
-      ConsistentStore<byte[], byte[]> replica) {
-    return commits(replica, StoredKey.transactions(), new ArrayList<>());
-  }
-
-  /** Passes over aborts, which are remembered for hours and may fill many pages. */
-  private static CompletableFuture<List<Scan.Item<byte[], byte[]>>> commits(
-      ConsistentStore<byte[], byte[]> replica, byte[] from, List<Scan.Item<byte[], byte[]>> found) {
-    return replica
-        .scan(from, StoredKey.afterTransactions(), PAGE, Read.LOCAL)
-        .thenCompose(
-            page -> {
-              page.items().stream()
-                  .filter(verdict -> Verdict.CODEC.decode(verdict.value()).committed())
-                  .forEach(found::add);
-              if (page.items().size() < PAGE || found.size() >= PAGE) {
-                return CompletableFuture.completedFuture(found);
-              }
-              byte[] last = page.items().get(PAGE - 1).key();
-              return commits(replica, Arrays.copyOf(last, last.length + 1), found);
+              Verdict verdict =
+                  found.map(is -> Verdict.CODEC.decode(is.value())).orElse(Verdict.ABORTED);
+              return CompletableFuture.allOf(
+                  verdict.locked().entrySet().stream()
+                      .map(part -> settleAll(part.getKey(), part.getValue(), own))
+                      .toArray(CompletableFuture[]::new));
             });
   }
 }

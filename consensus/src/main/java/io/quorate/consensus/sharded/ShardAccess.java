@@ -11,7 +11,6 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.IntFunction;
 
 /**
  * Reads and writes single keys, and scans groups of keys, beside transactions. Thread-safe.
@@ -23,12 +22,12 @@ import java.util.function.IntFunction;
 final class ShardAccess {
   private static final int MAX_ATTEMPTS = 100;
 
-  private final IntFunction<ConsistentStore<byte[], byte[]>> stores;
+  private final Shards shards;
   private final LockBreaker locks;
 
-  ShardAccess(IntFunction<ConsistentStore<byte[], byte[]>> stores, LockBreaker locks) {
-    this.stores = stores;
-    this.locks = locks;
+  ShardAccess(Shards shards) {
+    this.shards = shards;
+    this.locks = new LockBreaker(shards);
   }
 
   /** Reads {@code key}, together with the index of the last change of its shard. */
@@ -68,7 +67,7 @@ final class ShardAccess {
       int shard, Query query, int limit, Read mode, int more) {
     int items = (int) Math.min(Integer.MAX_VALUE, (long) limit + more);
     return query
-        .run(stores.apply(shard), items)
+        .run(shards.get(shard), items)
         .thenCompose(
             page -> {
               List<Scan.Item<byte[], byte[]>> values =
@@ -92,8 +91,8 @@ final class ShardAccess {
 
   /** Returns the next page of stored keys, without locks of transactions that had ended. */
   CompletableFuture<Scan<byte[], byte[]>> pageAfter(int shard, byte[] stored) {
-    return stores
-        .apply(shard)
+    return shards
+        .get(shard)
         .scanAfter(stored, Read.LINEARIZABLE)
         .thenCompose(
             page ->
@@ -136,7 +135,7 @@ final class ShardAccess {
   private CompletableFuture<Optional<Long>> write(
       int shard, byte[] key, Write write, Expected expected, int attempts) {
     Transaction<byte[], byte[]> transaction =
-        stores.apply(shard).transaction().ifAbsent(StoredKey.lock(key));
+        shards.get(shard).transaction().ifAbsent(StoredKey.lock(key));
     expected.addTo(transaction, key);
     write.addTo(transaction, key);
     return transaction

@@ -1,10 +1,12 @@
 package io.quorate.consensus.sharded;
 
+import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.replica.OwnKeys;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.Environment;
-import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -26,10 +28,13 @@ final class ShardClients {
   /** The shortest time between two searches for one shard. */
   private static final long SEARCH_NANOS = 2_000_000_000L;
 
+  private static final OwnKeys KEYS = new OwnKeys() {};
+
   private final Environment environment;
   private final ShardMembers members;
   private final String name;
-  private final EventLoop loop;
+  private final RaftOptions options;
+  private final Scope scope;
 
   /** The client for new operations on each shard. */
   private final SortedMap<Integer, Client> current = new TreeMap<>();
@@ -65,11 +70,13 @@ final class ShardClients {
     }
   }
 
-  ShardClients(Environment environment, String name) {
+  ShardClients(Environment environment, String name, RaftOptions options) {
+    this.options = options;
     this.environment = environment;
     this.name = name;
     this.members = new ShardMembers(environment, name);
-    this.loop = environment.eventLoop(ShardedStore.LOOP);
+    this.scope =
+        new Scope(environment.eventLoop(ShardedStore.LOOP), environment.clock(), "store " + name);
   }
 
   /**
@@ -90,13 +97,13 @@ final class ShardClients {
     Client client = current.get(shard);
     if (client == null || !client.knowsMost(owners)) {
       if (open.isEmpty()) {
-        loop.schedule(IDLE.toNanos(), this::closeUnused);
+        scope.schedule(IDLE.toNanos(), this::closeUnused);
       }
       client =
           new Client(
               owners,
               ConsistentStore.remote(
-                  environment, ShardHost.group(name, shard), owners, Codec.BYTES, Codec.BYTES),
+                  environment, ShardHost.group(name, shard), owners, KEYS, Codec.BYTES, options),
               nowNanos);
       current.put(shard, client);
       open.add(client);
@@ -157,7 +164,7 @@ final class ShardClients {
       current.values().retainAll(open);
       open.forEach(client -> client.used = false);
       if (!open.isEmpty()) {
-        loop.schedule(IDLE.toNanos(), this::closeUnused);
+        scope.schedule(IDLE.toNanos(), this::closeUnused);
       }
     }
     unused.forEach(client -> client.store.close());

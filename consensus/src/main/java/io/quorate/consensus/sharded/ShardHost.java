@@ -5,11 +5,10 @@ import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.store.ConsistentStore;
-import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.StoreOptions;
-import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -22,7 +21,6 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,7 +31,7 @@ import org.slf4j.LoggerFactory;
  * members of its group, and a replica that is in neither of both is deleted. So a move continues
  * after the failure of any node. Owned by the loop.
  */
-final class ShardHost {
+final class ShardHost implements AgreedLayout.Follower {
   private static final Logger log = LoggerFactory.getLogger(ShardHost.class);
   private static final long ROUND_NANOS = 1_000_000_000L;
 
@@ -49,15 +47,19 @@ final class ShardHost {
   /** The rounds that an empty replica waits for a leader while other shards are to be received. */
   private static final int CONTACT_ROUNDS = 5;
 
-  /** The rounds between two searches for transactions without a caller. */
-  private static final int VERDICT_ROUNDS = 30;
+  /** The rounds between two comparisons of the zones of the nodes with those of the layout. */
+  private static final int ZONE_ROUNDS = 30;
+
+  /** The time without a layout after which the stored replicas are opened all the same. */
+  private static final long LAYOUT_PATIENCE_NANOS = 2_000_000_000L;
 
   /** The rounds without another attempt after a move or a transfer of leadership has failed. */
   private static final int PAUSE = 30;
 
   private final Raft raft;
   private final String name;
-  private final EventLoop loop;
+  private final Shards shards;
+  private final Scope loop;
   private final ShardMembers members;
   private final StoreOptions options;
   private final Clients clients;
@@ -81,19 +83,18 @@ final class ShardHost {
     /** Marks a layout as formed once all its shards answer. */
     CompletableFuture<Void> endForming(ShardLayout layout);
 
-    /** Completes a transaction that {@code shard} has committed, and deletes its verdict. */
-    CompletableFuture<Void> complete(int shard, Scan.Item<byte[], byte[]> verdict);
+    /** Changes the layout if the zones of its members have changed. */
+    CompletableFuture<?> followZones(ShardLayout layout);
   }
 
   /** A shard on this node. */
   private static final class Replica {
     final ConsistentStore<byte[], byte[]> store;
 
+    final LockSweeper sweeper;
+
     /** The round in which the replica was opened. */
     final int firstRound;
-
-    /** The versions of the verdicts that were there at the last look. */
-    Set<Long> verdicts = Set.of();
 
     /** True until this node has the data of a shard that it receives from others. */
     boolean receiving;
@@ -105,10 +106,20 @@ final class ShardHost {
     boolean busy;
     int pause;
 
-    Replica(ConsistentStore<byte[], byte[]> store, boolean receiving, int firstRound) {
+    Replica(
+        ConsistentStore<byte[], byte[]> store,
+        LockSweeper sweeper,
+        boolean receiving,
+        int firstRound) {
+      this.sweeper = sweeper;
       this.store = store;
       this.firstRound = firstRound;
       this.receiving = receiving;
+    }
+
+    void close() {
+      sweeper.close();
+      store.close();
     }
   }
 
@@ -116,13 +127,14 @@ final class ShardHost {
   ShardHost(
       Raft raft,
       String name,
-      EventLoop loop,
+      Shards shards,
       ShardMembers members,
       StoreOptions options,
       Clients clients) {
     this.raft = raft;
     this.name = name;
-    this.loop = loop;
+    this.shards = shards;
+    this.loop = shards.scope();
     this.members = members;
     this.options = options;
     this.clients = clients;
@@ -134,17 +146,56 @@ final class ShardHost {
 
   /** Returns whether this node has data of any shard. */
   CompletableFuture<Boolean> hasData() {
-    Pattern groups = Pattern.compile(Pattern.quote(name) + "\\.[0-9]+");
-    return raft.stored().thenApply(stored -> stored.stream().anyMatch(groups.asMatchPredicate()));
+    return raft.stored().thenApply(groups -> !stored(groups).isEmpty());
   }
 
-  /** Follows {@code next} from now on. */
-  void follow(ShardLayout next) {
+  /** Opens the stored replicas soon even without a layout, since their groups need their votes. */
+  void start() {
+    loop.later(
+        LAYOUT_PATIENCE_NANOS,
+        () -> {
+          if (layout == null) {
+            loop.then(raft.stored(), this::openWithoutLayout);
+          }
+        });
+  }
+
+  private void openWithoutLayout(SortedSet<String> groups, Throwable failure) {
+    if (failure != null || layout != null || closed) {
+      return;
+    }
+    try {
+      stored(groups).forEach(shard -> open(shard, List.of(), false));
+    } catch (IllegalStateException e) {
+      log.warn("shards not opened store={} reason={}", name, e.getMessage());
+    }
+  }
+
+  private List<Integer> stored(SortedSet<String> groups) {
+    return groups.stream()
+        .filter(Pattern.compile(Pattern.quote(name) + "\\.(0|[1-9][0-9]{0,4})").asMatchPredicate())
+        .map(group -> Integer.valueOf(group.substring(name.length() + 1)))
+        .toList();
+  }
+
+  @Override
+  public void follow(ShardLayout next) {
     boolean first = layout == null;
     layout = next;
     if (first) {
-      raft.stored().whenCompleteAsync((groups, failure) -> begin(groups, failure), loop);
+      // A replica that was opened without the layout knows no founders.
+      for (int shard : List.copyOf(replicas.keySet())) {
+        if (next.forming() || shard >= next.shards()) {
+          replicas.remove(shard).close();
+        }
+      }
+      loop.then(raft.stored(), this::begin);
     }
+  }
+
+  @Override
+  public boolean hasReplicas() {
+    return !replicas.isEmpty();
   }
 
   /**
@@ -156,7 +207,7 @@ final class ShardHost {
       log.warn("data of moved shards not searched store={}", name, failure);
     } else {
       for (int shard = 0; shard < layout.shards() && !closed; shard++) {
-        if (groups.contains(group(name, shard))) {
+        if (groups.contains(group(name, shard)) && !replicas.containsKey(shard)) {
           try {
             open(shard, layout.forming() ? layout.owners(shard) : List.of(), false);
           } catch (IllegalStateException e) {
@@ -172,7 +223,7 @@ final class ShardHost {
 
   void close() {
     closed = true;
-    replicas.values().forEach(replica -> replica.store.close());
+    replicas.values().forEach(replica -> replica.close());
     replicas.clear();
   }
 
@@ -222,7 +273,7 @@ final class ShardHost {
           && rounds - replica.firstRound >= CONTACT_ROUNDS
           && status.leader().isEmpty()
           && status.lastIndex() == 0) {
-        replicas.remove(shard).store.close();
+        replicas.remove(shard).close();
         postponed.add(shard);
       }
     }
@@ -237,13 +288,11 @@ final class ShardHost {
 
   private void open(int shard, List<NodeId> founders, boolean receiving) {
     postponed.remove(shard);
-    replicas.put(
-        shard,
-        new Replica(
-            ConsistentStore.open(
-                raft, group(name, shard), founders, Codec.BYTES, Codec.BYTES, options),
-            receiving,
-            rounds));
+    LockSweeper sweeper = new LockSweeper(shards, shard);
+    ConsistentStore<byte[], byte[]> store =
+        ConsistentStore.open(raft, group(name, shard), founders, sweeper, Codec.BYTES, options);
+    sweeper.begin(() -> layout != null && store.node().status().role() == Role.LEADER);
+    replicas.put(shard, new Replica(store, sweeper, receiving, rounds));
   }
 
   private void round() {
@@ -262,8 +311,8 @@ final class ShardHost {
       Replica replica = replicas.get(shard);
       RaftStatus status = replica.store.node().status();
       noteProgress(replica, status);
-      if (status.role() == Role.LEADER && rounds % VERDICT_ROUNDS == 0) {
-        completeOld(shard, replica);
+      if (shard == 0 && status.role() == Role.LEADER && rounds % ZONE_ROUNDS == 0) {
+        checkZones();
       }
       if (replica.busy || replica.pause-- > 0) {
         continue;
@@ -300,9 +349,10 @@ final class ShardHost {
     replica.committedBefore = follows ? status.commitIndex() : Long.MAX_VALUE;
   }
 
-  /** The reason why this node does not have all its shards yet; empty if it has. Thread-safe. */
-  String backlog() {
-    return backlog;
+  /** Succeeds if this node has all its shards; otherwise is refused with why not. Thread-safe. */
+  CompletableFuture<Void> caughtUp() {
+    String reason = backlog;
+    return reason.isEmpty() ? CompletableFuture.completedFuture(null) : AgreedLayout.notYet(reason);
   }
 
   private void lead(int shard, Replica replica, RaftStatus status) {
@@ -326,8 +376,26 @@ final class ShardHost {
     } else if (shard == 0 && layout.forming()) {
       // Each attempt waits for a few seconds, so the next one needs no pause.
       begin(replica, clients.endForming(layout).exceptionally(notYet -> null));
-    } else if (!owners.get(0).equals(raft.self())) {
-      transfer(shard, replica, owners.get(0));
+    } else {
+      layout
+          .leader(shard, raft.options().leaderZone())
+          .filter(successor -> !successor.equals(raft.self()))
+          .ifPresent(successor -> transfer(shard, replica, successor));
+    }
+  }
+
+  private void checkZones() {
+    if (raft.environment().zone().isPresent() && !layout.forming()) {
+      loop.then(
+          clients.followZones(layout),
+          (done, failure) -> {
+            if (failure != null && !closed) {
+              log.info(
+                  "shards not spread over zones, trying again store={} reason={}",
+                  name,
+                  Failures.text(failure));
+            }
+          });
     }
   }
 
@@ -354,37 +422,6 @@ final class ShardHost {
     CompletableFuture<Void> moved = node.changeMembers(joining, leaving, PATIENCE);
     moves++;
     return moved.whenCompleteAsync((done, failure) -> moves--, loop);
-  }
-
-  /**
-   * Completes the transactions that were there at the last look as well, since their callers have
-   * probably died. Reads only the local replica, so the group may rest.
-   */
-  private void completeOld(int shard, Replica replica) {
-    LockBreaker.commits(replica.store)
-        .whenCompleteAsync(
-            (found, failure) -> {
-              if (failure != null || closed) {
-                return;
-              }
-              Set<Long> before = replica.verdicts;
-              replica.verdicts = found.stream().map(Scan.Item::version).collect(Collectors.toSet());
-              for (Scan.Item<byte[], byte[]> verdict : found) {
-                if (before.contains(verdict.version())) {
-                  clients
-                      .complete(shard, verdict)
-                      .exceptionally(
-                          problem -> {
-                            log.info(
-                                "transaction not completed, trying again store={} reason={}",
-                                name,
-                                Failures.text(Failures.cause(problem)));
-                            return null;
-                          });
-                }
-              }
-            },
-            loop);
   }
 
   /** Leaves {@code replica} alone until {@code work} has ended. */
@@ -433,7 +470,7 @@ final class ShardHost {
   private void delete(int shard, Replica replica) {
     replicas.remove(shard);
     deleting.add(shard);
-    replica.store.close();
+    replica.close();
     log.info("shard has moved to other nodes group={}", group(name, shard));
     CompletableFuture.completedFuture(group(name, shard))
         .thenCompose(raft::delete)

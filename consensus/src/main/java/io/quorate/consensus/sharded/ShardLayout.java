@@ -11,6 +11,8 @@ import io.quorate.partitioning.SlotTable;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 
 /**
  * The nodes that should store each shard. All nodes agree on it.
@@ -42,6 +44,11 @@ record ShardLayout(
   private static final int MAX_REMOVED = 256;
 
   static ShardLayout of(Collection<NodeId> nodes, ShardOptions options) {
+    return of(nodes, options, Map.of());
+  }
+
+  /** The first layout; {@code zones} has the nodes whose zones are known. */
+  static ShardLayout of(Collection<NodeId> nodes, ShardOptions options, Map<NodeId, String> zones) {
     if (nodes.isEmpty()) {
       throw new IllegalArgumentException("nodes must not be empty");
     }
@@ -50,14 +57,21 @@ record ShardLayout(
         true,
         options.separator().orElse('\0'),
         options.replicas(),
-        table(nodes, options.shards(), options.replicas()),
+        table(
+            nodes.stream().map(node -> member(node, zones)).toList(),
+            options.shards(),
+            options.replicas()),
         List.of());
   }
 
-  private static SlotTable<NodeId> table(Collection<NodeId> nodes, int shards, int replicas) {
+  private static Member<NodeId> member(NodeId node, Map<NodeId, String> zones) {
+    return Member.of(node, node.value()).withZone(zones.getOrDefault(node, ""));
+  }
+
+  private static SlotTable<NodeId> table(List<Member<NodeId>> nodes, int shards, int replicas) {
     PlacementOptions placement =
         PlacementOptions.defaults().withReplicas(Math.min(replicas, nodes.size()));
-    return SlotTable.of(Member.all(nodes, NodeId::value), new SlotOptions(shards, placement));
+    return SlotTable.of(nodes, new SlotOptions(shards, placement));
   }
 
   byte[] encode() {
@@ -107,15 +121,20 @@ record ShardLayout(
 
   /** The layout after {@code node} was added; the same if it is a member. */
   ShardLayout with(NodeId node) {
+    return with(node, Map.of());
+  }
+
+  /** As above; {@code zones} has the zone of {@code node} if that is known. */
+  ShardLayout with(NodeId node, Map<NodeId, String> zones) {
     if (members().contains(node)) {
       return this;
     }
-    List<NodeId> all = new ArrayList<>(members());
-    all.add(node);
+    List<Member<NodeId>> all = new ArrayList<>(table.members());
+    all.add(member(node, zones));
     return next(
         table.replicas() < replicas
             ? table(all, shards(), replicas)
-            : table.with(Member.of(node, node.value())).after());
+            : table.with(member(node, zones)).after());
   }
 
   /** The layout after {@code node} was removed; the same if it is no member. */
@@ -123,8 +142,8 @@ record ShardLayout(
     if (!members().contains(node)) {
       return this;
     }
-    List<NodeId> rest = new ArrayList<>(members());
-    rest.remove(node);
+    List<Member<NodeId>> rest = new ArrayList<>(table.members());
+    rest.removeIf(member -> member.node().equals(node));
     if (rest.isEmpty()) {
       throw new IllegalArgumentException("node " + node + " is the last member");
     }
@@ -132,6 +151,33 @@ record ShardLayout(
         rest.size() < table.replicas()
             ? table(rest, shards(), replicas)
             : table.without(node.value()).after());
+  }
+
+  /**
+   * The layout for the present zones of the members. It stays the same unless all zones are known,
+   * so that shards move once while the nodes receive their zones one after another.
+   */
+  ShardLayout inZones(Map<NodeId, String> zones) {
+    if (!members().stream().allMatch(zones::containsKey)
+        || table.members().stream()
+            .allMatch(member -> member.zone().equals(zones.get(member.node())))) {
+      return this;
+    }
+    return next(
+        table.withMembers(members().stream().map(node -> member(node, zones)).toList()).after());
+  }
+
+  /** The node that should lead {@code shard}; empty if no owner is in the preferred zone. */
+  Optional<NodeId> leader(int shard, Optional<String> zone) {
+    return owners(shard).stream()
+        .filter(
+            owner ->
+                zone.isEmpty()
+                    || table.members().stream()
+                        .anyMatch(
+                            member ->
+                                member.node().equals(owner) && member.zone().equals(zone.get())))
+        .findFirst();
   }
 
   private ShardLayout next(Partitioner<NodeId> changed) {
@@ -159,11 +205,16 @@ record ShardLayout(
     return number > other.number;
   }
 
+  /** Returns whether this layout finds all keys in the same shards as {@code other} does. */
+  boolean hasShardsOf(ShardLayout other) {
+    return shards() == other.shards() && separator == other.separator;
+  }
+
   int shards() {
     return table.slots();
   }
 
-  /** The nodes that should store {@code shard}; the first one should lead it. */
+  /** The nodes that should store {@code shard}. */
   List<NodeId> owners(int shard) {
     return table.ownersOfHash((long) shard << Long.SIZE - Integer.numberOfTrailingZeros(shards()));
   }

@@ -1,32 +1,39 @@
 package io.quorate.consensus.sharded;
 
 import io.quorate.consensus.raft.node.ClientService;
-import io.quorate.consensus.raft.node.MemberRequest;
 import io.quorate.consensus.raft.node.NodeHost;
+import io.quorate.consensus.raft.node.NodeQueries;
 import io.quorate.consensus.raft.node.Roster;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import java.time.Duration;
+import io.quorate.core.RefusedException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ConcurrentSkipListSet;
 
 /** Asks nodes for the members of the groups of a sharded store, as they know them. */
 final class ShardMembers {
-  private static final Duration TIMEOUT = Duration.ofSeconds(2);
+  private final NodeQueries queries;
 
   private final Environment environment;
   private final String name;
 
+  /** The time of the last answer of each node. */
+  private final Map<NodeId, Long> answeredNanos = new ConcurrentSkipListMap<>();
+
   ShardMembers(Environment environment, String name) {
     this.environment = environment;
     this.name = name;
+    this.queries = new NodeQueries(environment);
   }
 
   /** The voters of {@code shard} as known by each of {@code nodes} that answers and has a log. */
@@ -50,14 +57,14 @@ final class ShardMembers {
    * voters as soon as it receives a change, which the former voters have yet to commit.
    */
   CompletableFuture<Optional<SortedSet<NodeId>>> committed(int shard, Collection<NodeId> nodes) {
-    byte[] request = MemberRequest.query(idOf(shard));
+
     CompletableFuture<Optional<SortedSet<NodeId>>> first =
         CompletableFuture.completedFuture(Optional.empty());
     for (NodeId node : nodes) {
       first =
           first.thenCombine(
-              request(node, request)
-                  .thenApply(MemberRequest::readCommitted)
+              queries
+                  .committedVoters(idOf(shard), node)
                   .exceptionally(notLeader -> Optional.empty()),
               (before, answer) -> before.or(() -> answer));
     }
@@ -94,10 +101,12 @@ final class ShardMembers {
 
   /** Returns whether {@code node} follows this node in {@code shard}, and could lead instead. */
   CompletableFuture<Boolean> canSucceed(int shard, NodeId node) {
-    return request(node, ClientService.header(ClientService.SUCCESSOR, idOf(shard)).toByteArray())
-        .thenApply(Roster::read)
-        .thenApply(roster -> roster.leader().equals(Optional.of(environment.self())))
-        .exceptionally(unreachable -> false);
+    return queries.canSucceed(idOf(shard), node);
+  }
+
+  /** As {@link NodeQueries#zones}. */
+  CompletableFuture<SortedMap<NodeId, String>> zones(Collection<NodeId> nodes) {
+    return queries.zones(nodes);
   }
 
   /** Those of {@code nodes} that have opened their replicas of {@code shard}. */
@@ -111,47 +120,66 @@ final class ShardMembers {
   }
 
   /**
-   * Returns the reason why the members of some shard are not those of {@code layout} yet; empty if
-   * all are.
+   * Succeeds if all shards have the members of {@code layout}; otherwise is refused with why not.
    */
-  CompletableFuture<String> obstacle(ShardLayout before, ShardLayout layout) {
+  CompletableFuture<Void> confirm(ShardLayout before, ShardLayout layout) {
+    long startNanos = environment.clock().monotonicNanos();
     SortedSet<NodeId> silent = new ConcurrentSkipListSet<>();
     SortedSet<NodeId> receiving = new ConcurrentSkipListSet<>();
     CompletableFuture<Boolean> all = CompletableFuture.completedFuture(true);
-    for (int i = 0; i < layout.shards(); i++) {
-      SortedSet<NodeId> owners = new TreeSet<>(layout.owners(i));
-      int needed = owners.size() / 2 + 1;
-      CompletableFuture<Integer> agreeing = CompletableFuture.completedFuture(0);
-      for (NodeId owner : owners) {
-        agreeing = agreeing.thenCombine(agrees(i, owner, owners, silent), Integer::sum);
-      }
-      int shard = i;
-      CompletableFuture<Integer> searched =
-          agreeing.thenCompose(
-              count ->
-                  count != 0
-                      ? CompletableFuture.completedFuture(count)
-                      // No new owner knows the voters, so only the former layout names them.
-                      : findSilent(shard, new TreeSet<>(before.owners(shard)), silent)
-                          .thenApply(done -> count));
+    for (int shard = 0; shard < layout.shards(); shard++) {
+      List<NodeId> former = before.owners(shard);
+      List<NodeId> owners = layout.owners(shard);
       all =
           all.thenCombine(
-              searched,
-              (others, count) -> {
-                if (count < needed) {
-                  owners.stream()
-                      .filter(owner -> !before.owners(shard).contains(owner))
-                      .forEach(receiving::add);
+              hasMoved(shard, former, new TreeSet<>(owners), silent),
+              (others, moved) -> {
+                if (!moved) {
+                  owners.stream().filter(owner -> !former.contains(owner)).forEach(receiving::add);
                 }
-                return others && count >= needed;
+                return others && moved;
               });
     }
-    all =
-        all.thenCompose(
-            agreed -> agreed ? areCommitted(layout) : CompletableFuture.completedFuture(false));
-    return all.thenApply(
-        done ->
-            done ? "" : "shards are still moving, and continue to do so" + hint(silent, receiving));
+    return all.thenCompose(
+            moved -> moved ? areCommitted(layout) : CompletableFuture.completedFuture(false))
+        .thenAccept(
+            committed -> {
+              if (!committed) {
+                // A node that has not opened one shard yet is not silent if it answers for another.
+                silent.removeIf(node -> hasAnsweredSince(node, startNanos));
+                throw new RefusedException(
+                    "shards are still moving, and continue to do so" + hint(silent, receiving));
+              }
+            });
+  }
+
+  /** The answer of an owner about the voters of its shard. */
+  private enum Report {
+    /** The voters are the owners. */
+    MOVED,
+    /** The shard has other voters. */
+    MOVING,
+    /** The owner is silent, or has no log yet. */
+    UNKNOWN
+  }
+
+  /** Returns whether most owners name the owners as voters, and none names others. */
+  private CompletableFuture<Boolean> hasMoved(
+      int shard, List<NodeId> former, SortedSet<NodeId> owners, SortedSet<NodeId> silent) {
+    List<CompletableFuture<Report>> reports =
+        owners.stream().map(owner -> report(shard, owner, owners, silent)).toList();
+    return CompletableFuture.allOf(reports.toArray(CompletableFuture[]::new))
+        .thenCompose(
+            answered -> {
+              List<Report> all = reports.stream().map(CompletableFuture::join).toList();
+              if (all.stream().allMatch(Report.UNKNOWN::equals)) {
+                // No new owner knows the voters, so only the former layout names them.
+                return findSilent(shard, new TreeSet<>(former), silent).thenApply(done -> false);
+              }
+              return CompletableFuture.completedFuture(
+                  !all.contains(Report.MOVING)
+                      && Collections.frequency(all, Report.MOVED) > owners.size() / 2);
+            });
   }
 
   private static String hint(SortedSet<NodeId> silent, SortedSet<NodeId> receiving) {
@@ -160,7 +188,10 @@ final class ShardMembers {
     }
     return receiving.isEmpty()
         ? ""
-        : "; " + receiving + " have not caught up: if that persists, check their disk space";
+        : "; "
+            + receiving
+            + " have not caught up: if that persists, check their disk space, and that their shards"
+            + " have a majority";
   }
 
   private CompletableFuture<Boolean> areCommitted(ShardLayout layout) {
@@ -175,28 +206,32 @@ final class ShardMembers {
     return all;
   }
 
-  /** Returns 1 if {@code node} knows these members, 0 if it does not answer, or a low number. */
-  private CompletableFuture<Integer> agrees(
-      int shard, NodeId node, SortedSet<NodeId> members, SortedSet<NodeId> silent) {
+  private CompletableFuture<Report> report(
+      int shard, NodeId node, SortedSet<NodeId> owners, SortedSet<NodeId> silent) {
     return request(shard, node)
         .thenCompose(
             voters ->
-                voters.isEmpty() || voters.equals(members)
-                    ? CompletableFuture.completedFuture(voters.isEmpty() ? 0 : 1)
-                    : findSilent(shard, voters, silent).thenApply(done -> -members.size()))
+                voters.isEmpty() || voters.equals(owners)
+                    ? CompletableFuture.completedFuture(
+                        voters.isEmpty() ? Report.UNKNOWN : Report.MOVED)
+                    : findSilent(shard, voters, silent).thenApply(done -> Report.MOVING))
         .exceptionally(
             failure -> {
               silent.add(node);
-              return 0;
+              return Report.UNKNOWN;
             });
   }
 
   /** Adds those of {@code voters} that do not answer to {@code silent}. */
   private CompletableFuture<Void> findSilent(
       int shard, SortedSet<NodeId> voters, SortedSet<NodeId> silent) {
-    return openedBy(shard, voters)
-        .thenAccept(
-            opened -> voters.stream().filter(node -> !opened.contains(node)).forEach(silent::add));
+    return CompletableFuture.allOf(
+        voters.stream()
+            .map(
+                node ->
+                    request(shard, node)
+                        .handle((answer, failure) -> failure != null && silent.add(node)))
+            .toArray(CompletableFuture[]::new));
   }
 
   private CompletableFuture<SortedSet<NodeId>> ask(int shard, NodeId node) {
@@ -209,15 +244,21 @@ final class ShardMembers {
   }
 
   private CompletableFuture<Roster> roster(int shard, NodeId node) {
-    return request(node, ClientService.header(ClientService.HOSTS, idOf(shard)).toByteArray())
-        .thenApply(Roster::read);
+    return queries
+        .roster(idOf(shard), node)
+        .thenApply(
+            roster -> {
+              answeredNanos.put(node, environment.clock().monotonicNanos());
+              return roster;
+            });
   }
 
   private long idOf(int shard) {
     return NodeHost.idOf(ShardHost.group(name, shard));
   }
 
-  private CompletableFuture<byte[]> request(NodeId node, byte[] payload) {
-    return ClientService.of(environment).endpoint().request(node, payload, TIMEOUT);
+  private boolean hasAnsweredSince(NodeId node, long nanos) {
+    Long answered = answeredNanos.get(node);
+    return answered != null && answered - nanos >= 0;
   }
 }

@@ -1,10 +1,8 @@
 package io.quorate.consensus.sharded;
 
-import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.store.Versioned;
-import io.quorate.core.codec.Codec;
+import io.quorate.core.MemoryBudget;
+import io.quorate.core.RefusedException;
 import java.time.Duration;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -17,42 +15,37 @@ import java.util.concurrent.CompletableFuture;
  * @see ShardedStore#transact
  */
 public final class ShardTransaction<K, V> {
-  private final Transactions transactions;
-  private final Codec<K> keys;
-  private final Codec<V> values;
+  private final StoreCodecs<K, V> codecs;
+  private final TransactionReads reads;
   private final Hold hold;
-
-  /** The value that each key had when it was first read. */
-  private final SortedMap<byte[], CompletableFuture<Optional<Versioned<byte[]>>>> reads =
-      new TreeMap<>(Transactions.ORDER);
-
   private final SortedMap<byte[], Write> writes = new TreeMap<>(Transactions.ORDER);
   private boolean ended;
 
-  ShardTransaction(Transactions transactions, Codec<K> keys, Codec<V> values, Hold hold) {
-    this.transactions = transactions;
-    this.keys = keys;
-    this.values = values;
+  ShardTransaction(StoreCodecs<K, V> codecs, TransactionReads reads, Hold hold) {
+    this.codecs = codecs;
+    this.reads = reads;
     this.hold = hold;
   }
 
-  /** Returns the value of {@code key}, including a change by this transaction. */
+  /**
+   * Returns the value of {@code key}, including a change by this transaction. Fails with a {@link
+   * RefusedException}, and so does the transaction, if the reads of all open transactions exceed a
+   * quarter of the {@link MemoryBudget}.
+   */
   public CompletableFuture<Optional<V>> get(K key) {
-    byte[] bytes = encode(key);
-    CompletableFuture<Optional<Versioned<byte[]>>> read;
+    byte[] bytes = codecs.existingKey(key);
+    Write write;
     synchronized (this) {
       requireOpen();
-      Write write = writes.get(bytes);
-      if (write != null) {
-        return CompletableFuture.completedFuture(write.value().map(values::decode));
-      }
-      read = reads.computeIfAbsent(bytes, unknown -> transactions.get(bytes, Read.LINEARIZABLE));
+      write = writes.get(bytes);
     }
-    return read.thenApply(found -> found.map(is -> values.decode(is.value())));
+    return write != null
+        ? CompletableFuture.completedFuture(write.value().map(codecs::value))
+        : codecs.reply(reads.get(bytes), found -> found.map(is -> codecs.value(is.value())));
   }
 
   public void put(K key, V value) {
-    write(key, Write.of(encodeValue(value)));
+    write(codecs.newKey(key), Write.of(codecs.encode(value)));
   }
 
   /**
@@ -61,16 +54,18 @@ public final class ShardTransaction<K, V> {
    * @param ttl at least 1 ms; begins when the transaction has been committed
    */
   public void put(K key, V value, Duration ttl) {
-    write(key, new Write(Optional.of(encodeValue(value)), ShardedStore.requireTtl(ttl)));
+    write(
+        codecs.newKey(key),
+        new Write(Optional.of(codecs.encode(value)), ShardedStore.requireTtl(ttl)));
   }
 
   public void delete(K key) {
-    write(key, Write.DELETION);
+    write(codecs.existingKey(key), Write.DELETION);
   }
 
-  private synchronized void write(K key, Write write) {
+  private synchronized void write(byte[] key, Write write) {
     requireOpen();
-    writes.put(encode(key), write);
+    writes.put(key, write);
   }
 
   private void requireOpen() {
@@ -80,24 +75,14 @@ public final class ShardTransaction<K, V> {
     }
   }
 
-  private byte[] encode(K key) {
-    return keys.encode(Objects.requireNonNull(key, "key"));
+  /** The failure of this transaction, if its reads did not fit into memory. */
+  Optional<Throwable> refusal() {
+    return reads.refusal();
   }
 
-  private byte[] encodeValue(V value) {
-    return values.encode(Objects.requireNonNull(value, "value"));
-  }
-
-  /** Ends this transaction and returns what it has done. */
+  /** Ends this transaction and returns its reads and writes. */
   synchronized Footprint end() {
     ended = true;
-    SortedMap<byte[], Optional<Long>> versions = new TreeMap<>(Transactions.ORDER);
-    reads.forEach(
-        (key, read) -> {
-          if (read.isDone() && !read.isCompletedExceptionally()) {
-            versions.put(key, read.join().map(Versioned::version));
-          }
-        });
-    return new Footprint(versions, writes, hold.locks());
+    return new Footprint(reads.end(), writes, hold.locks());
   }
 }

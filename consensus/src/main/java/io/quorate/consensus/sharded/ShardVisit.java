@@ -3,6 +3,7 @@ package io.quorate.consensus.sharded;
 import io.quorate.consensus.store.Scan;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 
 /** Reads all values of a store, one shard after another, in pages of limited size. */
@@ -12,11 +13,14 @@ final class ShardVisit {
 
   private final ShardAccess access;
   private final int shards;
+  private final Executor callbacks;
   private final Consumer<Scan<byte[], byte[]>> pages;
   private final CompletableFuture<Long> done = new CompletableFuture<>();
   private long count;
 
-  ShardVisit(ShardAccess access, int shards, Consumer<Scan<byte[], byte[]>> pages) {
+  ShardVisit(
+      ShardAccess access, int shards, Consumer<Scan<byte[], byte[]>> pages, Executor callbacks) {
+    this.callbacks = callbacks;
     this.access = access;
     this.shards = shards;
     this.pages = pages;
@@ -32,7 +36,7 @@ final class ShardVisit {
   private void read(int shard, byte[] after) {
     access
         .pageAfter(shard, after)
-        .thenAccept(page -> received(shard, page))
+        .thenAcceptAsync(page -> received(shard, page), callbacks)
         .exceptionally(
             failure -> {
               done.completeExceptionally(failure);

@@ -4,13 +4,13 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.StoreEvent;
 import io.quorate.consensus.store.StoreWatch;
 import io.quorate.consensus.store.WatchOptions;
-import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Scope;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Consumer;
+import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 
 /**
@@ -22,14 +22,13 @@ final class ShardWatch implements StoreWatch {
 
   private final Shard shard;
   private final WatchOptions<byte[]> options;
-  private final Consumer<StoreEvent<byte[], byte[]>> listener;
+  private final BiConsumer<ShardWatch, StoreEvent<byte[], byte[]>> listener;
   private final CompletableFuture<Long> begun = new CompletableFuture<>();
   private final CompletableFuture<Throwable> ended = new CompletableFuture<>();
 
-  /** Held during a call of the listener, so that events of two clients keep their order. */
-  private final Object turn = new Object();
-
+  /** Null while the watch is suspended. */
   private Source source;
+
   private boolean closed;
 
   /** All changes before this index have been reported; 0 until the watch has begun. */
@@ -43,7 +42,7 @@ final class ShardWatch implements StoreWatch {
    *
    * @param layout throws a {@link RefusedException} if the shard no longer exists
    */
-  record Shard(int number, Supplier<ShardLayout> layout, ShardClients clients, EventLoop loop) {}
+  record Shard(int number, Supplier<ShardLayout> layout, ShardClients clients, Scope scope) {}
 
   /** The watch of one client. */
   private final class Source {
@@ -60,7 +59,9 @@ final class ShardWatch implements StoreWatch {
   }
 
   ShardWatch(
-      Shard shard, WatchOptions<byte[]> options, Consumer<StoreEvent<byte[], byte[]>> listener) {
+      Shard shard,
+      WatchOptions<byte[]> options,
+      BiConsumer<ShardWatch, StoreEvent<byte[], byte[]>> listener) {
     this.shard = shard;
     this.options = options;
     this.listener = listener;
@@ -68,7 +69,7 @@ final class ShardWatch implements StoreWatch {
 
   synchronized ShardWatch begin() {
     open();
-    shard.loop.schedule(CHECK_NANOS, this::check);
+    shard.scope.later(CHECK_NANOS, this::check);
     return this;
   }
 
@@ -97,10 +98,10 @@ final class ShardWatch implements StoreWatch {
 
   private void begun(Source from, Long first, Throwable failure) {
     synchronized (this) {
-      if (from != source) {
+      if (from != source && failure != null) {
         return;
       }
-      if (failure == null && index == 0) {
+      if (failure == null && index == 0 && from == source) {
         index = first;
       }
     }
@@ -112,10 +113,35 @@ final class ShardWatch implements StoreWatch {
   }
 
   private void accept(Source from, StoreEvent<byte[], byte[]> event) {
-    synchronized (turn) {
-      if (isNew(from, event)) {
-        listener.accept(event);
-      }
+    if (isNew(from, event)) {
+      listener.accept(this, event);
+    }
+  }
+
+  /** Reports no further event until {@link #resume}. */
+  synchronized void suspend() {
+    Source last = source;
+    source = null;
+    if (last != null && !closed) {
+      shard.scope.execute(last::close);
+    }
+  }
+
+  /** Continues after the last reported event. */
+  void resume() {
+    shard.scope.execute(
+        () -> {
+          try {
+            reopen();
+          } catch (RefusedException e) {
+            ended.complete(e);
+          }
+        });
+  }
+
+  private synchronized void reopen() {
+    if (!closed && source == null) {
+      open();
     }
   }
 
@@ -160,9 +186,9 @@ final class ShardWatch implements StoreWatch {
       ended.complete(e);
       return;
     }
-    shard.loop.schedule(CHECK_NANOS, this::check);
+    shard.scope.later(CHECK_NANOS, this::check);
     Source tested = source;
-    if (!tested.pin.knowsMost(owners)) {
+    if (tested != null && !tested.pin.knowsMost(owners)) {
       tested
           .pin
           .store()
@@ -202,6 +228,8 @@ final class ShardWatch implements StoreWatch {
       closed = true;
       last = source;
     }
-    last.close();
+    if (last != null) {
+      last.close();
+    }
   }
 }

@@ -1,7 +1,9 @@
 package io.quorate.consensus.sharded;
 
 import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.replica.Claim;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.StoreEvent;
@@ -12,12 +14,12 @@ import io.quorate.consensus.store.WatchOptions;
 import io.quorate.consensus.time.Spans;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
-import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -26,10 +28,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.UnaryOperator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -52,13 +52,11 @@ public final class ShardedStore<K, V> implements AutoCloseable {
   private static final int MAX_NAME_LENGTH = 58;
 
   private final Environment environment;
-  private final Codec<K> keys;
-  private final Codec<V> values;
+  private final StoreCodecs<K, V> codecs;
   private final String name;
-  private final EventLoop loop;
+  private final Scope scope;
   private final ShardMembers members;
   private final ShardClients clients;
-  private final LockBreaker locks;
   private final ShardAccess access;
   private final Transactions transactions;
   private final AgreedLayout layout;
@@ -66,42 +64,42 @@ public final class ShardedStore<K, V> implements AutoCloseable {
   /** The replicas on this node; empty if it can have none. */
   private final Optional<ShardHost> host;
 
+  /** The resources of a node that can have replicas. */
+  private record Hosting(Raft raft, StoreOptions options) {}
+
   private ShardedStore(
       Environment environment,
-      Optional<Raft> raft,
+      Optional<Hosting> hosting,
       String name,
       AgreedValue<byte[]> agreed,
       Codec<K> keys,
       Codec<V> values,
-      StoreOptions options) {
+      RaftOptions options) {
     this.environment = environment;
     this.name = Text.requireName("name", name);
     if (name.length() > MAX_NAME_LENGTH) {
       throw new IllegalArgumentException(
           "name must have at most " + MAX_NAME_LENGTH + " characters, had " + name.length());
     }
-    this.keys = Objects.requireNonNull(keys, "keys");
-    this.values = Objects.requireNonNull(values, "values");
-    this.loop = environment.eventLoop(LOOP);
+    this.codecs = new StoreCodecs<>(environment, keys, values, options.maxCommandBytes());
+    this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), "store " + name);
     this.members = new ShardMembers(environment, name);
-    this.clients = new ShardClients(environment, name);
-    this.locks = new LockBreaker(loop, environment.clock(), this::shard);
-    this.access = new ShardAccess(this::shard, locks);
+    this.clients = new ShardClients(environment, name, options);
+    Shards shards =
+        new Shards(this::shard, key -> now().shardOf(key), scope, options.maxCommandBytes());
+    this.access = new ShardAccess(shards);
     this.transactions =
-        new Transactions(
-            this::shard,
-            this::shardOf,
-            access,
-            locks,
-            environment.random("transactions"),
-            environment.clock());
-    this.host = raft.map(own -> new ShardHost(own, name, loop, members, options, new Work()));
+        new Transactions(shards, environment.random("transactions"), environment.clock());
+    this.host =
+        hosting.map(
+            own -> new ShardHost(own.raft(), name, shards, members, own.options(), new Work()));
     this.layout =
         new AgreedLayout(
             name,
-            loop,
+            scope,
             Objects.requireNonNull(agreed, "agreed"),
-            next -> host.ifPresent(replicas -> replicas.follow(next)));
+            host.map(AgreedLayout.Follower.class::cast));
+    host.ifPresent(ShardHost::start);
   }
 
   /**
@@ -129,7 +127,13 @@ public final class ShardedStore<K, V> implements AutoCloseable {
       Codec<V> values,
       StoreOptions options) {
     return new ShardedStore<>(
-        raft.environment(), Optional.of(raft), name, agreed, keys, values, options);
+        raft.environment(),
+        Optional.of(new Hosting(raft, Objects.requireNonNull(options, "options"))),
+        name,
+        agreed,
+        keys,
+        values,
+        raft.options());
   }
 
   /**
@@ -143,13 +147,28 @@ public final class ShardedStore<K, V> implements AutoCloseable {
       AgreedValue<byte[]> agreed,
       Codec<K> keys,
       Codec<V> values) {
-    return new ShardedStore<>(
-        environment, Optional.empty(), name, agreed, keys, values, StoreOptions.defaults());
+    return remote(environment, name, agreed, keys, values, RaftOptions.defaults());
+  }
+
+  /**
+   * As above.
+   *
+   * @param options only the time-outs, {@code maxCommandBytes} and {@code maxQueuedBytes} are used
+   */
+  public static <K, V> ShardedStore<K, V> remote(
+      Environment environment,
+      String name,
+      AgreedValue<byte[]> agreed,
+      Codec<K> keys,
+      Codec<V> values,
+      RaftOptions options) {
+    return new ShardedStore<>(environment, Optional.empty(), name, agreed, keys, values, options);
   }
 
   /**
    * Spreads the shards of a new store over {@code nodes}, which must have opened it. Call this once
-   * in the life of the store, on any node.
+   * in the life of the store, on any node. The replicas of each shard are in different {@linkplain
+   * Environment#zone zones}, as far as there are enough.
    *
    * @param patience the time after which the future fails, for example because a node has not
    *     opened the store. The store is formed all the same once all nodes are there
@@ -158,13 +177,21 @@ public final class ShardedStore<K, V> implements AutoCloseable {
    */
   public CompletableFuture<Void> form(
       Collection<NodeId> nodes, ShardOptions options, Duration patience) {
-    ShardLayout first = ShardLayout.of(nodes, options);
+    List<NodeId> first = ShardLayout.of(nodes, options).members();
     Duration limit = Spans.requirePositive("patience", patience);
     return Reply.of(
         environment,
         host.map(ShardHost::hasData)
             .orElse(CompletableFuture.completedFuture(false))
-            .thenCompose(hasData -> hasData ? layout.refuseToForm() : layout.form(first, limit)));
+            .thenCompose(
+                hasData ->
+                    hasData
+                        ? layout.refuseToForm()
+                        : members
+                            .zones(first)
+                            .thenCompose(
+                                zones ->
+                                    layout.form(ShardLayout.of(first, options, zones), limit))));
   }
 
   /**
@@ -178,7 +205,12 @@ public final class ShardedStore<K, V> implements AutoCloseable {
         layout
             .known()
             .thenCompose(clients::ready)
-            .thenCompose(answered -> layout.await(() -> host.map(ShardHost::backlog).orElse(""))));
+            .thenCompose(
+                answered ->
+                    layout.await(
+                        () ->
+                            host.map(ShardHost::caughtUp)
+                                .orElse(CompletableFuture.completedFuture(null)))));
   }
 
   /** As {@link ConsistentStore#get(Object)}. */
@@ -191,37 +223,36 @@ public final class ShardedStore<K, V> implements AutoCloseable {
    * Read#atLeast} needs a version of this key or of its group.
    */
   public CompletableFuture<Optional<Versioned<V>>> get(K key, Read mode) {
-    byte[] bytes = encode(key);
+    byte[] bytes = codecs.existingKey(key);
     Objects.requireNonNull(mode, "mode");
-    return on(
-        now ->
-            access
-                .get(now.shardOf(bytes), bytes, mode)
-                .thenApply(
-                    found ->
-                        found.map(is -> new Versioned<>(values.decode(is.value()), is.version()))));
+    return codecs.reply(
+        on(now -> access.get(now.shardOf(bytes), bytes, mode)),
+        found -> found.map(is -> new Versioned<>(codecs.value(is.value()), is.version())));
   }
 
   /** As {@link ConsistentStore#put(Object, Object)}. */
   public CompletableFuture<Long> put(K key, V value) {
-    return write(key, Write.of(encodeValue(value)), Expected.ANYTHING)
-        .thenApply(Optional::orElseThrow);
+    return put(key, Write.of(codecs.encode(value)));
   }
 
   /** As {@link ConsistentStore#put(Object, Object, Duration)}. */
   public CompletableFuture<Long> put(K key, V value, Duration ttl) {
-    Write write = new Write(Optional.of(encodeValue(value)), requireTtl(ttl));
-    return write(key, write, Expected.ANYTHING).thenApply(Optional::orElseThrow);
+    return put(key, new Write(Optional.of(codecs.encode(value)), requireTtl(ttl)));
+  }
+
+  private CompletableFuture<Long> put(K key, Write write) {
+    return Reply.of(
+        environment, submit(key, write, Expected.ANYTHING).thenApply(Optional::orElseThrow));
   }
 
   /** As {@link ConsistentStore#putIfAbsent(Object, Object)}. */
   public CompletableFuture<Optional<Long>> putIfAbsent(K key, V value) {
-    return write(key, Write.of(encodeValue(value)), Expected.ABSENT);
+    return write(key, Write.of(codecs.encode(value)), Expected.ABSENT);
   }
 
   /** As {@link ConsistentStore#compareAndSet(Object, long, Object)}. */
   public CompletableFuture<Optional<Long>> compareAndSet(K key, long expectedVersion, V value) {
-    return writeVersion(key, expectedVersion, Write.of(encodeValue(value)));
+    return writeVersion(key, expectedVersion, Write.of(codecs.encode(value)));
   }
 
   /** As {@link ConsistentStore#delete(Object)}. */
@@ -242,7 +273,11 @@ public final class ShardedStore<K, V> implements AutoCloseable {
   }
 
   private CompletableFuture<Optional<Long>> write(K key, Write write, Expected expected) {
-    byte[] bytes = encode(key);
+    return Reply.of(environment, submit(key, write, expected));
+  }
+
+  private CompletableFuture<Optional<Long>> submit(K key, Write write, Expected expected) {
+    byte[] bytes = codecs.newKey(key);
     return on(now -> access.write(now.shardOf(bytes), bytes, write, expected));
   }
 
@@ -260,31 +295,25 @@ public final class ShardedStore<K, V> implements AutoCloseable {
    * }</pre>
    *
    * <p>If other operations change its keys first, the function runs again, so it must have no other
-   * effects. After a few attempts, its keys are locked before it runs. It may block. A transaction
-   * over keys of one {@linkplain ShardOptions#groupedBy group} costs as much as one write, others
-   * about three times as much. No further attempt begins once the caller has cancelled the future.
+   * effects. Transactions that contend for a key run in about the order of their calls. The
+   * function may block; a node runs up to 256 functions at a time. A transaction over keys of one
+   * {@linkplain ShardOptions#groupedBy group} costs as much as one write, others about three times
+   * as much. No further attempt begins once the caller has cancelled the future.
    *
    * @param work returns a future that completes after all reads and writes of the transaction
    * @return the result of {@code work}, once the writes are durable; fails with its exception,
    *     which cancels the transaction, or with a {@link RefusedException} if other operations came
-   *     first for ten seconds, or for up to a minute if attempts are slow
+   *     first for ten seconds, or for up to a minute if attempts are slow, or if it has waited for
+   *     its turn for two minutes
    */
   public <T> CompletableFuture<T> transact(
       Function<? super ShardTransaction<K, V>, ? extends CompletableFuture<T>> work) {
     Objects.requireNonNull(work, "work");
-    AtomicBoolean abandoned = new AtomicBoolean();
-    CompletableFuture<T> result =
-        on(
-            now ->
-                new TransactionCall<K, V, T>(
-                        environment,
-                        loop,
-                        transactions,
-                        hold -> new ShardTransaction<>(transactions, keys, values, hold),
-                        work)
-                    .run(abandoned::get));
-    result.whenComplete((value, failure) -> abandoned.set(true));
-    return result;
+    TransactionCall<K, V, T> call = new TransactionCall<>(environment, transactions, codecs, work);
+    Claim<T> reply = new Claim<>(environment);
+    reply.whenAbandoned(call::abandon);
+    on(now -> call.run()).whenComplete(reply::settle);
+    return reply;
   }
 
   /**
@@ -297,8 +326,8 @@ public final class ShardedStore<K, V> implements AutoCloseable {
    */
   public StoreWatch watch(WatchOptions<K> options, Consumer<? super StoreEvent<K, V>> listener) {
     ShardWatches<K, V> watches =
-        new ShardWatches<>(environment, keys, values, Objects.requireNonNull(listener, "listener"));
-    Optional<byte[]> key = options.key().map(this::encode);
+        new ShardWatches<>(environment, codecs, Objects.requireNonNull(listener, "listener"));
+    Optional<byte[]> key = options.key().map(codecs::existingKey);
     if (options.fromIndex().isPresent() && key.isEmpty()) {
       throw new IllegalArgumentException("a watch of all keys cannot begin at an index");
     }
@@ -331,7 +360,7 @@ public final class ShardedStore<K, V> implements AutoCloseable {
     for (int shard = 0; shard < now.shards(); shard++) {
       if (!oneShard || shard == now.shardOf(key.get())) {
         ShardWatch.Shard watched =
-            new ShardWatch.Shard(shard, () -> layout.requireCurrent(now()), clients, loop);
+            new ShardWatch.Shard(shard, () -> layout.requireCurrent(now()), clients, scope);
         all.add(new ShardWatch(watched, stored, watches::accept).begin());
       }
     }
@@ -345,36 +374,26 @@ public final class ShardedStore<K, V> implements AutoCloseable {
    *     does
    */
   public CompletableFuture<Scan<K, V>> scan(K prefix, int limit, Read mode) {
-    byte[] bytes = encode(prefix);
+    byte[] bytes = codecs.existingKey(prefix);
     if (limit < 1) {
       throw new IllegalArgumentException("limit must be at least 1, was " + limit);
     }
-    return on(
-        now -> {
-          if (!now.hasGroup(bytes)) {
-            throw new IllegalArgumentException(
-                "prefix must contain the separator of the store's groups, was " + prefix);
-          }
-          byte[] stored = StoredKey.prefix(bytes);
-          return access
-              .scan(
+    CompletableFuture<Scan<byte[], byte[]>> scanned =
+        on(
+            now -> {
+              if (!now.hasGroup(bytes)) {
+                throw new IllegalArgumentException(
+                    "prefix must contain the separator of the store's groups, was " + prefix);
+              }
+              byte[] stored = StoredKey.prefix(bytes);
+              return access.scan(
                   now.shardOf(bytes),
                   (store, items) -> store.scanPrefix(stored, items, mode),
                   limit,
-                  mode)
-              .thenApply(found -> new Scan<>(found.index(), items(found)));
-        });
-  }
-
-  private List<Scan.Item<K, V>> items(Scan<byte[], byte[]> found) {
-    return found.items().stream()
-        .map(
-            item ->
-                new Scan.Item<>(
-                    keys.decode(StoredKey.key(item.key())),
-                    values.decode(item.value()),
-                    item.version()))
-        .toList();
+                  mode);
+            });
+    return Reply.of(environment, scanned)
+        .thenApply(found -> new Scan<>(found.index(), codecs.items(found)));
   }
 
   /**
@@ -385,8 +404,12 @@ public final class ShardedStore<K, V> implements AutoCloseable {
    */
   public CompletableFuture<Long> forEach(Consumer<? super Scan.Item<K, V>> action) {
     Objects.requireNonNull(action, "action");
-    return on(
-        now -> new ShardVisit(access, now.shards(), page -> items(page).forEach(action)).run());
+    Consumer<Scan<byte[], byte[]>> pages = page -> codecs.items(page).forEach(action);
+    return Reply.of(
+        environment,
+        on(
+            now ->
+                new ShardVisit(access, now.shards(), pages, environment.callbackExecutor()).run()));
   }
 
   /** The nodes over which the store is spread; empty until it is formed. */
@@ -401,26 +424,28 @@ public final class ShardedStore<K, V> implements AutoCloseable {
    * @return completes when all shards have moved
    */
   public CompletableFuture<Void> addMember(NodeId node, Duration patience) {
-    return change(now -> now.with(node), patience);
+    Duration limit = Spans.requirePositive("patience", patience);
+    return Reply.of(
+        environment,
+        members
+            .zones(List.of(node))
+            .thenCompose(zones -> layout.change(now -> now.with(node, zones), limit, members)));
   }
 
   /**
    * Moves all shards away from {@code node}, which may be dead; otherwise as {@link #addMember}.
    */
   public CompletableFuture<Void> removeMember(NodeId node, Duration patience) {
-    return change(now -> now.without(node), patience);
-  }
-
-  private CompletableFuture<Void> change(UnaryOperator<ShardLayout> next, Duration patience) {
-    return Reply.of(
-        environment, layout.change(next, Spans.requirePositive("patience", patience), members));
+    Duration limit = Spans.requirePositive("patience", patience);
+    return Reply.of(environment, layout.change(now -> now.without(node), limit, members));
   }
 
   /** Closes the replicas on this node; other nodes continue. */
   @Override
   public void close() {
+    scope.close();
     layout.close();
-    host.ifPresent(replicas -> loop.execute(replicas::close));
+    host.ifPresent(replicas -> scope.execute(replicas::close));
     clients.close();
   }
 
@@ -445,9 +470,14 @@ public final class ShardedStore<K, V> implements AutoCloseable {
     }
 
     @Override
-    public CompletableFuture<Void> complete(int shard, Scan.Item<byte[], byte[]> verdict) {
-      return CompletableFuture.completedFuture(verdict)
-          .thenCompose(its -> locks.complete(shard, its));
+    public CompletableFuture<?> followZones(ShardLayout known) {
+      return members
+          .zones(known.members())
+          .thenCompose(
+              zones ->
+                  known.inZones(zones).isAfter(known)
+                      ? layout.write(now -> now.inZones(zones))
+                      : CompletableFuture.completedFuture(null));
     }
   }
 
@@ -461,18 +491,6 @@ public final class ShardedStore<K, V> implements AutoCloseable {
     return clients.shard(now(), shard);
   }
 
-  private int shardOf(byte[] key) {
-    return now().shardOf(key);
-  }
-
-  private byte[] encode(K key) {
-    return keys.encode(Objects.requireNonNull(key, "key"));
-  }
-
-  private byte[] encodeValue(V value) {
-    return values.encode(Objects.requireNonNull(value, "value"));
-  }
-
   static Duration requireTtl(Duration ttl) {
     if (ttl.compareTo(Duration.ofMillis(1)) < 0) {
       throw new IllegalArgumentException("ttl must be at least 1 ms, was " + ttl);
@@ -480,15 +498,8 @@ public final class ShardedStore<K, V> implements AutoCloseable {
     return Spans.countable(ttl);
   }
 
-  /** Calls {@code operation} with the newest layout, once there is one. */
+  /** Calls {@code operation} with the newest layout, once there is one. Completes on a loop. */
   private <T> CompletableFuture<T> on(Function<ShardLayout, CompletableFuture<T>> operation) {
-    return Reply.of(
-        environment,
-        layout
-            .newest()
-            .map(CompletableFuture::completedFuture)
-            .orElseGet(layout::known)
-            .thenApply(layout::requireCurrent)
-            .thenCompose(operation));
+    return layout.known().thenApply(layout::requireCurrent).thenCompose(operation);
   }
 }

@@ -3,6 +3,8 @@ package io.quorate.consensus.sharded;
 import io.quorate.core.codec.ByteWriter;
 import java.io.ByteArrayOutputStream;
 import java.util.Arrays;
+import java.util.List;
+import java.util.zip.CRC32C;
 
 /**
  * The keys in the store of a shard. A user's key has one for its value, and one for the lock of a
@@ -15,6 +17,10 @@ import java.util.Arrays;
  *
  * 2      0 2
  * 16     the id of a transaction that has ended
+ *
+ * 3      0 3 0 for the heartbeat of a transaction, 0 3 1 for the turn at a contended key
+ * n      the id of the transaction, or the CRC32C of the key
+ * 1      255, so that earlier releases see neither a lock nor a value
  * </pre>
  *
  * <p>The order of these keys is that of the users' keys.
@@ -26,7 +32,41 @@ final class StoredKey {
   private static final int TRANSACTION = 2;
   private static final int END_BYTES = 2;
 
+  private static final int ADVISORY = 3;
+  private static final int HEARTBEAT = 0;
+  private static final int TURN = 1;
+
   private StoredKey() {}
+
+  /** The key that exists while the caller of a slow transaction is alive. */
+  static byte[] heartbeat(byte[] id) {
+    return advisory(HEARTBEAT).bytes(id).int8(ESCAPED).finish();
+  }
+
+  /** The key that transactions take in turn while they contend for {@code key}. */
+  static byte[] turn(byte[] key) {
+    CRC32C crc = new CRC32C();
+    crc.update(key);
+    return advisory(TURN).int32((int) crc.getValue()).int8(ESCAPED).finish();
+  }
+
+  private static ByteWriter advisory(int kind) {
+    return new ByteWriter().int8(0).int8(ADVISORY).int8(kind);
+  }
+
+  /** The lock and the value, if {@code [from, to)} covers exactly one key; otherwise nothing. */
+  static List<byte[]> enumerate(byte[] from, byte[] to) {
+    int last = from.length - 1;
+    if (!isLock(from)
+        || to.length != from.length
+        || Arrays.mismatch(from, to) != last
+        || to[last] != TRANSACTION) {
+      return List.of();
+    }
+    byte[] value = from.clone();
+    value[last] = VALUE;
+    return List.of(from, value);
+  }
 
   static byte[] value(byte[] key) {
     return ended(key, VALUE);
@@ -69,11 +109,6 @@ final class StoredKey {
     return transaction(new byte[0]);
   }
 
-  /** The first key after those of all transactions. */
-  static byte[] afterTransactions() {
-    return new byte[] {0, TRANSACTION + 1};
-  }
-
   private static boolean endsWith(byte[] stored, int end) {
     return stored.length >= END_BYTES
         && stored[stored.length - 2] == 0
@@ -81,7 +116,7 @@ final class StoredKey {
         && !isTransaction(stored);
   }
 
-  private static boolean isTransaction(byte[] stored) {
+  static boolean isTransaction(byte[] stored) {
     return stored.length > END_BYTES && stored[0] == 0 && stored[1] == TRANSACTION;
   }
 

@@ -1,17 +1,22 @@
 package io.quorate.consensus.sharded;
 
 import io.quorate.core.Environment;
-import io.quorate.core.EventLoop;
+import io.quorate.core.MemoryBudget;
 import io.quorate.core.RefusedException;
+import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
 import java.time.Duration;
-import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.BooleanSupplier;
 import java.util.function.Function;
-import java.util.random.RandomGenerator;
 
-/** Runs the function of a transaction until the transaction commits. */
+/**
+ * Runs the function of a transaction until the transaction commits. The first attempt is
+ * optimistic. After a conflict, the call waits for its {@linkplain Turns turn} at the contended
+ * key. If it still conflicts, it {@linkplain Hold locks} its keys before the function runs.
+ *
+ * <p>Each step begins when the one before has ended, so the state needs no lock.
+ */
 final class TransactionCall<K, V, T> {
   /** The time after which no further attempt begins, unless there were few. */
   private static final Duration PATIENCE = Duration.ofSeconds(10);
@@ -20,63 +25,89 @@ final class TransactionCall<K, V, T> {
   private static final int MIN_ATTEMPTS = 30;
 
   private static final Duration MAX_PATIENCE = Duration.ofMinutes(1);
-
   private static final long FIRST_PAUSE_NANOS = 5_000_000;
   private static final int MAX_DOUBLINGS = 6;
 
   /** The attempts without locks: most transactions need no more. */
-  private static final int FREE_ATTEMPTS = 3;
+  private static final int FREE_ATTEMPTS = 2;
 
   private final Environment environment;
-  private final EventLoop loop;
   private final Transactions transactions;
-  private final Function<Hold, ShardTransaction<K, V>> begin;
+  private final Shards shards;
+  private final StoreCodecs<K, V> codecs;
   private final Function<? super ShardTransaction<K, V>, ? extends CompletableFuture<T>> work;
-  private final RandomGenerator random;
-  private final long startNanos;
-  private int attempts;
 
-  /** Returns whether the caller has stopped waiting. */
-  private BooleanSupplier abandoned;
+  /** The start of the call, or of its turn. */
+  private long startNanos;
+
+  private int conflicts;
+
+  /** Ends the turn of this call; null until the call has waited for one. */
+  private Registration turn;
+
+  private volatile boolean abandoned;
 
   TransactionCall(
       Environment environment,
-      EventLoop loop,
       Transactions transactions,
-      Function<Hold, ShardTransaction<K, V>> begin,
+      StoreCodecs<K, V> codecs,
       Function<? super ShardTransaction<K, V>, ? extends CompletableFuture<T>> work) {
     this.environment = environment;
-    this.loop = loop;
     this.transactions = transactions;
-    this.begin = begin;
+    this.shards = transactions.shards();
+    this.codecs = codecs;
     this.work = work;
-    this.random = environment.random("transaction-pauses");
-    this.startNanos = environment.clock().monotonicNanos();
   }
 
-  CompletableFuture<T> run(BooleanSupplier isAbandoned) {
-    abandoned = isAbandoned;
-    return run(Hold.NONE);
+  /** Begins no further attempt. Thread-safe. */
+  void abandon() {
+    abandoned = true;
   }
 
-  private CompletableFuture<T> run(Hold hold) {
-    ShardTransaction<K, V> transaction = begin.apply(hold);
-    return CompletableFuture.completedFuture(transaction)
-        .thenComposeAsync(
-            current -> Objects.requireNonNull(work.apply(current), "the future of a transaction"),
-            environment.callbackExecutor())
+  CompletableFuture<T> run() {
+    startNanos = shards.scope().nowNanos();
+    return attempt(Hold.NONE)
+        .whenComplete(
+            (result, failure) -> {
+              if (turn != null) {
+                turn.close();
+              }
+            });
+  }
+
+  private CompletableFuture<T> attempt(Hold hold) {
+    ShardTransaction<K, V> transaction =
+        new ShardTransaction<>(
+            codecs, new TransactionReads(transactions, MemoryBudget.of(environment)), hold);
+    return TransactionFunctions.of(environment)
+        .<T>run(() -> work.apply(transaction))
         .handle(
             (result, failure) -> {
               Footprint footprint = transaction.end();
+              Optional<Throwable> refusal = transaction.refusal();
+              if (refusal.isPresent()) {
+                transactions.release(hold);
+                return CompletableFuture.<T>failedFuture(refusal.get());
+              }
               return failure == null
-                  ? transactions
-                      .commit(footprint, hold)
-                      .thenCompose(
-                          done ->
-                              done ? CompletableFuture.completedFuture(result) : again(footprint))
+                  ? commit(footprint, hold, result)
                   : failed(footprint, hold, Failures.cause(failure));
             })
         .thenCompose(next -> next);
+  }
+
+  private CompletableFuture<T> commit(Footprint footprint, Hold hold, T result) {
+    if (turn == null && hold.isEmpty() && !footprint.writes().isEmpty()) {
+      Optional<byte[]> contended = transactions.turns().contendedKey(footprint);
+      if (contended.isPresent()) {
+        // A commit would overtake the transactions in the line, and make the first one conflict.
+        return awaitTurn(contended.get());
+      }
+    }
+    return transactions
+        .commit(footprint, hold)
+        .thenCompose(
+            done -> done ? CompletableFuture.completedFuture(result) : conflicted(footprint));
   }
 
   /** Runs the function again if it may have failed only because its reads do not fit together. */
@@ -86,37 +117,59 @@ final class TransactionCall<K, V, T> {
         .exceptionally(unreadable -> true)
         .thenCompose(
             current -> {
-              if (!hold.isEmpty()) {
-                transactions.release(hold);
-              }
-              return current ? CompletableFuture.failedFuture(failure) : again(footprint);
+              transactions.release(hold);
+              return current ? CompletableFuture.failedFuture(failure) : conflicted(footprint);
             });
   }
 
-  private CompletableFuture<T> again(Footprint footprint) {
-    Duration patience = attempts < MIN_ATTEMPTS ? MAX_PATIENCE : PATIENCE;
-    if (environment.clock().monotonicNanos() - startNanos > patience.toNanos()) {
+  private CompletableFuture<T> conflicted(Footprint footprint) {
+    Duration patience = conflicts < MIN_ATTEMPTS ? MAX_PATIENCE : PATIENCE;
+    if (shards.scope().nowNanos() - startNanos > patience.toNanos()) {
       throw new RefusedException(
           "transaction not committed within "
               + patience
               + ", since other operations always changed its keys first");
     }
-    attempts++;
-    long mostNanos = FIRST_PAUSE_NANOS << Math.min(MAX_DOUBLINGS, attempts);
-    CompletableFuture<Void> pause = new CompletableFuture<>();
-    loop.schedule(random.nextLong(mostNanos), () -> pause.complete(null));
-    return pause
-        .thenRun(
-            () -> {
-              if (abandoned.getAsBoolean()) {
-                throw new RefusedException("the caller has stopped waiting for the transaction");
-              }
-            })
+    requireCaller();
+    conflicts++;
+    if (turn != null || footprint.writes().isEmpty() && conflicts < FREE_ATTEMPTS) {
+      return retry(footprint);
+    }
+    return transactions
+        .findConflict(footprint)
+        .thenCompose(key -> key.isPresent() ? awaitTurn(key.get()) : retry(footprint));
+  }
+
+  private CompletableFuture<T> awaitTurn(byte[] key) {
+    return transactions
+        .turns()
+        .await(key)
         .thenCompose(
-            done ->
-                attempts < FREE_ATTEMPTS
+            taken -> {
+              turn = taken;
+              startNanos = shards.scope().nowNanos();
+              requireCaller();
+              return attempt(Hold.NONE);
+            });
+  }
+
+  private CompletableFuture<T> retry(Footprint footprint) {
+    long mostNanos = FIRST_PAUSE_NANOS << Math.min(MAX_DOUBLINGS, conflicts);
+    return transactions
+        .awaitUnlocked(footprint)
+        .thenCompose(unlocked -> shards.pause(transactions.randomBelow(mostNanos)))
+        .thenRun(this::requireCaller)
+        .thenCompose(
+            paused ->
+                conflicts < FREE_ATTEMPTS
                     ? CompletableFuture.completedFuture(Hold.NONE)
                     : transactions.hold(footprint))
-        .thenCompose(this::run);
+        .thenCompose(this::attempt);
+  }
+
+  private void requireCaller() {
+    if (abandoned) {
+      throw new RefusedException("the caller has stopped waiting for the transaction");
+    }
   }
 }

@@ -48,4 +48,11 @@ record Verdict(boolean committed, SortedMap<Integer, List<byte[]>> locked) {
           return new Verdict(committed, locked);
         }
       };
+
+  /** Returns whether an encoded verdict is a commit, without decoding its keys. */
+  static boolean isCommit(byte[] encoded) {
+    ByteReader in = new ByteReader(encoded);
+    in.expectVersion(VERSION, "end of a transaction");
+    return in.bool();
+  }
 }

@@ -1,11 +1,16 @@
 package io.quorate.consensus.sharded;
 
 import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.consensus.store.Scan;
+import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
@@ -13,6 +18,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
 /** Simulated nodes with the store "accounts". The first three nodes keep its layout. */
@@ -23,9 +29,17 @@ final class ShardCluster implements AutoCloseable {
   final List<NodeId> ids;
   final List<SimNode<ShardedStore<String, Long>>> nodes;
 
+  private final RaftOptions options;
+
   /** Starts {@code size} nodes. */
   ShardCluster(long seed, int size) {
-    this.simulation = Simulation.seeded(seed);
+    this(Simulation.seeded(seed), size, RaftOptions.defaults());
+  }
+
+  /** Starts {@code size} nodes, called n0, n1 and so on. */
+  ShardCluster(Simulation simulation, int size, RaftOptions options) {
+    this.simulation = simulation;
+    this.options = options;
     this.ids = IntStream.range(0, size).mapToObj(i -> NodeId.of("n" + i)).toList();
     this.nodes = ids.stream().map(id -> simulation.node(id, this::open)).toList();
   }
@@ -39,7 +53,7 @@ final class ShardCluster implements AutoCloseable {
   private ShardedStore<String, Long> open(Environment environment) {
     MemoryBudget.limit(environment, 1L << 30);
     List<NodeId> three = ids.subList(0, 3);
-    Raft raft = Raft.open(environment);
+    Raft raft = Raft.open(environment, options);
     ConsistentStore<String, byte[]> agreed =
         three.contains(environment.self())
             ? ConsistentStore.open(raft, "agreed", three, Codec.STRING, Codec.BYTES)
@@ -62,8 +76,51 @@ final class ShardCluster implements AutoCloseable {
                 Codec.LONG));
   }
 
+  /** The item with the layout, as the first node sees it. */
+  AgreedValue<byte[]> layout() {
+    return ConsistentStore.remote(
+            nodes.get(0).environment(), "agreed", ids.subList(0, 3), Codec.STRING, Codec.BYTES)
+        .item("accounts");
+  }
+
+  /** Moves 1 between two keys, which count as 0 without a value. */
+  static CompletableFuture<Void> transfer(
+      ShardedStore<String, Long> store, String from, String to) {
+    return store.transact(
+        tx ->
+            tx.get(from)
+                .thenAcceptBoth(
+                    tx.get(to),
+                    (source, target) -> {
+                      tx.put(from, source.orElse(0L) - 1);
+                      tx.put(to, target.orElse(0L) + 1);
+                    }));
+  }
+
   ShardedStore<String, Long> store(int node) {
     return nodes.get(node).service();
+  }
+
+  /** Direct access from the first node to the shards of a store that is formed on all nodes. */
+  Shards shards(ShardOptions options) {
+    Environment environment = nodes.get(0).environment();
+    ShardLayout layout = ShardLayout.of(ids, options);
+    ShardClients clients = new ShardClients(environment, "accounts", RaftOptions.defaults());
+    return new Shards(
+        shard -> clients.shard(layout, shard),
+        layout::shardOf,
+        new Scope(environment.eventLoop("test"), environment.clock(), "test"),
+        RaftOptions.defaults().maxCommandBytes());
+  }
+
+  /** The items of all shards with the selected stored keys. Reading them resolves no lock. */
+  List<Scan.Item<byte[], byte[]>> storedItems(ShardOptions options, Predicate<byte[]> selected) {
+    Shards shards = shards(options);
+    return IntStream.range(0, options.shards())
+        .mapToObj(shard -> await(shards.get(shard).scanAll(100_000, Read.LINEARIZABLE)))
+        .flatMap(scan -> scan.items().stream())
+        .filter(item -> selected.test(item.key()))
+        .toList();
   }
 
   /** The Raft groups with data on a node. */

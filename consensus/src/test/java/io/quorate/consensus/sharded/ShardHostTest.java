@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.StoreEvent;
 import io.quorate.consensus.store.StoreWatch;
@@ -317,7 +318,8 @@ class ShardHostTest {
       cluster.await(cluster.store(0).addMember(cluster.ids.get(6), LIMIT));
       cluster.await(cluster.store(0).removeMember(cluster.ids.get(3), LIMIT));
       cluster.simulation.run(Duration.ofSeconds(5));
-      ShardClients clients = new ShardClients(cluster.nodes.get(1).environment(), "accounts");
+      ShardClients clients =
+          new ShardClients(cluster.nodes.get(1).environment(), "accounts", RaftOptions.defaults());
       long startNanos = cluster.simulation.nowNanos();
 
       cluster.await(clients.ready(old));

@@ -31,8 +31,8 @@ class TransactionCampaignTest {
             new Mutant(
                 "a write ignores the locks of transactions",
                 PACKAGE + "ShardAccess",
-                "stores.apply(shard).transaction().ifAbsent(StoredKey.lock(key))",
-                "stores.apply(shard).transaction()"),
+                "shards.get(shard).transaction().ifAbsent(StoredKey.lock(key))",
+                "shards.get(shard).transaction()"),
             new Mutant(
                 "a key that was only read is not locked",
                 PACKAGE + "Footprint",
@@ -40,7 +40,7 @@ class TransactionCampaignTest {
                 ""),
             new Mutant(
                 "a verdict is forgotten before all shards have applied it",
-                PACKAGE + "Transactions",
+                PACKAGE + "TwoPhaseCommit",
                 "endAll(true).thenCompose(ended -> forget())",
                 "forget().thenCompose(ended -> endAll(true))"),
             new Mutant(

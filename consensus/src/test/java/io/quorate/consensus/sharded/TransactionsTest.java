@@ -11,7 +11,6 @@ import io.quorate.consensus.store.StoreWatch;
 import io.quorate.consensus.store.Transaction;
 import io.quorate.consensus.store.WatchOptions;
 import io.quorate.core.Clock;
-import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.callback.Failures;
@@ -27,8 +26,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.IntFunction;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -197,21 +194,11 @@ class TransactionsTest {
   void a_transaction_that_others_have_aborted_changes_nothing() {
     fill(100);
     ShardLayout layout = ShardLayout.of(cluster.ids, OPTIONS);
-    ShardClients clients = new ShardClients(cluster.nodes.get(0).environment(), "accounts");
-    EventLoop loop = cluster.nodes.get(0).environment().eventLoop("test");
-    IntFunction<ConsistentStore<byte[], byte[]>> stores = shard -> clients.shard(layout, shard);
-    LockBreaker locks = new LockBreaker(loop, cluster.nodes.get(0).clock(), stores);
-    ShardAccess access = new ShardAccess(stores, locks);
+    Shards shards = shards();
+    LockBreaker locks = new LockBreaker(shards);
     // This source of ids is not random, so another node can know the id in advance.
     byte[] id = new byte[ShardLock.ID_BYTES];
-    Transactions transactions =
-        new Transactions(
-            stores,
-            layout::shardOf,
-            access,
-            locks,
-            () -> 0L,
-            cluster.nodes.get(0).environment().clock());
+    Transactions transactions = new Transactions(shards, () -> 0L, cluster.nodes.get(0).clock());
     Footprint footprint = Footprint.empty();
     for (String key : List.of("ada", "bob")) {
       footprint.writes().put(Codec.STRING.encode(key), Write.of(Codec.LONG.encode(1L)));
@@ -237,6 +224,7 @@ class TransactionsTest {
       // Some clients are cut off between the decision and its answer.
       cluster.simulation.run(Duration.ofNanos(1 + 250_000L * i));
       cluster.simulation.network().isolate(client.id());
+      cluster.ids.forEach(id -> cluster.simulation.network().breakConnections(client.id(), id));
       client.pause(Duration.ofSeconds(90));
     }
     cluster.simulation.run(Duration.ofSeconds(80));
@@ -263,11 +251,6 @@ class TransactionsTest {
   @Test
   void a_caller_that_was_suspended_for_hours_does_not_commit_with_its_old_locks() {
     fill(100);
-    SimNode<?> node = cluster.nodes.get(0);
-    ShardLayout layout = ShardLayout.of(cluster.ids, OPTIONS);
-    ShardClients clients = new ShardClients(node.environment(), "accounts");
-    IntFunction<ConsistentStore<byte[], byte[]>> stores = shard -> clients.shard(layout, shard);
-    LockBreaker locks = new LockBreaker(node.environment().eventLoop("test"), node.clock(), stores);
     long[] wallMillis = {0};
     Clock suspended =
         new Clock() {
@@ -281,9 +264,7 @@ class TransactionsTest {
             return wallMillis[0];
           }
         };
-    Transactions transactions =
-        new Transactions(
-            stores, layout::shardOf, new ShardAccess(stores, locks), locks, () -> 0L, suspended);
+    Transactions transactions = new Transactions(shards(), () -> 0L, suspended);
     Footprint footprint = Footprint.empty();
     for (String key : List.of("ada", "bob")) {
       footprint.writes().put(Codec.STRING.encode(key), Write.of(Codec.LONG.encode(1L)));
@@ -442,9 +423,7 @@ class TransactionsTest {
 
   @Test
   void the_commit_of_a_dead_caller_is_forgotten_behind_many_aborts() {
-    ShardLayout layout = ShardLayout.of(cluster.ids, OPTIONS);
-    ConsistentStore<byte[], byte[]> home =
-        new ShardClients(cluster.nodes.get(0).environment(), "accounts").shard(layout, 0);
+    ConsistentStore<byte[], byte[]> home = shards().get(0);
     Transaction<byte[], byte[]> verdicts = home.transaction();
     for (int i = 0; i < 1_500; i++) {
       verdicts.put(verdictKey(i), Verdict.CODEC.encode(Verdict.ABORTED));
@@ -466,18 +445,7 @@ class TransactionsTest {
   void a_reader_never_misses_a_value_that_moves_between_two_keys() {
     fill(0);
     ShardLayout layout = ShardLayout.of(cluster.ids, OPTIONS);
-    ShardClients clients = new ShardClients(cluster.nodes.get(0).environment(), "accounts");
-    IntFunction<ConsistentStore<byte[], byte[]>> stores = shard -> clients.shard(layout, shard);
-    LockBreaker locks = new LockBreaker(null, null, stores);
-    ShardAccess access = new ShardAccess(stores, locks);
-    Transactions transactions =
-        new Transactions(
-            stores,
-            layout::shardOf,
-            access,
-            locks,
-            () -> 0L,
-            cluster.nodes.get(0).environment().clock());
+    Transactions transactions = new Transactions(shards(), () -> 0L, cluster.nodes.get(0).clock());
     Footprint none = Footprint.empty();
     none.reads().put(Codec.STRING.encode("to do"), Optional.empty());
     none.reads().put(Codec.STRING.encode("done"), Optional.empty());
@@ -562,11 +530,13 @@ class TransactionsTest {
 
   /** The committed transactions that some shard still remembers. */
   private long verdicts() {
-    ShardClients clients = new ShardClients(cluster.nodes.get(0).environment(), "accounts");
-    ShardLayout layout = ShardLayout.of(cluster.ids, OPTIONS);
-    return IntStream.range(0, OPTIONS.shards())
-        .mapToLong(shard -> cluster.await(LockBreaker.commits(clients.shard(layout, shard))).size())
-        .sum();
+    return cluster.storedItems(OPTIONS, StoredKey::isTransaction).stream()
+        .filter(verdict -> Verdict.isCommit(verdict.value()))
+        .count();
+  }
+
+  private Shards shards() {
+    return cluster.shards(OPTIONS);
   }
 
   @Test

@@ -1,0 +1,179 @@
+package io.quorate.consensus.sharded;
+
+import io.quorate.consensus.replica.OwnKeys;
+import io.quorate.core.OperationException;
+import io.quorate.core.callback.Scope;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Ends the transactions in one shard whose callers have died. Each replica notes the locks and the
+ * commits that it applies, and the leader resolves those that stay for too long. Without any, the
+ * sweeper has no timer and sends nothing.
+ *
+ * <p>A replica on disk does not search its files for locks when it starts. The home shard completes
+ * such locks if they belong to a commit; otherwise the next writer of the key aborts them.
+ */
+final class LockSweeper implements OwnKeys {
+  private static final Logger log = LoggerFactory.getLogger(LockSweeper.class);
+
+  /** The age at which the verdict of a lock is looked up. */
+  private static final long SUSPECT_NANOS = 1_000_000_000L;
+
+  /**
+   * The age at which a commit is forgotten. No request to abort it is in flight by then, whose
+   * verdict could mislead a caller that has lost the answer to its decision.
+   */
+  private static final long FORGET_NANOS = 45_000_000_000L;
+
+  private static final long SWEEP_NANOS = 250_000_000L;
+  private static final int MAX_IN_PROGRESS = 256;
+
+  /** A lock or a commit, with the time at which this replica applied it. */
+  private static final class Entry {
+    final long version;
+    final long sinceNanos;
+
+    /** True once all locks of this commit are gone. Owned by the loop. */
+    boolean completed;
+
+    Entry(long version, long sinceNanos) {
+      this.version = version;
+      this.sinceNanos = sinceNanos;
+    }
+  }
+
+  private final Shards shards;
+  private final LockBreaker locks;
+  private final int shard;
+  private final Scope scope;
+
+  /** The locks and commits by their stored keys. Written by the thread that applies commands. */
+  private final SortedMap<byte[], Entry> pending = new ConcurrentSkipListMap<>(Transactions.ORDER);
+
+  private final AtomicBoolean scheduled = new AtomicBoolean();
+
+  /** The versions that are being resolved. Owned by the loop, as are the fields below. */
+  private final Set<Long> inProgress = new TreeSet<>();
+
+  private BooleanSupplier leads = () -> false;
+  private boolean closed;
+
+  LockSweeper(Shards shards, int shard) {
+    this.shards = shards;
+    this.locks = new LockBreaker(shards);
+    this.shard = shard;
+    this.scope = shards.scope();
+  }
+
+  /** Sweeps whenever {@code leads} returns true. Call this on the loop. */
+  void begin(BooleanSupplier leads) {
+    this.leads = leads;
+  }
+
+  /** Call this on the loop. */
+  void close() {
+    closed = true;
+  }
+
+  @Override
+  public void written(byte[] key, byte[] value, long version) {
+    if (StoredKey.isLock(key) || StoredKey.isTransaction(key) && Verdict.isCommit(value)) {
+      pending.put(key, new Entry(version, scope.nowNanos()));
+      sweepAfter(SUSPECT_NANOS);
+    }
+  }
+
+  @Override
+  public void deleted(byte[] key) {
+    if (!StoredKey.isValue(key)) {
+      pending.remove(key);
+    }
+  }
+
+  @Override
+  public Optional<byte[]> restored() {
+    pending.clear();
+    return Optional.of(StoredKey.transactions());
+  }
+
+  @Override
+  public List<byte[]> enumerate(byte[] from, byte[] to) {
+    return StoredKey.enumerate(from, to);
+  }
+
+  private void sweepAfter(long delayNanos) {
+    if (!scheduled.get() && scheduled.compareAndSet(false, true)) {
+      scope.later(delayNanos, this::sweep);
+    }
+  }
+
+  private void sweep() {
+    if (closed) {
+      return;
+    }
+    scheduled.set(false);
+    if (pending.isEmpty()) {
+      return;
+    }
+    sweepAfter(SWEEP_NANOS);
+    if (!leads.getAsBoolean()) {
+      return;
+    }
+    long nowNanos = scope.nowNanos();
+    long patienceNanos = LockBreaker.PATIENCE.toNanos();
+    SortedMap<Long, List<byte[]>> suspects = new TreeMap<>();
+    Set<Long> overdue = new TreeSet<>();
+    pending.forEach(
+        (key, entry) -> {
+          long ageNanos = nowNanos - entry.sinceNanos;
+          if (StoredKey.isTransaction(key)) {
+            if (entry.completed && ageNanos >= FORGET_NANOS) {
+              resolve(entry.version, () -> shards.get(shard).delete(key, entry.version));
+            } else if (!entry.completed && ageNanos >= patienceNanos) {
+              resolve(
+                  entry.version,
+                  () ->
+                      locks.complete(shard, key).thenRunAsync(() -> entry.completed = true, scope));
+            }
+          } else if (ageNanos >= SUSPECT_NANOS) {
+            suspects
+                .computeIfAbsent(entry.version, version -> new ArrayList<>())
+                .add(StoredKey.key(key));
+            if (ageNanos >= patienceNanos) {
+              overdue.add(entry.version);
+            }
+          }
+        });
+    suspects.forEach(
+        (version, keys) ->
+            resolve(version, () -> locks.resolve(shard, version, keys, overdue.contains(version))));
+  }
+
+  private void resolve(long version, Supplier<CompletableFuture<?>> step) {
+    if (inProgress.size() < MAX_IN_PROGRESS && inProgress.add(version)) {
+      scope.then(
+          CompletableFuture.completedFuture(step).thenCompose(Supplier::get),
+          (done, failure) -> {
+            inProgress.remove(version);
+            if (failure instanceof OperationException) {
+              log.debug("transaction not resolved, trying again shard={}", shard, failure);
+            } else if (failure != null) {
+              log.error("transaction not resolved shard={}", shard, failure);
+            }
+          });
+    }
+  }
+}

@@ -1,0 +1,290 @@
+package io.quorate.consensus.sharded;
+
+import io.quorate.consensus.store.Transaction;
+import io.quorate.core.Clock;
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.OperationException;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.IntPredicate;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * One attempt to commit a transaction over several shards.
+ *
+ * <ol>
+ *   <li>Prepare: locks all keys outside the home shard, on condition that the keys that were read
+ *       are unchanged and no key is locked. It never waits for a lock, so there are no deadlocks.
+ *   <li>Decide: one command of the home shard checks the keys there, makes the writes there and
+ *       stores the {@link Verdict}. If its answer is lost, the caller recovers the verdict.
+ *   <li>Finish: makes the other writes, removes the locks, and deletes the verdict.
+ * </ol>
+ */
+final class TwoPhaseCommit {
+  private static final Logger log = LoggerFactory.getLogger(TwoPhaseCommit.class);
+
+  /** An upper bound for the bytes of a decision besides the keys that its verdict lists. */
+  private static final int DECISION_BYTES = 128;
+
+  /** The state of a transaction after its decision. */
+  private sealed interface Outcome {}
+
+  private record Committed() implements Outcome {}
+
+  /** Another operation came first, or has aborted the transaction. */
+  private record Conflict() implements Outcome {}
+
+  /** The transaction has not committed, and another attempt would not help. */
+  private record Failed(Throwable cause) implements Outcome {}
+
+  /** The transaction may have committed, so its locks must stay until their shards resolve them. */
+  private record InDoubt(IndeterminateException cause) implements Outcome {}
+
+  private final Shards shards;
+  private final LockBreaker locks;
+  private final Clock clock;
+  private final Hold hold;
+  private final int home;
+  private final SortedMap<Integer, Footprint> parts;
+  private final long startNanos;
+  private final long startMillis;
+
+  /** The version of the locks in each shard. */
+  private final SortedMap<Integer, Long> locked = new ConcurrentSkipListMap<>();
+
+  TwoPhaseCommit(Shards shards, Clock clock, Hold hold, SortedMap<Integer, Footprint> parts) {
+    this.shards = shards;
+    this.locks = new LockBreaker(shards);
+    this.clock = clock;
+    this.hold = hold;
+    this.home = hold.home();
+    this.parts = parts;
+    this.startNanos = clock.monotonicNanos();
+    this.startMillis = clock.wallMillis();
+    parts.forEach(
+        (shard, part) ->
+            part.held().values().stream()
+                .filter(version -> version != Footprint.NOT_LOCKED)
+                .forEach(version -> locked.put(shard, version)));
+  }
+
+  /** Returns false if the transaction had no effect because other operations came first. */
+  CompletableFuture<Boolean> run() {
+    return CompletableFuture.completedFuture(parts)
+        .thenApply(this::verdict)
+        .thenCompose(
+            verdict ->
+                lockAll(shard -> shard != home)
+                    .thenCompose(
+                        prepared -> prepared && !isOld() ? decide(verdict) : is(new Conflict())))
+        .exceptionally(failure -> new Failed(Failures.cause(failure)))
+        .thenCompose(this::finish);
+  }
+
+  /** Locks all keys, including those of the home shard; {@link Hold#NONE} after a conflict. */
+  CompletableFuture<Hold> hold() {
+    return lockAll(shard -> true)
+        .whenComplete(
+            (all, failure) -> {
+              if (failure != null || !all) {
+                rollBack();
+              }
+            })
+        .thenApply(
+            all -> all ? new Hold(hold.id(), home, lockedKeys(), hold.heartbeat()) : Hold.NONE);
+  }
+
+  /** Removes the locks of a transaction that has not committed. Returns at once. */
+  void rollBack() {
+    hold.heartbeat().close();
+    endAll(false).whenComplete(TwoPhaseCommit::ended);
+  }
+
+  private byte[] verdict(SortedMap<Integer, Footprint> all) {
+    SortedMap<Integer, List<byte[]>> keys = new TreeMap<>();
+    all.forEach((shard, part) -> keys.put(shard, List.copyOf(part.keys().keySet())));
+    keys.remove(home);
+    byte[] verdict = Verdict.CODEC.encode(new Verdict(true, keys));
+    int limit = shards.maxCommandBytes() - DECISION_BYTES;
+    if (verdict.length > limit) {
+      throw new IllegalArgumentException(
+          "the keys of a transaction take "
+              + verdict.length
+              + " bytes in all shards, at most "
+              + limit
+              + ": split the transaction");
+    }
+    return verdict;
+  }
+
+  private CompletableFuture<Boolean> lockAll(IntPredicate selected) {
+    List<CompletableFuture<Boolean>> all = new ArrayList<>();
+    parts.forEach(
+        (shard, part) -> {
+          if (selected.test(shard)) {
+            all.add(lock(shard, part));
+          }
+        });
+    return CompletableFuture.allOf(all.toArray(CompletableFuture[]::new))
+        .thenApply(done -> all.stream().allMatch(CompletableFuture::join));
+  }
+
+  private CompletableFuture<Boolean> lock(int shard, Footprint part) {
+    return CompletableFuture.completedFuture(part.keys())
+        .thenCompose(
+            keys -> {
+              locks.requireEndable(keys);
+              Transaction<byte[], byte[]> transaction = part.check(shards.get(shard));
+              keys.forEach(
+                  (key, write) ->
+                      transaction.put(
+                          StoredKey.lock(key),
+                          ShardLock.CODEC.encode(new ShardLock(hold.id(), home, write))));
+              return transaction.commit();
+            })
+        .handle(
+            (outcome, failure) -> {
+              Throwable cause = Failures.cause(failure);
+              if (cause instanceof OperationException) {
+                // Without a verdict, a lock that appears later is removed by its shard.
+                throw new RefusedException(
+                    "shard " + shard + " cannot take part: " + cause.getMessage(), cause);
+              }
+              if (cause != null) {
+                throw new CompletionException(cause);
+              }
+              if (outcome.held()) {
+                locked.put(shard, outcome.version());
+              }
+              return outcome.held();
+            });
+  }
+
+  private CompletableFuture<Outcome> decide(byte[] verdict) {
+    Footprint own = parts.getOrDefault(home, Footprint.empty());
+    byte[] key = StoredKey.transaction(hold.id());
+    Transaction<byte[], byte[]> transaction = own.check(shards.get(home));
+    transaction.ifAbsent(key).put(key, verdict);
+    own.held().keySet().forEach(held -> transaction.delete(StoredKey.lock(held)));
+    own.writes().forEach((written, write) -> write.addTo(transaction, written));
+    return transaction
+        .commit()
+        .<Outcome>thenApply(decision -> decision.held() ? new Committed() : new Conflict())
+        .exceptionallyCompose(
+            failure ->
+                Failures.cause(failure) instanceof IndeterminateException lost
+                    ? recover(new InDoubt(lost))
+                    : is(new Failed(Failures.cause(failure))));
+  }
+
+  /** Aborts the transaction unless it has committed, and finds out which of both has happened. */
+  private CompletableFuture<Outcome> recover(InDoubt doubt) {
+    return CompletableFuture.completedFuture(hold.id())
+        .thenCompose(id -> locks.abort(home, id))
+        .thenCompose(aborted -> aborted ? withoutVerdict(doubt) : readVerdict(doubt))
+        .exceptionally(unreachable -> doubt);
+  }
+
+  /**
+   * A commit is forgotten once all its locks are gone, so only a lock proves that there was none.
+   */
+  private CompletableFuture<Outcome> withoutVerdict(InDoubt doubt) {
+    SortedMap<byte[], Long> keys = lockedKeys();
+    byte[] key = keys.firstKey();
+    return locks
+        .isLocked(shards.shardOf(key), key, keys.get(key))
+        .thenApply(open -> open ? new Conflict() : doubt);
+  }
+
+  /** Reads the verdict that was there a moment ago. */
+  private CompletableFuture<Outcome> readVerdict(InDoubt doubt) {
+    return shards
+        .get(home)
+        .get(StoredKey.transaction(hold.id()))
+        .thenApply(
+            found -> {
+              if (found.isEmpty()) {
+                // Only a commit is forgotten so soon.
+                return isOld() ? doubt : new Committed();
+              }
+              return Verdict.isCommit(found.get().value()) ? new Committed() : new Conflict();
+            });
+  }
+
+  private CompletableFuture<Boolean> finish(Outcome outcome) {
+    hold.heartbeat().close();
+    if (outcome instanceof Committed) {
+      // The decision has removed the locks of its shard.
+      locked.remove(home);
+      // The caller need not wait for this, since every reader would do it.
+      endAll(true).thenCompose(ended -> forget()).whenComplete(TwoPhaseCommit::ended);
+      return CompletableFuture.completedFuture(true);
+    } else if (outcome instanceof Conflict) {
+      rollBack();
+      return CompletableFuture.completedFuture(false);
+    } else if (outcome instanceof Failed failed) {
+      rollBack();
+      return CompletableFuture.failedFuture(failed.cause());
+    } else if (outcome instanceof InDoubt doubt) {
+      return CompletableFuture.failedFuture(doubt.cause());
+    }
+    throw new AssertionError("unhandled outcome " + outcome);
+  }
+
+  /** Removes all locks, after the writes if the transaction was committed. Never throws. */
+  private CompletableFuture<Void> endAll(boolean committed) {
+    List<CompletableFuture<Void>> all = new ArrayList<>();
+    locked.forEach(
+        (shard, version) ->
+            all.add(
+                CompletableFuture.completedFuture(parts.get(shard).keys())
+                    .thenCompose(keys -> locks.end(shard, version, keys, committed))));
+    return CompletableFuture.allOf(all.toArray(CompletableFuture[]::new));
+  }
+
+  private CompletableFuture<Optional<Long>> forget() {
+    return shards.get(home).delete(StoredKey.transaction(hold.id()));
+  }
+
+  /** The version of the lock on each key. */
+  private SortedMap<byte[], Long> lockedKeys() {
+    SortedMap<byte[], Long> keys = new TreeMap<>(Transactions.ORDER);
+    locked.forEach(
+        (shard, version) ->
+            parts.get(shard).keys().keySet().forEach(key -> keys.put(key, version)));
+    return keys;
+  }
+
+  /**
+   * Returns whether an abort of this transaction may be forgotten soon. The monotonic clock may
+   * stand still while a machine is suspended.
+   */
+  private boolean isOld() {
+    Duration limit = LockBreaker.MEMORY.dividedBy(2);
+    return clock.monotonicNanos() - startNanos > limit.toNanos()
+        || clock.wallMillis() - startMillis > limit.toMillis();
+  }
+
+  private static CompletableFuture<Outcome> is(Outcome outcome) {
+    return CompletableFuture.completedFuture(outcome);
+  }
+
+  private static void ended(Object result, Throwable failure) {
+    Throwable cause = Failures.cause(failure);
+    if (cause instanceof OperationException) {
+      log.debug("locks of a transaction left to their shards", cause);
+    } else if (cause != null) {
+      log.error("locks of a transaction not removed", cause);
+    }
+  }
+}
