@@ -499,6 +499,7 @@ class ArchitectureTest {
           // Released types with methods that delegate to the implementation.
           "Applied",
           "GradientCodec",
+          "Optimizer",
           "RaftStatus",
           "RateSchedule",
           // Package-private parts that need package-private members or extend a sealed type.

@@ -73,7 +73,7 @@ public interface GradientCodec {
 
   /**
    * Half precision (IEEE 754 binary16), to the nearest, without feedback: 2 bytes for each
-   * parameter. What is larger than 65,504 becomes 65,504.
+   * parameter. A block of 256 entries with a value above 65,504 is scaled to fit.
    */
   static GradientCodec fp16() {
     return new HalfCodec();

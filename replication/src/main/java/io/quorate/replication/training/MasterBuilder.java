@@ -5,6 +5,7 @@ import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.training.node.MasterPlan;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.ToDoubleFunction;
 
 /**
  * The configuration of a {@link TrainingMaster}. Only {@link #initial} is required. For use by one
@@ -31,6 +32,9 @@ public final class MasterBuilder {
   private long steps = Long.MAX_VALUE;
   private int modelEvery;
   private boolean acceptsOtherSettings;
+  private long bufferBytes = Runtime.getRuntime().maxMemory() / 8;
+  private boolean amongWorkers = true;
+  private Optional<ToDoubleFunction<TrainingModel>> validation = Optional.empty();
 
   MasterBuilder(Environment environment, TrainingOptions options, Optimizer optimizer) {
     this.environment = Objects.requireNonNull(environment, "environment");
@@ -124,16 +128,55 @@ public final class MasterBuilder {
   }
 
   /**
+   * Limits the memory for results that wait for their turn; by default an eighth of the heap. Only
+   * as many shards are computed at once as results fit, unless the workers add the gradients. A
+   * state above this size is not copied for a checkpoint: the optimizer waits for the disk instead.
+   *
+   * @throws IllegalArgumentException if {@code bytes} is less than 1
+   */
+  public MasterBuilder bufferBytes(long bytes) {
+    if (bytes < 1) {
+      throw new IllegalArgumentException("bufferBytes must be at least 1, was " + bytes);
+    }
+    this.bufferBytes = bytes;
+    return this;
+  }
+
+  /**
+   * Lets all gradients and parameters pass through the master, for workers that cannot reach each
+   * other. The result has the same bits.
+   */
+  public MasterBuilder reduceOnMaster() {
+    this.amongWorkers = false;
+    return this;
+  }
+
+  /**
+   * Validates checkpoints and keeps the one with the lowest loss pinned: see {@link
+   * TrainingMaster#best}. If validation is slower than training, checkpoints are skipped, but never
+   * the last. A new master first validates the checkpoints that the store still has.
+   *
+   * @param loss called on its own thread, one call at a time; it may call the master
+   */
+  public MasterBuilder keepBest(ToDoubleFunction<TrainingModel> loss) {
+    this.validation = Optional.of(loss);
+    return this;
+  }
+
+  /**
    * Starts to lead the job, from the newest checkpoint if there is one. Returns at once; the
    * outcome is in {@link TrainingMaster#report}.
    *
-   * @throws IllegalStateException if {@link #initial} is missing
+   * @throws IllegalStateException if {@link #initial} is missing, or {@link #keepBest} has no store
    * @throws IllegalArgumentException if the optimizer has no description or a negative number of
    *     slots
    */
   public TrainingMaster open() {
     if (initial.length == 0) {
       throw new IllegalStateException("the parameters at step 0 are missing: call initial(...)");
+    }
+    if (validation.isPresent() && checkpoints.isEmpty()) {
+      throw new IllegalStateException("keepBest needs a store: call checkpoints(...)");
     }
     MasterPlan plan =
         new MasterPlan(
@@ -144,7 +187,10 @@ public final class MasterBuilder {
             initial,
             term,
             steps,
-            modelEvery);
+            modelEvery,
+            bufferBytes,
+            amongWorkers,
+            validation);
     return TrainingMaster.start(environment, plan, listener);
   }
 

@@ -1,9 +1,14 @@
 package io.quorate.replication.training;
 
 import io.quorate.replication.training.optimizer.Adam;
+import io.quorate.replication.training.optimizer.Clipped;
+import io.quorate.replication.training.optimizer.DecayingAdam;
+import io.quorate.replication.training.optimizer.Grouped;
 import io.quorate.replication.training.optimizer.Momentum;
 import io.quorate.replication.training.optimizer.Nesterov;
 import io.quorate.replication.training.optimizer.Scheduled;
+import java.util.List;
+import java.util.Objects;
 import java.util.function.DoubleFunction;
 
 /**
@@ -79,7 +84,64 @@ public interface Optimizer {
    * @see <a href="https://arxiv.org/abs/1412.6980">Kingma and Ba 2015, algorithm 1</a>
    */
   static Optimizer adam(double rate) {
-    return new Adam(rate, 0.9, 0.999, 1e-8);
+    return new Adam(rate, 0.9, 0.999, 1e-8, 0);
+  }
+
+  /** Adam whose weight decay is added to the gradient, like {@code torch.optim.Adam}. */
+  static Optimizer adam(AdamOptions options) {
+    return new DecayingAdam(Objects.requireNonNull(options, "options"), false, 0);
+  }
+
+  /**
+   * Adam whose weight decay shrinks the parameters directly, like {@code torch.optim.AdamW}.
+   *
+   * @see <a href="https://arxiv.org/abs/1711.05101">Loshchilov and Hutter 2019</a>
+   */
+  static Optimizer adamW(AdamOptions options) {
+    return new DecayingAdam(Objects.requireNonNull(options, "options"), true, 0);
+  }
+
+  /**
+   * An optimizer with its own rule for each group of tensors. A tensor belongs to the first group
+   * that matches its name.
+   *
+   * @param others updates the tensors that are in no group
+   * @throws IllegalArgumentException if a group matches no tensor
+   */
+  static Optimizer grouped(ParameterLayout layout, Optimizer others, ParameterGroup... groups) {
+    return Grouped.of(layout, others, List.of(groups));
+  }
+
+  /**
+   * This optimizer after clipping: a mean gradient whose Euclidean norm over all parameters exceeds
+   * {@code maxNorm} is scaled down to that norm.
+   *
+   * @throws IllegalArgumentException if {@code maxNorm} is not finite and above 0
+   */
+  default Optimizer clipped(double maxNorm) {
+    return new Clipped(this, maxNorm);
+  }
+
+  /**
+   * This optimizer with its rates multiplied by {@code factor}, for {@link
+   * TrainingMaster#scaleRate}.
+   *
+   * @throws UnsupportedOperationException unless the optimizer implements this method, as all
+   *     built-in ones do
+   */
+  default Optimizer withRateFactor(double factor) {
+    throw new UnsupportedOperationException(
+        "optimizer "
+            + description()
+            + " cannot change its rate: implement withRateFactor, or use Optimizer.scheduled");
+  }
+
+  /**
+   * This optimizer for a state that was empty at {@code step} of the job, as after a change of the
+   * optimizer. Only optimizers that count their own steps, such as Adam, need to implement it.
+   */
+  default Optimizer startingAt(long step) {
+    return this;
   }
 
   /**

@@ -1,5 +1,9 @@
 package io.quorate.replication.training;
 
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.DoubleFunction;
+
 /** When a step is over, and what a shard's work in it is. */
 public sealed interface SyncPolicy {
   /** Returns whether all shards take the same step. */
@@ -64,10 +68,34 @@ public sealed interface SyncPolicy {
    *
    * @param localSteps at least 1
    * @param rate of the local steps, more than 0 and finite
+   * @param inner takes the local steps instead of plain gradient descent; see {@link #withInner}
    * @see <a href="https://arxiv.org/abs/2311.08105">Douillard et al. 2023, DiLoCo</a>
    */
-  record LocalSgd(int localSteps, double rate) implements SyncPolicy {
+  record LocalSgd(int localSteps, double rate, Optional<Optimizer> inner) implements SyncPolicy {
+    /** Local steps of plain gradient descent. */
+    public LocalSgd(int localSteps, double rate) {
+      this(localSteps, rate, Optional.empty());
+    }
+
+    /**
+     * The same with another optimizer for the local steps, such as {@code Optimizer::adam}. Its
+     * state begins empty in each step of the job, so that any worker can compute any shard.
+     *
+     * @param optimizer creates the optimizer for {@link #rate}
+     */
+    public LocalSgd withInner(DoubleFunction<Optimizer> optimizer) {
+      return new LocalSgd(localSteps, rate, Optional.of(optimizer.apply(rate)));
+    }
+
+    /** Checkpoints contain this text, and nodes compare it. */
+    @Override
+    public String toString() {
+      String own = inner.map(optimizer -> ", inner=" + optimizer.description()).orElse("");
+      return "LocalSgd[localSteps=" + localSteps + ", rate=" + rate + own + "]";
+    }
+
     public LocalSgd {
+      Objects.requireNonNull(inner, "inner");
       if (localSteps < 1) {
         throw new IllegalArgumentException("localSteps must be at least 1, was " + localSteps);
       }

@@ -23,7 +23,8 @@ public interface TrainingListener {
 
   /**
    * The model as it is after some step, to validate it or to keep the best: each {@link
-   * MasterBuilder#modelEvery} steps.
+   * MasterBuilder#modelEvery} steps. At most 64 MiB of models, or one model, wait for this call.
+   * Beyond that, the oldest are skipped; the last model of a job never is.
    */
   default void onModel(TrainingModel model) {}
 
@@ -32,6 +33,12 @@ public interface TrainingListener {
    * again each {@link TrainingOptions.Limits#stepTimeout}, or 30 s if that is less.
    */
   default void onWaiting(Duration duration) {}
+
+  /**
+   * No step has ended for {@code duration}, which is a minute more than three times the last step.
+   * Repeated each minute; {@code reason} names the late shards and workers.
+   */
+  default void onStalled(Duration duration, String reason) {}
 
   /** A worker takes part from now on; one that had to begin anew has gone before. */
   default void onJoined(NodeId worker) {}

@@ -2,6 +2,7 @@ package io.quorate.replication.training;
 
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
+import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.training.node.MasterDriver;
 import io.quorate.replication.training.node.MasterPlan;
@@ -16,9 +17,9 @@ import java.util.concurrent.CompletableFuture;
  * token be the term. A successor goes on from the newest checkpoint, with the same bits; workers
  * leave a deposed master as soon as they hear of the new one.
  *
- * <p>Needs memory for the parameters and the optimizer's state three times over (before and after a
- * step, and a checkpoint on its way), for one gradient sum, and for results that came before their
- * turn; with a stateful codec also for a residual of each shard.
+ * <p>Needs memory for the parameters, the optimizer's state, one gradient sum, two models at the
+ * listener, and up to twice {@link MasterBuilder#bufferBytes}. A stateful codec adds a residual for
+ * each shard and a copy of the state.
  */
 public final class TrainingMaster implements AutoCloseable {
   /** For the driver, which cannot reach the constructors of this package. */
@@ -126,6 +127,50 @@ public final class TrainingMaster implements AutoCloseable {
   public CompletableFuture<TrainingReport> finish() {
     driver.finish();
     return report();
+  }
+
+  /**
+   * Saves a checkpoint now, while training continues; the bits of the result stay the same. With a
+   * stateful codec it follows within two steps, and with tables it is the next regular one.
+   *
+   * @return fails as {@link CheckpointStore#save} does, or with {@link RefusedException} if the job
+   *     ends first
+   * @throws IllegalStateException if the job has no store
+   */
+  public CompletableFuture<CheckpointInfo> checkpoint() {
+    return driver.checkpoint();
+  }
+
+  /**
+   * Multiplies the optimizer's rates by {@code factor}, for example on a plateau. The change takes
+   * effect with a {@link #checkpoint}, and belongs to the job's state, so a new master keeps it. It
+   * does not affect the inner optimizer of local steps, or the optimizers of tables.
+   *
+   * @return the first step with the new rate, once the change is durable. Fails with {@link
+   *     RefusedException} if the job ends first, and as indeterminate if the checkpoint fails
+   * @throws IllegalArgumentException if {@code factor} is not finite and above 0
+   * @throws UnsupportedOperationException as {@link Optimizer#withRateFactor} does
+   */
+  public CompletableFuture<Long> scaleRate(double factor) {
+    return driver.scaleRate(factor);
+  }
+
+  /**
+   * The pinned checkpoint with the lowest loss, once the job and all validations have ended. Empty
+   * if no loss was finite. Fails with {@link TrainingException} if every validation has failed.
+   *
+   * @throws IllegalStateException without {@link MasterBuilder#keepBest}
+   */
+  public CompletableFuture<Optional<CheckpointInfo>> best() {
+    return driver.best();
+  }
+
+  /**
+   * Completes once the job has ended and the listener has returned from its last call. {@link
+   * #report} waits for a slow listener for only a second.
+   */
+  public CompletableFuture<Void> listenerDone() {
+    return driver.listenerDone();
   }
 
   /**

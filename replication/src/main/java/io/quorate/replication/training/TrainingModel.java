@@ -2,9 +2,8 @@ package io.quorate.replication.training;
 
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
-import io.quorate.replication.training.core.TrainingState;
 import io.quorate.replication.training.node.StateShards;
-import java.io.ByteArrayOutputStream;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -75,13 +74,8 @@ public final class TrainingModel {
                   + " does not belong to a training job: "
                   + checkpoint.metadata()));
     }
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    return checkpoints
-        .read(checkpoint, StateShards.PARAMETERS, bytes)
-        .thenApply(
-            done ->
-                new TrainingModel(
-                    name.get(), checkpoint.step(), TrainingState.floats(bytes.toByteArray())));
+    return StateShards.vector(checkpoints, checkpoint, StateShards.PARAMETERS)
+        .thenApply(values -> new TrainingModel(name.get(), checkpoint.step(), values));
   }
 
   /** {@link TrainingOptions#model} of its job. */
@@ -97,6 +91,15 @@ public final class TrainingModel {
   /** A copy of the parameters. */
   public float[] parameters() {
     return parameters.clone();
+  }
+
+  /**
+   * The parameters by name, with the model's name and step as metadata.
+   *
+   * @throws IllegalArgumentException if {@code layout} has another size than the model
+   */
+  public Weights weights(ParameterLayout layout) {
+    return new Weights(layout, parameters, Map.of("model", name, "step", Long.toString(step)));
   }
 
   @Override

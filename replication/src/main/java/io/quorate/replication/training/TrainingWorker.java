@@ -13,6 +13,7 @@ import java.util.function.Supplier;
  *
  * <p>Needs memory for the parameters, and for each lane for a gradient and an encoded result; with
  * local steps for two vectors more, and with a stateful codec for a residual of each of its shards.
+ * If the workers add the gradients, it also holds the results of its shards until the step ends.
  */
 public final class TrainingWorker implements AutoCloseable {
   private final WorkerDriver driver;
@@ -112,7 +113,8 @@ public final class TrainingWorker implements AutoCloseable {
   /**
    * Stops working, soon after it returns; the master gives what was under way to others. A gradient
    * that is being computed is not interrupted, but told by {@link StepContext#cancelled}. May be
-   * called twice, from any thread.
+   * called twice, from any thread. With a stateful codec, the worker first hands its residuals to
+   * the master, so that no step is repeated: wait for {@link #ended} before the process exits.
    */
   @Override
   public void close() {

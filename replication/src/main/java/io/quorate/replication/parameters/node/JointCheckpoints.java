@@ -8,6 +8,7 @@ import io.quorate.replication.checkpoint.SaveProgress;
 import io.quorate.replication.checkpoint.ShardSource;
 import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.training.TrainingException;
+import io.quorate.replication.training.node.ScheduledCheckpoints;
 import io.quorate.replication.training.node.StateShards;
 import java.io.OutputStream;
 import java.util.List;
@@ -22,7 +23,7 @@ import java.util.function.LongFunction;
  * The checkpoints of a job with tables. Each names the corresponding cut of the rows. The rows are
  * made durable before the checkpoint is created, so every checkpoint is complete.
  */
-final class JointCheckpoints implements CheckpointStore {
+final class JointCheckpoints implements ScheduledCheckpoints {
   /** The key in the metadata, hidden from the job. */
   private static final String ROWS = "rows";
 

@@ -1,14 +1,23 @@
 package io.quorate.replication.training.codec;
 
+import io.quorate.core.codec.ByteReader;
+
 /**
  * IEEE 754 half precision: 1 sign bit, 5 exponent bits, 10 fraction bits. Rounds to the nearest,
- * ties to even. What is too large becomes the largest finite half, not infinity: a clipped gradient
- * is still a gradient.
+ * ties to even. Larger values than 65,504 must be scaled first: see {@link #shiftFor}.
  */
-final class Half {
+public final class Half {
   static final int MAX_BITS = 0x7bff;
 
+  /** The smallest value that does not round to 65,504. */
+  private static final float OVERFLOW = 65_520;
+
   private Half() {}
+
+  /** The power of two by which values up to {@code largest} are divided to fit; 0 if they fit. */
+  static int shiftFor(float largest) {
+    return largest < OVERFLOW ? 0 : Math.getExponent(largest) - 14;
+  }
 
   static short of(float value) {
     int bits = Float.floatToRawIntBits(value);
@@ -40,7 +49,7 @@ final class Half {
     return (short) (sign | half);
   }
 
-  static float toFloat(short half) {
+  public static float toFloat(short half) {
     int sign = (half & 0x8000) << 16;
     int exponent = half >>> 10 & 0x1f;
     int fraction = half & 0x3ff;
@@ -52,5 +61,10 @@ final class Half {
       return Float.intBitsToFloat(sign | 0x7f800000 | fraction << 13);
     }
     return Float.intBitsToFloat(sign | exponent + 112 << 23 | fraction << 13);
+  }
+
+  /** Reads a result of {@link #shiftFor} that is stored in one byte. */
+  static int readShift(ByteReader in) {
+    return in.varint(Float.MAX_EXPONENT - 14, "scale");
   }
 }

@@ -5,8 +5,13 @@ import io.quorate.core.codec.ByteWriter;
 import io.quorate.replication.training.GradientCodec;
 import java.util.Arrays;
 
-/** Half precision; what is rounded away is lost, which does no harm at 11 bits. */
+/**
+ * Half precision, 2 bytes for each entry. If an entry exceeds the range of that format, one more
+ * byte follows for each block of 256 entries: the power of two by which the block was divided.
+ */
 public record HalfCodec() implements GradientCodec {
+  private static final int BLOCK = 256;
+
   @Override
   public String description() {
     return "fp16";
@@ -19,17 +24,50 @@ public record HalfCodec() implements GradientCodec {
 
   @Override
   public void encode(float[] gradient, ByteWriter out) {
-    for (float value : gradient) {
-      out.int16(Half.of(value));
+    byte[] shifts = new byte[blocks(gradient.length)];
+    boolean scaled = false;
+    for (int from = 0; from < gradient.length; from += BLOCK) {
+      int to = Math.min(gradient.length, from + BLOCK);
+      float largest = 0;
+      for (int i = from; i < to; i++) {
+        largest = Math.max(largest, Math.abs(gradient[i]));
+      }
+      int shift = Half.shiftFor(largest);
+      shifts[from / BLOCK] = (byte) shift;
+      scaled |= shift > 0;
+      float factor = Math.scalb(1f, -shift);
+      for (int i = from; i < to; i++) {
+        out.int16(Half.of(gradient[i] * factor));
+      }
+    }
+    if (scaled) {
+      out.bytes(shifts);
     }
     Arrays.fill(gradient, 0);
   }
 
   @Override
   public void decodeAdd(ByteReader in, float[] sum) {
-    for (int i = 0; i < sum.length; i++) {
-      sum[i] += Half.toFloat(in.int16());
+    ByteReader values = new ByteReader(in.array(), in.skip(2 * sum.length), 2 * sum.length);
+    boolean scaled = in.remaining() > 0;
+    for (int from = 0; from < sum.length; from += BLOCK) {
+      float factor = Math.scalb(1f, scaled ? Half.readShift(in) : 0);
+      for (int i = from; i < Math.min(sum.length, from + BLOCK); i++) {
+        sum[i] += Half.toFloat(values.int16()) * factor;
+      }
     }
     in.expectEnd();
+  }
+
+  /** Appends the encoding of {@code count} of all entries, from the start of a block on. */
+  public static void cut(ByteReader all, int entries, int from, int count, ByteWriter out) {
+    out.bytes(all.array(), all.position() + 2 * from, 2 * count);
+    if (all.remaining() > 2 * entries) {
+      out.bytes(all.array(), all.position() + 2 * entries + from / BLOCK, blocks(count));
+    }
+  }
+
+  private static int blocks(int entries) {
+    return (entries + BLOCK - 1) / BLOCK;
   }
 }

@@ -6,7 +6,8 @@ import io.quorate.replication.training.GradientCodec;
 
 /**
  * The k entries of the largest size: how many, then each as the distance from the one before and
- * its value in half precision. Among equals the lower index goes first.
+ * its value in half precision. Among equals the lower index goes first. If a value exceeds the
+ * range of half precision, a zero and the power of two by which all were divided come first.
  */
 public record TopKCodec(double share) implements GradientCodec {
   public TopKCodec {
@@ -30,19 +31,25 @@ public record TopKCodec(double share) implements GradientCodec {
     int k = (int) Math.ceil(share * gradient.length);
     int threshold = sizeOfRank(gradient, k);
     int larger = 0;
+    int largest = 0;
     for (float value : gradient) {
       larger += size(value) > threshold ? 1 : 0;
+      largest = Math.max(largest, size(value));
     }
     int atThreshold = k - larger;
+    int shift = Half.shiftFor(Float.intBitsToFloat(largest));
+    if (shift > 0) {
+      out.varint(0).varint(shift);
+    }
     out.varint(k);
     int previous = -1;
     for (int i = 0; i < gradient.length; i++) {
       int size = size(gradient[i]);
       boolean chosen = size > threshold || size == threshold && atThreshold-- > 0;
       if (chosen) {
-        short half = Half.of(gradient[i]);
+        short half = Half.of(Math.scalb(gradient[i], -shift));
         out.varint(i - previous - 1).int16(half);
-        gradient[i] -= Half.toFloat(half);
+        gradient[i] -= Math.scalb(Half.toFloat(half), shift);
         previous = i;
       }
     }
@@ -51,13 +58,18 @@ public record TopKCodec(double share) implements GradientCodec {
   @Override
   public void decodeAdd(ByteReader in, float[] sum) {
     int k = in.count(3, "entries");
+    float factor = 1;
+    if (k == 0 && in.remaining() > 0) {
+      factor = Math.scalb(1f, Half.readShift(in));
+      k = in.count(3, "entries");
+    }
     int index = -1;
     for (int i = 0; i < k; i++) {
       index += 1 + in.varint(sum.length, "gap");
       if (index >= sum.length) {
         throw in.malformed("entry " + index + " of " + sum.length);
       }
-      sum[index] += Half.toFloat(in.int16());
+      sum[index] += Half.toFloat(in.int16()) * factor;
     }
     in.expectEnd();
   }

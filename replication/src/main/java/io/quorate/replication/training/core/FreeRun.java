@@ -2,7 +2,6 @@ package io.quorate.replication.training.core;
 
 import io.quorate.core.NodeId;
 import io.quorate.replication.training.SyncPolicy;
-import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.TrainingMessage.Task;
 import io.quorate.replication.training.core.TrainingMessage.Work;
 import java.util.ArrayList;
@@ -55,14 +54,11 @@ final class FreeRun extends Progress {
   private TrainingState saved;
 
   FreeRun(
-      long term,
-      TrainingOptions options,
+      MasterSettings settings,
       TrainingState state,
-      long lastStep,
-      long modelEvery,
       List<MasterCore.Effect> effects,
       long nowNanos) {
-    super(term, options, state, lastStep, modelEvery, effects, nowNanos);
+    super(settings, state, effects, nowNanos);
     this.bound =
         options.sync() instanceof SyncPolicy.BoundedStaleness bounded
             ? bounded.steps()
@@ -236,15 +232,14 @@ final class FreeRun extends Progress {
     state = reduced.state();
     if (stepsDone() > before) {
       long spread = highestClock() - lowestClock();
-      effects.add(
-          new MasterCore.Stepped(
-              tally.stats(stepsDone() - 1, 0, spread, workers, reduced.nowNanos())));
+      stepped(tally.stats(stepsDone() - 1, 0, spread, workers, reduced.nowNanos()));
       tally = new StepTally(reduced.nowNanos());
       show(stepsDone());
       if (stepsDone() % options.limits().checkpointEvery() == 0 || stepsDone() == lastStep) {
         save();
       }
     }
+    serveRequest();
     endIfDone();
     reduceNext();
   }
@@ -262,8 +257,25 @@ final class FreeRun extends Progress {
   }
 
   private void save() {
+    save(stepsDone());
     saved = state;
-    effects.add(new MasterCore.Save(stepsDone(), state));
+  }
+
+  @Override
+  void serveRequest() {
+    if (isCheckpointDue() && inReduction.isEmpty()) {
+      save();
+    }
+  }
+
+  @Override
+  boolean isDone(Work work) {
+    return work.step() == shards[work.shard()].doneClock;
+  }
+
+  @Override
+  void disconnect(NodeId worker, long nowNanos) {
+    // Another worker would compute from other parameters, so the work stays until the time-out.
   }
 
   @Override
@@ -348,6 +360,7 @@ final class FreeRun extends Progress {
         }
       }
     }
+    noticeStall(changedNanos, nowNanos, () -> "missing: " + culprits());
     if (nowNanos - changedNanos > limit) {
       abort(
           "no result for more than "

@@ -1,11 +1,13 @@
 package io.quorate.replication.training.core;
 
 import io.quorate.core.NodeId;
+import io.quorate.replication.training.GradientCodec;
 import io.quorate.replication.training.SyncPolicy;
-import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.TrainingMessage.Task;
 import io.quorate.replication.training.core.TrainingMessage.Work;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
@@ -13,26 +15,49 @@ import java.util.TreeMap;
  * All shards take the same step, and the next one begins when it is over: full sync, backup workers
  * and local steps.
  *
- * <p>Results go to the reducer in the order of their shards as soon as those before them are there,
- * and are not kept longer: a step needs room for one sum and for results that came early.
+ * <p>The gradients of a step are added in the order of their shards, in one of two places. On the
+ * master, each result goes to the reducer as soon as those before it are there. Among the workers,
+ * the results stay where they were computed, and the master gathers their sum once all are ready.
  */
 final class LockStep extends Progress {
+  /** Results of this size in all may always wait, however few lanes there are. */
+  private static final long MIN_WAITING_BYTES = 64 << 20;
+
+  private enum Phase {
+    /** No work of this step has been assigned. */
+    NEW,
+    /** Workers compute, and send their results. */
+    SENDING,
+    /** Workers compute, and hold their results. */
+    HOLDING,
+    /** All results are held, and their sum is on its way. */
+    GATHERING,
+    /** The optimizer may be changing the arrays of the state. */
+    REDUCING
+  }
+
   private final ShardBoard board;
-  private TrainingState anchor;
+  private final boolean stateful;
 
-  /** A former state that nobody needs any more. */
-  private Optional<TrainingState> spare = Optional.empty();
+  /** Present if the codec is stateful. */
+  private final Optional<Anchors> anchors;
 
-  /** The step's results are all there; its reduction is on its way. */
-  private boolean reducing;
+  private Phase phase = Phase.NEW;
+  private long savedStep;
 
   /** Tells a reduction that is still wanted from one that has been made void. */
   private long reduction;
+
+  /** The results that the reducer has not returned yet. */
+  private int accumulating;
 
   private int dropped;
 
   /** The job is to end early. */
   private boolean finishing;
+
+  /** The cause of the last repetition of this step; empty if there was none. */
+  private String repetition = "";
 
   /**
    * The number of failures of each shard, by step: since the anchor, if training can go back to it.
@@ -40,33 +65,57 @@ final class LockStep extends Progress {
   private final TreeMap<Long, int[]> failures = new TreeMap<>();
 
   LockStep(
-      long term,
-      TrainingOptions options,
+      MasterSettings settings,
       TrainingState state,
-      long lastStep,
-      long modelEvery,
       List<MasterCore.Effect> effects,
       long nowNanos) {
-    super(term, options, state, lastStep, modelEvery, effects, nowNanos);
-    this.anchor = state;
+    super(settings, state, effects, nowNanos);
+    this.stateful = options.codec().isStateful();
+    this.anchors = stateful ? Optional.of(new Anchors(state)) : Optional.empty();
+    this.savedStep = state.step();
     this.board = new ShardBoard(options);
     endIfDone();
   }
 
   @Override
-  Optional<Task> assign(NodeId worker, int lane, int workers, long nowNanos) {
-    if (reducing || isOver()) {
+  Optional<Task> assign(NodeId worker, int lane, int available, long nowNanos) {
+    if (phase == Phase.GATHERING || phase == Phase.REDUCING || isOver()) {
       return Optional.empty();
     }
-    int fairShare = (options.shards() + workers - 1) / Math.max(1, workers);
-    Optional<ShardBoard.Assigned> assigned =
-        board.assign(worker, lane, term, state.step(), fairShare, nowNanos);
-    boolean checkpoint = options.codec().isStateful() && isAnchor(state.step() + 1);
-    return assigned.map(
-        given -> {
-          given.slow().ifPresent(tally::copyStarted);
-          return new Task(given.work(), state.step(), checkpoint);
-        });
+    if (phase == Phase.NEW) {
+      phase = peers.begin(workers, nowNanos) ? Phase.HOLDING : Phase.SENDING;
+    }
+    boolean exact = isResidualExact();
+    if ((phase == Phase.HOLDING || exact) && !peers.contains(worker)) {
+      return Optional.empty();
+    }
+    int fairShare = (options.shards() + available - 1) / Math.max(1, available);
+    board.limit(roomForResults());
+    boolean checkpoint = stateful && isAnchor(state.step() + 1);
+    return board
+        .assign(worker, lane, term, state.step(), fairShare, nowNanos)
+        .map(
+            given -> {
+              given.slow().ifPresent(tally::copyStarted);
+              int roster = phase == Phase.HOLDING ? peers.roster().number() : 0;
+              return new Task(given.work(), state.step(), checkpoint, exact, roster);
+            });
+  }
+
+  /** The number of results that may be under way or wait for their turn. */
+  private long roomForResults() {
+    // Shards with residuals cannot move, and backup workers need the shards behind a gap.
+    if (phase == Phase.HOLDING || stateful || shardsThatEndAStep() < options.shards()) {
+      return options.shards();
+    }
+    long bytes = (long) Float.BYTES * parameters();
+    long room = Math.min(settings.bufferBytes(), Math.max(MIN_WAITING_BYTES, 2 * lanes * bytes));
+    return Math.max(1, room / bytes) - accumulating;
+  }
+
+  /** The reducer has returned {@code results} results. */
+  void usedUp(int results) {
+    accumulating -= results;
   }
 
   @Override
@@ -81,7 +130,12 @@ final class LockStep extends Progress {
 
   @Override
   boolean isKnown(Work work) {
-    return !reducing && isNow(work) && board.isKnown(work);
+    return phase == Phase.SENDING && isNow(work) && board.isKnown(work);
+  }
+
+  @Override
+  boolean isDone(Work work) {
+    return board.isDone(work.shard());
   }
 
   private boolean isNow(Work work) {
@@ -90,36 +144,83 @@ final class LockStep extends Progress {
 
   @Override
   Optional<float[]> vector(long version, int vector) {
-    boolean residual = vector > 0;
-    boolean known =
-        version == state.step()
-            && vector <= state.residuals().length
-            && (!residual || state.step() == anchor.step());
-    return known ? Optional.of(state.vector(vector)) : Optional.empty();
+    if (version != state.step() || vector > state.residuals().length || phase == Phase.REDUCING) {
+      return Optional.empty();
+    }
+    return vector == 0
+        ? Optional.of(state.parameters())
+        : anchors.flatMap(known -> known.residual(vector - 1, version));
   }
 
   @Override
   void deliver(Work work, ShardResult result, long nowNanos) {
-    ShardBoard.Verdict verdict = board.deliver(work, result, nowNanos);
-    if (verdict == ShardBoard.Verdict.COUNTS) {
-      tally.arrived(result);
+    if (counts(work, result, nowNanos)) {
       boolean last = board.done() == shardsThatEndAStep();
       for (ShardResult next : board.inOrder(last)) {
         tally.counted(next.loss(), 0);
-        effects.add(new MasterCore.Accumulate(reduction, next));
+        accumulating++;
+        effects.add(new MasterCore.Accumulate(reduction, next, isResidualExact()));
       }
       if (last) {
-        reducing = true;
-        dropped = options.shards() - board.done();
-        effects.add(new MasterCore.Reduce(reduction, state, tally.loss().weight(), spare));
-        spare = Optional.empty();
+        reduce();
       }
-      return;
+    }
+  }
+
+  /** Records a result that stays at its worker; returns false if it is obsolete. */
+  boolean hold(Work work, ShardResult result, long nowNanos) {
+    boolean known = phase == Phase.HOLDING && isNow(work) && board.isKnown(work);
+    if (known && counts(work, result, nowNanos)) {
+      gatherIfReady();
+    }
+    return known;
+  }
+
+  private boolean counts(Work work, ShardResult result, long nowNanos) {
+    ShardBoard.Verdict verdict = board.deliver(work, result, nowNanos);
+    if (verdict == ShardBoard.Verdict.COUNTS) {
+      tally.arrived(result);
+      return true;
     }
     tally.copyWasted();
     if (verdict == ShardBoard.Verdict.DISAGREES) {
       effects.add(new MasterCore.Disagreement(result.worker(), work.step(), work.shard()));
     }
+    return false;
+  }
+
+  private void gatherIfReady() {
+    if (board.done() == options.shards()) {
+      phase = Phase.GATHERING;
+      PeerMessage.Roster roster = peers.roster();
+      Map<NodeId, Integer> indexes = new TreeMap<>();
+      roster.members().forEach(member -> indexes.put(member.id(), indexes.size()));
+      List<Integer> holders = board.holders().stream().map(indexes::get).toList();
+      effects.add(new MasterCore.Gather(++reduction, state.step(), roster, holders));
+    }
+  }
+
+  void gathered(long number) {
+    if (phase == Phase.GATHERING && number == reduction && !isOver()) {
+      peers.succeeded();
+      board.inOrder(true).forEach(held -> tally.counted(held.loss(), 0));
+      tally.gathered((long) Float.BYTES * parameters());
+      reduce();
+    }
+  }
+
+  void gatherFailed(MasterCore.GatherFailed failed) {
+    if (phase == Phase.GATHERING && failed.number() == reduction && !isOver()) {
+      effects.add(new MasterCore.Centralized(failed.reason(), peers.failed(failed.nowNanos())));
+      rollBack(failed.reason(), failed.nowNanos());
+    }
+  }
+
+  private void reduce() {
+    phase = Phase.REDUCING;
+    dropped = options.shards() - board.done();
+    double weight = tally.loss().weight();
+    effects.add(new MasterCore.Reduce(reduction, state, weight, shown, stateful && isComplete()));
   }
 
   private int shardsThatEndAStep() {
@@ -130,28 +231,56 @@ final class LockStep extends Progress {
 
   @Override
   void reduced(MasterCore.Reduced reduced, int workers) {
-    if (!reducing || isOver() || reduced.number() != reduction) {
+    if (phase != Phase.REDUCING || isOver() || reduced.number() != reduction) {
       return;
     }
-    effects.add(
-        new MasterCore.Stepped(tally.stats(state.step(), dropped, 0, workers, reduced.nowNanos())));
-    // A checkpoint may still be on its way to the disk, and a model at the listener.
-    spare = Optional.of(state).filter(former -> former != anchor && former != shown);
+    stepped(tally.stats(state.step(), dropped, 0, workers, reduced.nowNanos()));
     state = reduced.state();
-    if (!options.codec().isStateful()) {
+    repetition = "";
+    boolean anchor = isAnchor(state.step());
+    if (anchor || !stateful) {
       failures.clear();
     }
     show(state.step());
-    if (isAnchor(state.step())) {
-      anchor = state;
-      failures.clear();
+    if (anchor) {
       // The master has all residuals now, so shards may move: also to workers that came since.
       board.disown();
-      effects.add(new MasterCore.Save(state.step(), state));
+      int every = options.limits().checkpointEvery();
+      anchors.ifPresent(known -> known.reach(state, allowsExtraAnchors(), every));
+    }
+    if (isScheduled(state.step())) {
+      save();
     }
     board.nextStep();
     beginStep(reduced.nowNanos());
+    serveRequest();
     endIfDone();
+    if (finishing && !stateful) {
+      finish();
+    }
+  }
+
+  private void save() {
+    savedStep = state.step();
+    save(state.step());
+    anchors.ifPresent(known -> known.replace(state));
+  }
+
+  @Override
+  void serveRequest() {
+    if (!isCheckpointDue() || phase == Phase.REDUCING) {
+      return;
+    }
+    if (isComplete()) {
+      save();
+    } else if (allowsExtraAnchors()) {
+      anchors.orElseThrow().request(state.step());
+    }
+  }
+
+  /** Returns whether the master has the whole state, including all residuals. */
+  private boolean isComplete() {
+    return anchors.map(known -> known.anchor().step() == state.step()).orElse(true);
   }
 
   private void endIfDone() {
@@ -166,25 +295,50 @@ final class LockStep extends Progress {
       return;
     }
     finishing = true;
-    if (options.codec().isStateful() && state != anchor) {
+    if (!isComplete()) {
       // Residuals come with the results of an anchor, and work of this step may be given away.
       lastStep = Math.min(lastStep, state.step() + 2);
-      return;
+    } else if (stateful || phase != Phase.REDUCING) {
+      if (state.step() != savedStep) {
+        save();
+      }
+      complete(state.step());
     }
-    if (state != anchor) {
-      effects.add(new MasterCore.Save(state.step(), state));
-    }
-    complete(state.step());
   }
 
-  private boolean isAnchor(long step) {
+  private boolean isScheduled(long step) {
     return step % options.limits().checkpointEvery() == 0 || step >= lastStep;
   }
 
+  private boolean isAnchor(long step) {
+    return isScheduled(step) || anchors.filter(known -> known.isExtra(step)).isPresent();
+  }
+
+  private boolean roundsResiduals() {
+    return stateful && !options.codec().residualCodec().equals(GradientCodec.dense());
+  }
+
+  /** Extra anchors must not change the bits, and older workers would round their residuals. */
+  private boolean allowsExtraAnchors() {
+    return !roundsResiduals() || peers.areAll(workers);
+  }
+
+  private boolean isResidualExact() {
+    return roundsResiduals() && isAnchor(state.step() + 1) && !isScheduled(state.step() + 1);
+  }
+
   private void beginStep(long nowNanos) {
-    reducing = false;
+    stopGather();
+    phase = Phase.NEW;
     reduction++;
     tally = new StepTally(nowNanos);
+  }
+
+  private void stopGather() {
+    if (phase == Phase.GATHERING) {
+      phase = Phase.HOLDING;
+      effects.add(new MasterCore.StopGather());
+    }
   }
 
   /** Repeats the step, since a bad result cannot be subtracted from the sum. */
@@ -195,7 +349,7 @@ final class LockStep extends Progress {
     }
     ShardResult bad = spoiled.result();
     if (survives(bad.worker(), bad.shard(), spoiled.problem(), spoiled.nowNanos())) {
-      rollBack(spoiled.nowNanos());
+      rollBack("a result of worker " + bad.worker() + " was unusable", spoiled.nowNanos());
     }
   }
 
@@ -209,8 +363,8 @@ final class LockStep extends Progress {
   @Override
   void fail(NodeId worker, Work work, String reason, long nowNanos) {
     board.fail(worker, work);
-    if (survives(worker, work.shard(), reason, nowNanos) && options.codec().isStateful()) {
-      rollBack(nowNanos);
+    if (survives(worker, work.shard(), reason, nowNanos) && stateful) {
+      rollBack("work of worker " + worker + " failed", nowNanos);
     }
   }
 
@@ -225,47 +379,105 @@ final class LockStep extends Progress {
         new MasterCore.FailedWork(worker, state.step(), shard, reason), ++counts[shard], nowNanos);
   }
 
+  /** Ends the work of a leaving worker, and returns the residuals that only this worker has. */
+  List<Work> leave(NodeId worker) {
+    board.interrupt(worker);
+    List<Work> wanted = new ArrayList<>();
+    for (int shard : board.shardsOf(worker)) {
+      long step = nextStepOf(shard);
+      if (anchors.filter(known -> known.residual(shard, step).isEmpty()).isPresent()) {
+        wanted.add(Work.handover(term, step, shard));
+      } else {
+        board.release(shard);
+      }
+    }
+    return wanted;
+  }
+
+  private long nextStepOf(int shard) {
+    return board.isDone(shard) ? state.step() + 1 : state.step();
+  }
+
+  /** Takes over a residual, unless the job has returned to an anchor meanwhile. */
+  void handOver(NodeId worker, Work work, Slice floats) {
+    if (anchors.isPresent()
+        && board.shardsOf(worker).contains(work.shard())
+        && work.step() == nextStepOf(work.shard())
+        && floats.floats() == parameters()) {
+      float[] residual = new float[parameters()];
+      floats.toFloats(residual, 0);
+      anchors.get().handOver(work.shard(), work.step(), residual);
+      board.release(work.shard());
+    }
+  }
+
+  @Override
+  void disconnect(NodeId worker, long nowNanos) {
+    if (!stateful) {
+      lose(worker, nowNanos);
+    }
+  }
+
   @Override
   void lose(NodeId worker, long nowNanos) {
     boolean owned = board.abandon(worker);
-    if (owned && options.codec().isStateful() && !isOver()) {
-      rollBack(nowNanos);
+    boolean held = phase == Phase.HOLDING || phase == Phase.GATHERING;
+    if (isOver()) {
+      return;
+    }
+    if ((owned && stateful) || (held && !peers.suffice())) {
+      rollBack("worker " + worker + " was lost", nowNanos);
+    } else if (held) {
+      stopGather();
+      board.reopen(worker);
+      gatherIfReady();
     }
   }
 
   @Override
   void tick(long nowNanos, int workers) {
-    if (workers == 0 && !reducing) {
+    if (workers == 0 && phase != Phase.REDUCING) {
       if (finishing) {
-        // All workers with residuals are gone, so this state is the anchor. No worker is left to
-        // advance it.
-        complete(state.step());
+        // No worker is left to advance the state to the next anchor.
+        rollBack("all workers have left", nowNanos);
+        finish();
       } else {
         begin(nowNanos);
       }
     } else if (nowNanos - tally.beganNanos() > options.limits().stepTimeout().toNanos()) {
-      String still = reducing ? "reducing on the master" : "missing: " + board.culprits();
-      abort(
-          "step "
-              + state.step()
-              + " took more than "
-              + options.limits().stepTimeout()
-              + ", still "
-              + still
-              + timeOutAdvice());
+      String limit = " took more than " + options.limits().stepTimeout();
+      abort("step " + state.step() + limit + ", still " + delay() + timeOutAdvice());
+    } else {
+      noticeStall(tally.beganNanos(), nowNanos, () -> "step " + state.step() + " is " + delay());
     }
   }
 
+  private String delay() {
+    return switch (phase) {
+      case REDUCING -> "reducing on the master";
+      case GATHERING -> "reducing among the workers" + repetition;
+      default -> "missing: " + board.culprits() + repetition;
+    };
+  }
+
   /** Takes the step again, and if residuals are lost, those since the anchor. */
-  private void rollBack(long nowNanos) {
-    boolean far = options.codec().isStateful() && state.step() != anchor.step();
+  private void rollBack(String reason, long nowNanos) {
+    boolean far = !isComplete();
+    repetition = "; it is repeated because " + reason;
+    anchors.ifPresent(known -> known.rollBack(state.step(), allowsExtraAnchors(), nowNanos));
     if (far) {
-      effects.add(new MasterCore.RolledBack(state.step(), anchor.step()));
-      state = anchor;
+      Anchors known = anchors.orElseThrow();
+      effects.add(new MasterCore.RolledBack(state.step(), known.anchor().step(), reason));
+      state = known.anchor();
+      if (known.isStuck(options.limits().stepTimeout(), nowNanos)) {
+        String times = " " + known.rollbacks() + " times, last because " + reason;
+        abort("the job has returned to step " + state.step() + times + ". Lower checkpointEvery");
+      }
     }
     board.disown();
     board.nextStep();
     // The same step must not begin its time anew each time: its wait would have no end.
     beginStep(far ? nowNanos : tally.beganNanos());
+    serveRequest();
   }
 }

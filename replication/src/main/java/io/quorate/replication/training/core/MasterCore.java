@@ -1,7 +1,7 @@
 package io.quorate.replication.training.core;
 
 import io.quorate.core.NodeId;
-import io.quorate.replication.training.StepStats;
+import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.TrainingMessage.Work;
 import java.time.Duration;
@@ -25,107 +25,12 @@ import java.util.TreeSet;
  *   <li>a message of another term changes nothing;
  *   <li>with a stateful codec a shard changes its worker only where the master has its residual: at
  *       an anchor (each checkpoint). If a worker is lost in between, training goes back to it and
- *       takes the same steps again, with the same bits;
+ *       takes the same steps again, with the same bits. A worker that leaves hands them over;
  *   <li>every wait for a worker is bounded: a step ends, or the job fails and names who held it up;
  *       only while there is no worker at all it waits for one, and says so.
  * </ul>
  */
-public final class MasterCore {
-  /** An event that the core handles. */
-  public sealed interface Input {}
-
-  /** A worker asks; the answer goes by {@code id}. */
-  public record Asked(long id, NodeId from, TrainingMessage message, long nowNanos)
-      implements Input {}
-
-  public record Tick(long nowNanos) implements Input {}
-
-  /** The job is to end early, with the model that it has. */
-  public record Finish(long nowNanos) implements Input {}
-
-  /** After the end: the last state is durable, or will never be. */
-  public record Settled(long nowNanos) implements Input {}
-
-  /** The contents of these results are now in a sum or a state. */
-  public record UsedUp(List<ShardResult> results) implements Input {}
-
-  /** A reduction is done; {@code state} is the next. */
-  public record Reduced(long number, TrainingState state, long nowNanos) implements Input {}
-
-  /** A reduction found a bad result. */
-  public record Spoiled(long number, ShardResult result, String problem, long nowNanos)
-      implements Input {}
-
-  /** A reduction cannot be done, and no worker is to blame. */
-  public record ReduceFailed(long number, String reason) implements Input {}
-
-  /** An action that the driver must take. */
-  public sealed interface Effect {}
-
-  public record Answer(long id, TrainingMessage message) implements Effect {}
-
-  /** Answer with {@code count} of the entries of {@code vector}, as they are now. */
-  public record AnswerFloats(long id, float[] vector, int from, int count) implements Effect {}
-
-  public record Refuse(long id, String reason) implements Effect {}
-
-  // Reductions run off the loop, in order. Spoiled and ReduceFailed report problems.
-
-  /** Add a result to the sum called {@code number}. */
-  public record Accumulate(long number, ShardResult result) implements Effect {}
-
-  /**
-   * Compute the next state from the sum called {@code number}, then say {@link Reduced}.
-   *
-   * @param spare a state that nobody needs any more: its arrays may become those of the next
-   */
-  public record Reduce(
-      long number, TrainingState state, double weight, Optional<TrainingState> spare)
-      implements Effect {}
-
-  /** Change the state by each result in turn, then say {@link Reduced}. */
-  public record ApplyEach(long number, TrainingState state, List<ShardResult> results)
-      implements Effect {}
-
-  /** Save the state after {@code step} steps. */
-  public record Save(long step, TrainingState state) implements Effect {}
-
-  /** A checkpoint is durable: said by the driver to itself. */
-  public record Saved(long step) implements Effect {}
-
-  public record SaveFailed(long step, String reason) implements Effect {}
-
-  public record Stepped(StepStats stats) implements Effect {}
-
-  /** The model after {@code steps} steps, which does not change any more. */
-  public record Modelled(long steps, float[] parameters) implements Effect {}
-
-  /** The job has had no workers since then. */
-  public record Alone(Duration since) implements Effect {}
-
-  public record Joined(NodeId worker, String data) implements Effect {}
-
-  /** The workers have other data than those of the steps before. */
-  public record DataReplaced(String difference) implements Effect {}
-
-  public record Gone(NodeId worker) implements Effect {}
-
-  /** A worker cannot take part, since its data differs from that of the others. */
-  public record Refused(NodeId worker, String reason) implements Effect {}
-
-  public record FailedWork(NodeId worker, long step, int shard, String reason) implements Effect {}
-
-  public record Disagreement(NodeId worker, long step, int shard) implements Effect {}
-
-  public record RolledBack(long fromStep, long toStep) implements Effect {}
-
-  public record Completed(long steps, TrainingState state) implements Effect {}
-
-  public record Aborted(String reason) implements Effect {}
-
-  /** The job is over, and all workers that can be reached have heard it. */
-  public record Dismissed() implements Effect {}
-
+public final class MasterCore implements MasterInputs, MasterEffects {
   private record Parked(long id, long sinceNanos) {}
 
   /** Answers in time for the asker not to give up, yet not more often than needed. */
@@ -133,6 +38,8 @@ public final class MasterCore {
 
   /** The longest time between two notices that there is no worker. */
   private static final long ALONE_NANOS = 30_000_000_000L;
+
+  private static final int MAX_LANES = 256;
 
   private final long term;
   private final TrainingOptions options;
@@ -142,9 +49,16 @@ public final class MasterCore {
   /** By worker, its data, of those that have named it. All are alike. */
   private final TreeMap<NodeId, String> data = new TreeMap<>();
 
+  /** The number of lanes of each worker that have asked for work. */
+  private final TreeMap<NodeId, Integer> lanes = new TreeMap<>();
+
+  /** Workers that only hand over their residuals before they leave. */
+  private final Set<NodeId> leaving = new TreeSet<>();
+
   private final ResultBuffers buffers;
   private final List<Effect> effects = new ArrayList<>();
   private final Progress progress;
+  private final Silence silence;
 
   /** Workers that have heard that the job is over. */
   private final Set<NodeId> told = new TreeSet<>();
@@ -162,35 +76,37 @@ public final class MasterCore {
 
   private long saidAloneNanos;
 
+  /** The time at which work was last handed out. */
+  private long lastNanos;
+
   /** A master that goes on from {@code state} and stops after {@code lastStep} steps in all. */
   MasterCore(
       long term, TrainingOptions options, TrainingState state, long lastStep, long nowNanos) {
-    this(term, options, state, lastStep, options.limits().checkpointEvery(), false, nowNanos);
+    this(
+        new MasterSettings(
+            term,
+            options,
+            lastStep,
+            options.limits().checkpointEvery(),
+            MasterSettings.Saves.NEVER,
+            Long.MAX_VALUE,
+            true),
+        state,
+        nowNanos);
   }
 
-  /**
-   * As before.
-   *
-   * @param modelEvery shows the model each so many steps
-   * @param saves whether {@link Settled} will be said
-   */
-  public MasterCore(
-      long term,
-      TrainingOptions options,
-      TrainingState state,
-      long lastStep,
-      long modelEvery,
-      boolean saves,
-      long nowNanos) {
-    this.term = term;
-    this.options = options;
-    this.keepsWorkers = saves;
+  /** A master that goes on from {@code state}. If it saves checkpoints, it expects a Settled. */
+  public MasterCore(MasterSettings settings, TrainingState state, long nowNanos) {
+    this.term = settings.term();
+    this.options = settings.options();
+    this.keepsWorkers = settings.saves() != MasterSettings.Saves.NEVER;
+    this.silence = new Silence(options.limits().workerTimeout(), nowNanos);
     this.aloneNanos = nowNanos;
     this.saidAloneNanos = nowNanos;
     this.progress =
         options.sync().isLockStep()
-            ? new LockStep(term, options, state, lastStep, modelEvery, effects, nowNanos)
-            : new FreeRun(term, options, state, lastStep, modelEvery, effects, nowNanos);
+            ? new LockStep(settings, state, effects, nowNanos)
+            : new FreeRun(settings, state, effects, nowNanos);
     this.buffers = new ResultBuffers(9L * progress.parameters() + 1_024);
   }
 
@@ -201,6 +117,27 @@ public final class MasterCore {
       tick(tick.nowNanos());
     } else if (input instanceof UsedUp used) {
       buffers.usedUp(used.results());
+      if (progress instanceof LockStep steps) {
+        steps.usedUp(used.results().size());
+        handOut(lastNanos);
+      }
+    } else if (input instanceof Transferred piece) {
+      silence.piece(piece.nowNanos());
+    } else if (input instanceof Checkpoint checkpoint) {
+      progress.request(checkpoint.factor());
+    } else if (input instanceof Disconnected gone) {
+      progress.peers.disconnect(gone.worker());
+      // An answer to a parked request would be lost with the connection.
+      unpark(gone.worker(), new TrainingMessage.Idle());
+      if (heardNanos.containsKey(gone.worker())) {
+        progress.disconnect(gone.worker(), gone.nowNanos());
+        handOut(gone.nowNanos());
+      }
+    } else if (input instanceof Gathered gathered && progress instanceof LockStep steps) {
+      steps.gathered(gathered.number());
+    } else if (input instanceof GatherFailed failed && progress instanceof LockStep steps) {
+      steps.gatherFailed(failed);
+      handOut(failed.nowNanos());
     } else if (input instanceof Reduced reduced) {
       progress.reduced(reduced, heardNanos.size());
       progress.failing.reduced();
@@ -218,6 +155,9 @@ public final class MasterCore {
       handOut(settled.nowNanos());
     } else {
       throw new AssertionError("unhandled input " + input);
+    }
+    if (progress.isOver()) {
+      buffers.release();
     }
     if (isOver() && !dismissed && told.containsAll(heardNanos.keySet())) {
       dismissed = true;
@@ -244,6 +184,7 @@ public final class MasterCore {
       return;
     }
     heardNanos.put(asked.from(), asked.nowNanos());
+    progress.peers.hear(asked.from());
     if (message instanceof TrainingMessage.Leave) {
       answer(asked, new TrainingMessage.Taken());
       lose(asked.from(), asked.nowNanos());
@@ -255,6 +196,9 @@ public final class MasterCore {
       poll(asked, poll.lane());
     } else if (progress.isOver()) {
       answer(asked, new TrainingMessage.Stale());
+    } else if (message instanceof PeerMessage peer) {
+      answer(asked, peerRequest(asked, peer));
+      handOut(asked.nowNanos());
     } else if (message instanceof TrainingMessage.Fetch fetch) {
       fetch(asked, fetch);
     } else if (message instanceof TrainingMessage.Part part) {
@@ -270,6 +214,32 @@ public final class MasterCore {
     }
   }
 
+  private TrainingMessage peerRequest(Asked asked, PeerMessage message) {
+    NodeId worker = asked.from();
+    if (message instanceof PeerMessage.Offer offer) {
+      progress.peers.offer(worker, offer.address());
+      return new TrainingMessage.Taken();
+    } else if (message instanceof PeerMessage.AskRoster ask) {
+      Optional<TrainingMessage> roster = progress.peers.find(ask.roster()).map(found -> found);
+      return roster.orElseGet(TrainingMessage.Stale::new);
+    } else if (message instanceof PeerMessage.Leaving && progress instanceof LockStep steps) {
+      leaving.add(worker);
+      return new PeerMessage.Handover(term, steps.leave(worker));
+    } else if (message instanceof PeerMessage.Held held
+        && progress instanceof LockStep steps
+        && progress.peers.contains(worker)
+        && PartBuffer.isLoss(held.lossSum(), held.weight())) {
+      Loss loss = new Loss(held.lossSum(), held.weight());
+      ShardResult result = ShardResult.header(held.work().shard(), worker, loss, held.crc());
+      if (steps.hold(held.work(), result, asked.nowNanos())) {
+        progress.failing.delivered(worker);
+        buffers.release();
+        return new TrainingMessage.Taken();
+      }
+    }
+    return new TrainingMessage.Stale();
+  }
+
   private static long term(TrainingMessage message) {
     if (message instanceof TrainingMessage.Poll poll) {
       return poll.term();
@@ -283,6 +253,8 @@ public final class MasterCore {
       return failed.work().term();
     } else if (message instanceof TrainingMessage.Leave leave) {
       return leave.term();
+    } else if (message instanceof PeerMessage peer) {
+      return peer.term();
     }
     return -1;
   }
@@ -324,6 +296,7 @@ public final class MasterCore {
       if (!itsData.isEmpty()) {
         data.put(asked.from(), itsData);
       }
+      progress.workers = heardNanos.size();
       effects.add(new Joined(asked.from(), itsData));
       answer(asked, new TrainingMessage.Welcome(term));
       if (heardNanos.size() == 1) {
@@ -352,6 +325,11 @@ public final class MasterCore {
 
   private void poll(Asked asked, int lane) {
     progress.forgetLane(asked.from(), lane);
+    int known = lanes.getOrDefault(asked.from(), 0);
+    if (lane >= known && lane < MAX_LANES) {
+      lanes.put(asked.from(), lane + 1);
+      progress.lanes += lane + 1 - known;
+    }
     Place place = new Place(asked.from(), lane);
     Parked before = parked.put(place, new Parked(asked.id(), asked.nowNanos()));
     if (before != null) {
@@ -362,6 +340,7 @@ public final class MasterCore {
 
   /** Gives work to those who wait for it, and lets those go who have waited long enough. */
   private void handOut(long nowNanos) {
+    lastNanos = nowNanos;
     progress.failing.retain(heardNanos.keySet());
     progress.failing.readmit(progress::hasFailures, nowNanos);
     for (Place place : List.copyOf(parked.keySet())) {
@@ -383,7 +362,7 @@ public final class MasterCore {
   private Optional<TrainingMessage.Task> assign(Place place, long nowNanos) {
     FailingWorkers failing = progress.failing;
     int workers = heardNanos.size();
-    if (!failing.admits(place.worker(), workers)) {
+    if (!failing.admits(place.worker(), workers) || leaving.contains(place.worker())) {
       return Optional.empty();
     }
     Optional<TrainingMessage.Task> task =
@@ -403,6 +382,9 @@ public final class MasterCore {
               asked.id(),
               "no parameters " + fetch.from() + " to " + ((long) fetch.from() + fetch.count())));
     } else {
+      if (fetch.count() < progress.parameters()) {
+        silence.piece(asked.nowNanos());
+      }
       progress.sent(Float.BYTES * fetch.count());
       effects.add(new AnswerFloats(asked.id(), vector.get(), fetch.from(), fetch.count()));
     }
@@ -410,11 +392,24 @@ public final class MasterCore {
 
   private void part(Asked asked, TrainingMessage.Part part) {
     Work work = part.work();
-    if (!progress.isKnown(work)) {
+    boolean piece = part.content().length() < part.total();
+    if (piece) {
+      silence.piece(asked.nowNanos());
+    }
+    if (leaving.contains(asked.from()) ? !work.isHandover() : !progress.isKnown(work)) {
       answer(asked, new TrainingMessage.Stale());
       return;
     }
     Place place = new Place(asked.from(), work.lane());
+    if (!work.isHandover() && progress.isDone(work) && piece) {
+      // The checksum suffices to compare a large copy, which therefore needs no memory.
+      if (buffers.drop(place) || part.from() == 0) {
+        ShardResult copy = ShardResult.header(work.shard(), asked.from(), Loss.NONE, part.crc());
+        progress.deliver(work, copy, asked.nowNanos());
+      }
+      answer(asked, new TrainingMessage.Stale());
+      return;
+    }
     PartBuffer.Outcome outcome = buffers.add(place, part);
     boolean lost = outcome == PartBuffer.Outcome.GAP || outcome == PartBuffer.Outcome.BROKEN;
     answer(asked, lost ? new TrainingMessage.Stale() : new TrainingMessage.Taken());
@@ -424,6 +419,10 @@ public final class MasterCore {
           work,
           "result came in pieces that do not fit or has a bad checksum",
           asked.nowNanos());
+    } else if (outcome == PartBuffer.Outcome.WHOLE && work.isHandover()) {
+      if (progress instanceof LockStep steps) {
+        steps.handOver(asked.from(), work, buffers.take(place).gradient());
+      }
     } else if (outcome == PartBuffer.Outcome.WHOLE) {
       progress.failing.delivered(asked.from());
       progress.deliver(work, buffers.take(place), asked.nowNanos());
@@ -439,10 +438,9 @@ public final class MasterCore {
   }
 
   private void tick(long nowNanos) {
-    long limit = options.limits().workerTimeout().toNanos();
     List<NodeId> silent =
         heardNanos.keySet().stream()
-            .filter(worker -> nowNanos - heardNanos.get(worker) > limit)
+            .filter(worker -> silence.isLost(heardNanos.get(worker), nowNanos))
             .toList();
     if (progress.isOver()) {
       // They cannot be told.
@@ -451,7 +449,7 @@ public final class MasterCore {
       silent.forEach(worker -> lose(worker, nowNanos));
       sayIfAlone(nowNanos);
       progress.tick(nowNanos, heardNanos.size());
-      buffers.forget(work -> !progress.isKnown(work));
+      buffers.forget(work -> !work.isHandover() && !progress.isKnown(work));
     }
     handOut(nowNanos);
   }
@@ -471,14 +469,23 @@ public final class MasterCore {
   private void lose(NodeId worker, long nowNanos) {
     heardNanos.remove(worker);
     data.remove(worker);
+    leaving.remove(worker);
+    progress.peers.remove(worker);
+    progress.workers = heardNanos.size();
+    progress.lanes -= lanes.getOrDefault(worker, 0);
+    lanes.remove(worker);
     effects.add(new Gone(worker));
-    for (Place place : List.copyOf(parked.keySet())) {
-      if (place.worker().equals(worker)) {
-        effects.add(new Answer(parked.remove(place).id(), new TrainingMessage.JoinAgain()));
-      }
-    }
+    unpark(worker, new TrainingMessage.JoinAgain());
     buffers.forget(worker);
     progress.lose(worker, nowNanos);
+  }
+
+  private void unpark(NodeId worker, TrainingMessage answer) {
+    for (Place place : List.copyOf(parked.keySet())) {
+      if (place.worker().equals(worker)) {
+        effects.add(new Answer(parked.remove(place).id(), answer));
+      }
+    }
   }
 
   private void answer(Asked asked, TrainingMessage message) {

@@ -58,12 +58,14 @@ final class PartBuffer {
 
   private boolean isSound() {
     return crc() == last.crc()
-        && Double.isFinite(last.lossSum())
-        && last.weight() >= 0
-        && Double.isFinite(last.weight())
+        && isLoss(last.lossSum(), last.weight())
         && total >= Integer.BYTES
         && gradientBytes() >= 0
         && gradientBytes() <= total - Integer.BYTES;
+  }
+
+  static boolean isLoss(double sum, double weight) {
+    return Double.isFinite(sum) && weight >= 0 && Double.isFinite(weight);
   }
 
   private int crc() {

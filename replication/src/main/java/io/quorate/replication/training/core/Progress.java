@@ -1,18 +1,25 @@
 package io.quorate.replication.training.core;
 
 import io.quorate.core.NodeId;
+import io.quorate.replication.training.StepStats;
 import io.quorate.replication.training.SyncPolicy;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.TrainingMessage.Task;
 import io.quorate.replication.training.core.TrainingMessage.Work;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Supplier;
 
 /**
  * The progress of a job under its {@link SyncPolicy}: what there is to do now, and what results
  * make of the state. A part of {@link MasterCore}, which knows the workers; pure like it.
  */
 abstract sealed class Progress permits LockStep, FreeRun {
+  /** The time without a completed step after which the job reports the cause. */
+  private static final long STALL_NANOS = 60_000_000_000L;
+
+  final MasterSettings settings;
   final long term;
   final TrainingOptions options;
 
@@ -29,11 +36,25 @@ abstract sealed class Progress permits LockStep, FreeRun {
   /** Of the step under way. */
   StepTally tally;
 
-  /** Each so many steps the model is shown. */
-  final long modelEvery;
+  /** True if the listener may still read the parameters of {@link #state}. */
+  boolean shown;
 
-  /** The last one that was: somebody may still look at it. */
-  TrainingState shown;
+  final Peers peers;
+
+  /** The workers that take part, and their lanes; at least 0. */
+  int workers;
+
+  int lanes;
+
+  /** True if a checkpoint was requested; the rate is then multiplied by {@link #factor}. */
+  boolean requested;
+
+  private double factor = 1;
+
+  /** The duration of the last step, and the time of the last notice about a stall. */
+  private long stepNanos;
+
+  private long noticeNanos;
 
   private boolean over;
 
@@ -41,19 +62,17 @@ abstract sealed class Progress permits LockStep, FreeRun {
   private MasterCore.FailedWork repeated;
 
   Progress(
-      long term,
-      TrainingOptions options,
+      MasterSettings settings,
       TrainingState state,
-      long lastStep,
-      long modelEvery,
       List<MasterCore.Effect> effects,
       long nowNanos) {
-    this.term = term;
-    this.options = options;
+    this.settings = settings;
+    this.term = settings.term();
+    this.options = settings.options();
     this.state = state;
-    this.lastStep = lastStep;
-    this.modelEvery = modelEvery;
-    this.shown = state;
+    this.lastStep = settings.lastStep();
+    this.peers = new Peers(settings, state.parameters().length);
+    this.noticeNanos = nowNanos;
     this.effects = effects;
     this.failing = new FailingWorkers(options.limits().stepTimeout());
     this.tally = new StepTally(nowNanos);
@@ -135,11 +154,58 @@ abstract sealed class Progress permits LockStep, FreeRun {
 
   /** Shows the state to the listener, if it is due after {@code steps} steps. */
   final void show(long steps) {
-    if (steps % modelEvery == 0 || steps >= lastStep) {
-      shown = state;
+    shown = steps % settings.modelEvery() == 0 || steps >= lastStep;
+    if (shown) {
       effects.add(new MasterCore.Modelled(steps, state.parameters()));
     }
   }
+
+  /** Announces the end of a step. */
+  final void stepped(StepStats stats) {
+    stepNanos = stats.durationNanos();
+    effects.add(new MasterCore.Stepped(stats));
+  }
+
+  /** Reports each minute that the job has been waiting for much longer than the last step took. */
+  final void noticeStall(long sinceNanos, long nowNanos, Supplier<String> reason) {
+    long waitedNanos = nowNanos - sinceNanos;
+    if (waitedNanos > STALL_NANOS + 3 * stepNanos && nowNanos - noticeNanos > STALL_NANOS) {
+      noticeNanos = nowNanos;
+      effects.add(new MasterCore.Stalled(Duration.ofNanos(waitedNanos), reason.get()));
+    }
+  }
+
+  /** Requests a checkpoint, from which on the rate is multiplied by {@code by}. */
+  final void request(double by) {
+    requested = true;
+    factor *= by;
+    serveRequest();
+  }
+
+  /** Saves the requested checkpoint, if there is one and the state allows it now. */
+  abstract void serveRequest();
+
+  /** Returns whether a checkpoint was requested that need not wait for the schedule. */
+  final boolean isCheckpointDue() {
+    return requested && !over && settings.saves() != MasterSettings.Saves.ON_SCHEDULE;
+  }
+
+  /** Saves the state after {@code steps} steps, with the requested changes. */
+  final void save(long steps) {
+    if (requested) {
+      state = state.scaled(factor);
+      requested = false;
+      factor = 1;
+      effects.add(new MasterCore.Requested(steps));
+    }
+    effects.add(new MasterCore.Save(steps, state));
+  }
+
+  /** Returns whether another result of {@code work} has arrived already. */
+  abstract boolean isDone(Work work);
+
+  /** The connection to {@code worker} has closed: others take its work, if that costs no step. */
+  abstract void disconnect(NodeId worker, long nowNanos);
 
   /** Work for {@code worker}, one of {@code workers}; becomes under way. */
   abstract Optional<Task> assign(NodeId worker, int lane, int workers, long nowNanos);

@@ -34,11 +34,14 @@ final class ResultBuffers {
     }
     PartBuffer buffer = incoming.get(place);
     if (buffer == null || !buffer.work().equals(part.work())) {
+      if (part.from() > 0) {
+        return PartBuffer.Outcome.GAP;
+      }
       buffer = new PartBuffer(part.work(), part.total(), room(part.total()));
       incoming.put(place, buffer);
     }
     PartBuffer.Outcome outcome = buffer.add(part);
-    if (outcome == PartBuffer.Outcome.GAP || outcome == PartBuffer.Outcome.BROKEN) {
+    if (outcome == PartBuffer.Outcome.BROKEN) {
       incoming.remove(place);
     }
     return outcome;
@@ -52,6 +55,16 @@ final class ResultBuffers {
   /** Nothing more comes of these works. */
   void forget(Predicate<TrainingMessage.Work> which) {
     incoming.values().removeIf(buffer -> which.test(buffer.work()));
+  }
+
+  /** Drops the result that {@code place} is sending; returns whether there was one. */
+  boolean drop(Place place) {
+    return incoming.remove(place) != null;
+  }
+
+  /** Frees the spare arrays, while no results are expected. */
+  void release() {
+    spares.clear();
   }
 
   /** Nothing more comes of {@code worker}. */
@@ -71,6 +84,7 @@ final class ResultBuffers {
   private byte[] room(int bytes) {
     Optional<byte[]> spare = Optional.ofNullable(spares.poll()).filter(a -> a.length >= bytes);
     // A little more, since the next one may be a little longer.
-    return spare.orElseGet(() -> new byte[(int) Math.min(maxBytes, bytes + bytes / 16L)]);
+    return spare.orElseGet(
+        () -> new byte[(int) Math.min(maxBytes, bytes + Math.min(bytes / 16L, 1 << 20))]);
   }
 }

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.IntStream;
 
 /**
  * The assignment of workers to the shards of the current step: what is to do, under way and done.
@@ -52,6 +53,12 @@ final class ShardBoard {
   /** All shards before this one have gone to the reducer. */
   private int reduced;
 
+  /** The number of {@link #durations} that are known, of this step or an earlier one. */
+  private int measured;
+
+  /** Only shards before this one get work, since their results must wait in memory. */
+  private int limit = Integer.MAX_VALUE;
+
   ShardBoard(TrainingOptions options) {
     this.options = options;
     this.sticky = options.codec().isStateful();
@@ -76,6 +83,51 @@ final class ShardBoard {
   void disown() {
     for (Shard shard : shards) {
       shard.owner = Optional.empty();
+    }
+  }
+
+  /** Lets work begin on at most {@code results} shards that have not gone to the reducer. */
+  void limit(long results) {
+    limit = (int) Math.min(Integer.MAX_VALUE, reduced + results);
+  }
+
+  boolean isDone(int shard) {
+    return shards[shard].done;
+  }
+
+  /** The shards that {@code worker} owns. */
+  List<Integer> shardsOf(NodeId worker) {
+    return IntStream.range(0, shards.length)
+        .filter(shard -> shards[shard].owner.filter(worker::equals).isPresent())
+        .boxed()
+        .toList();
+  }
+
+  /** From now on any worker may take {@code shard}. */
+  void release(int shard) {
+    shards[shard].owner = Optional.empty();
+  }
+
+  /** The workers that have delivered the results, by shard. All results must be waiting. */
+  List<NodeId> holders() {
+    return Arrays.stream(shards).map(shard -> shard.early.worker()).toList();
+  }
+
+  /** Discards the waiting results of {@code worker}, so that their shards are computed again. */
+  void reopen(NodeId worker) {
+    for (Shard shard : shards) {
+      if (shard.early != null && shard.early.worker().equals(worker)) {
+        shard.early = null;
+        shard.done = false;
+        done--;
+      }
+    }
+  }
+
+  /** Ends the attempts of {@code worker}, which keeps its shards. */
+  void interrupt(NodeId worker) {
+    for (Shard shard : shards) {
+      shard.attempts.removeIf(attempt -> attempt.worker().equals(worker));
     }
   }
 
@@ -122,7 +174,7 @@ final class ShardBoard {
       Shard shard = shards[i];
       boolean mine = shard.owner.isPresent() && shard.owner.get().equals(worker);
       owned += mine ? 1 : 0;
-      if (shard.done || !shard.attempts.isEmpty()) {
+      if (shard.done || !shard.attempts.isEmpty() || i >= limit) {
         continue;
       }
       if (mine) {
@@ -140,16 +192,19 @@ final class ShardBoard {
   }
 
   private Optional<Integer> suspiciouslySlow(NodeId worker, long nowNanos) {
-    if (done < options.speculation().quantile() * shards.length || done == 0) {
+    // At the limit, the first missing shard holds up all others, however few are done.
+    boolean blocked = limit < shards.length;
+    boolean early = done < options.speculation().quantile() * shards.length || done == 0;
+    if (blocked ? measured == 0 : early) {
       return Optional.empty();
     }
     return Stragglers.find(
-        shards.length,
+        blocked ? Math.min(reduced + 1, limit) : shards.length,
         i -> shards[i].attempts,
         worker,
         options.speculation().multiple(),
         durations,
-        done,
+        blocked ? measured : done,
         nowNanos);
   }
 
@@ -181,6 +236,7 @@ final class ShardBoard {
             .findFirst()
             .map(attempt -> nowNanos - attempt.beganNanos())
             .orElse(0L);
+    measured = Math.max(measured, done);
     shard.attempts.clear();
     return Verdict.COUNTS;
   }

@@ -14,6 +14,7 @@ import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.TrainingMessage.Work;
 import java.util.Arrays;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.zip.CRC32C;
 
@@ -62,12 +63,16 @@ public final class ShardComputer<B> {
    * Computes {@code work}.
    *
    * @param residual what the codec has kept back so far; empty for a stateless codec
-   * @param withResidual whether the residual is to be handed in too
+   * @param residualCodec writes the residual, if that is to be handed in too
    * @throws TrainingException if the gradient is not finite, or an epoch has no steps
    * @throws Exception what the gradient function throws
    */
   public Computed compute(
-      Work work, float[] model, float[] residual, boolean withResidual, BooleanSupplier cancelled)
+      Work work,
+      float[] model,
+      float[] residual,
+      Optional<GradientCodec> residualCodec,
+      BooleanSupplier cancelled)
       throws Exception {
     boolean local = options.sync() instanceof SyncPolicy.LocalSgd;
     float[] gradient = local ? way : sum;
@@ -90,17 +95,27 @@ public final class ShardComputer<B> {
     out.int32(0);
     options.codec().encode(gradient, out);
     out.setInt32(0, out.size() - Integer.BYTES);
-    if (stateful && withResidual) {
-      handIn(gradient);
+    if (stateful && residualCodec.isPresent()) {
+      handIn(gradient, residualCodec.get());
     }
+    return new Computed(loss, out, crc(out), stateful ? gradient : NONE);
+  }
+
+  /** A result that consists of {@code vector} alone, with all its bits. */
+  public static Computed dense(float[] vector) {
+    ByteWriter bytes = new ByteWriter().int32(Float.BYTES * vector.length);
+    GradientCodec.dense().encode(vector.clone(), bytes);
+    return new Computed(Loss.NONE, bytes, crc(bytes), NONE);
+  }
+
+  private static int crc(ByteWriter bytes) {
     CRC32C crc = new CRC32C();
-    crc.update(out.array(), 0, out.size());
-    return new Computed(loss, out, (int) crc.getValue(), stateful ? gradient : NONE);
+    crc.update(bytes.array(), 0, bytes.size());
+    return (int) crc.getValue();
   }
 
   /** Writes {@code residual}, and goes on from what the master will read: so does a successor. */
-  private void handIn(float[] residual) {
-    GradientCodec codec = options.codec().residualCodec();
+  private void handIn(float[] residual, GradientCodec codec) {
     int from = out.size();
     codec.encode(residual, out);
     Arrays.fill(residual, 0);
@@ -127,12 +142,14 @@ public final class ShardComputer<B> {
   private Loss walk(SyncPolicy.LocalSgd local, Work work, float[] model, BooleanSupplier cancelled)
       throws Exception {
     System.arraycopy(model, 0, own, 0, own.length);
-    Optimizer steps = Optimizer.sgd(local.rate());
+    long first = work.step() * local.localSteps();
+    Optimizer steps = local.inner().orElseGet(() -> Optimizer.sgd(local.rate())).startingAt(first);
+    float[][] state = new float[steps.slots()][own.length];
     Loss total = Loss.NONE;
     for (int i = 0; i < local.localSteps(); i++) {
-      Loss loss = gradient(work, work.step() * local.localSteps() + i, own, cancelled);
+      Loss loss = gradient(work, first + i, own, cancelled);
       if (loss.weight() > 0) {
-        steps.apply(own, sum, loss.weight(), new float[0][], i);
+        steps.apply(own, sum, loss.weight(), state, first + i);
       }
       total = total.plus(loss);
     }

@@ -11,6 +11,12 @@ import io.quorate.replication.training.Loss;
  */
 public record ShardResult(
     int shard, NodeId worker, Loss loss, int crc, Slice gradient, Slice residual) {
+  /** A result whose gradient is not here. */
+  static ShardResult header(int shard, NodeId worker, Loss loss, int crc) {
+    Slice none = Slice.of(new byte[0]);
+    return new ShardResult(shard, worker, loss, crc, none, none);
+  }
+
   /** Bytes of what was handed in. */
   int bytes() {
     return gradient.length() + residual.length();

@@ -10,7 +10,7 @@ public record Slice(byte[] array, int from, int length) {
     return new Slice(array, 0, array.length);
   }
 
-  ByteReader reader() {
+  public ByteReader reader() {
     return new ByteReader(array, from, length);
   }
 

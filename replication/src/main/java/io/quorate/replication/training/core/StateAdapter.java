@@ -1,5 +1,6 @@
 package io.quorate.replication.training.core;
 
+import io.quorate.replication.training.optimizer.Grouped;
 import java.util.Arrays;
 import java.util.List;
 
@@ -20,7 +21,8 @@ public final class StateAdapter {
       float[] parameters,
       List<float[]> slots,
       List<float[]> residuals,
-      long[] clocks) {}
+      long[] clocks,
+      Tuning tuning) {}
 
   private StateAdapter() {}
 
@@ -29,7 +31,7 @@ public final class StateAdapter {
    *
    * <ul>
    *   <li>An optimizer of the same kind keeps its state vectors, one of another kind begins with
-   *       zeros.
+   *       zeros, and counts its steps from there. Another optimizer discards the rate factor.
    *   <li>Residuals of the codec stay with their shard, or move to shard 0 if the number of shards
    *       changes.
    *   <li>Shards without lock step continue from the checkpoint's step.
@@ -37,7 +39,7 @@ public final class StateAdapter {
    */
   public static TrainingState adapt(Saved saved, String optimizer, TrainingState like) {
     boolean keeps =
-        kind(saved.optimizer()).equals(kind(optimizer))
+        Grouped.kind(saved.optimizer()).equals(Grouped.kind(optimizer))
             && saved.slots().size() == like.slots().length;
     float[][] slots = keeps ? saved.slots().toArray(float[][]::new) : like.slots();
     long[] clocks = like.clocks().clone();
@@ -47,8 +49,10 @@ public final class StateAdapter {
       Arrays.fill(clocks, saved.step());
     }
     long step = clocks.length == 0 ? saved.step() : Arrays.stream(clocks).sum();
-    return new TrainingState(
-        step, saved.parameters(), slots, residuals(saved.residuals(), like), clocks);
+    double factor = saved.optimizer().equals(optimizer) ? saved.tuning().rateFactor() : 1;
+    Tuning tuning = new Tuning(factor, keeps ? saved.tuning().optimizerStart() : step);
+    float[][] residuals = residuals(saved.residuals(), like);
+    return new TrainingState(step, saved.parameters(), slots, residuals, clocks, tuning).filled();
   }
 
   private static float[][] residuals(List<float[]> saved, TrainingState like) {
@@ -57,7 +61,7 @@ public final class StateAdapter {
     }
     float[][] residuals = like.residuals().clone();
     if (residuals.length > 0) {
-      residuals[0] = residuals[0].clone();
+      residuals[0] = new float[like.parameters().length];
       for (float[] one : saved) {
         for (int i = 0; i < one.length; i++) {
           residuals[0][i] += one[i];
@@ -65,12 +69,5 @@ public final class StateAdapter {
       }
     }
     return residuals;
-  }
-
-  /** The first word of an optimizer's description, after that of its schedule. */
-  private static String kind(String description) {
-    String own = description.substring(description.lastIndexOf(": ") + 1).strip();
-    int end = own.indexOf(' ');
-    return end < 0 ? own : own.substring(0, end);
   }
 }

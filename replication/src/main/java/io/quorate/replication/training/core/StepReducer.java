@@ -6,7 +6,6 @@ import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.TrainingException;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Optional;
 import java.util.TreeMap;
 
 /**
@@ -49,7 +48,7 @@ public final class StepReducer {
    * @throws BadResultException if it is not a finite gradient; what else comes under this number is
    *     passed over
    */
-  public void add(long number, int parameters, ShardResult result) {
+  public void add(long number, int parameters, ShardResult result, boolean exactResidual) {
     if (number != this.number) {
       begin(number, parameters);
     }
@@ -67,14 +66,28 @@ public final class StepReducer {
       throw new BadResultException(result, "the gradient has NaN or infinity");
     }
     if (result.residual().length() > 0) {
-      residuals.put(result.shard(), residual(result));
+      GradientCodec written = exactResidual ? GradientCodec.dense() : codec.residualCodec();
+      residuals.put(result.shard(), residual(result, written));
     }
   }
 
-  private float[] residual(ShardResult result) {
+  /** Sets a segment of the sum called {@code number}, which a worker has added. */
+  public void put(long number, int parameters, int from, Slice floats) {
+    if (number != this.number) {
+      begin(number, parameters);
+    }
+    floats.toFloats(sum, from);
+  }
+
+  /** Frees the memory of the sum. */
+  public void release() {
+    begin(-1, 0);
+  }
+
+  private float[] residual(ShardResult result, GradientCodec written) {
     float[] residual = new float[sum.length];
     try {
-      codec.residualCodec().decodeAdd(result.residual().reader(), residual);
+      written.decodeAdd(result.residual().reader(), residual);
     } catch (MalformedException e) {
       spoiled = true;
       throw new BadResultException(result, e.getMessage());
@@ -103,25 +116,29 @@ public final class StepReducer {
   }
 
   /**
-   * The state after a step with the sum called {@code number}, of these examples.
+   * The state after a step.
    *
-   * @param spare a state that nobody needs any more: its arrays become those of the result
+   * @param inUse true if the state must stay unchanged; otherwise the result takes over its arrays
    * @throws TrainingException if it has NaN or infinity
    */
   public TrainingState finish(
-      long number, TrainingState state, double weight, Optional<TrainingState> spare) {
+      MasterEffects.Reduce reduce, boolean inUse) {
+    long number = reduce.number();
+    TrainingState state = reduce.state();
     if (number != this.number) {
       begin(number, state.parameters().length);
     }
-    float[] parameters = copy(state.parameters(), spare.map(TrainingState::parameters));
-    float[][] slots = copy(state.slots(), spare.map(TrainingState::slots));
-    if (weight > 0) {
-      optimizer.apply(parameters, sum, weight, slots, state.step());
+    float[] parameters = inUse || reduce.shown() ? state.parameters().clone() : state.parameters();
+    float[][] slots = inUse ? copy(state.slots()) : state.slots();
+    if (reduce.weight() > 0) {
+      Optimizer tuned = state.tuning().applyTo(optimizer);
+      tuned.apply(parameters, sum, reduce.weight(), slots, state.step());
     }
     requireFinite(parameters);
     float[][] kept = state.residuals().clone();
     residuals.forEach((shard, residual) -> kept[shard] = residual);
-    return new TrainingState(state.step() + 1, parameters, slots, kept, state.clocks());
+    return new TrainingState(
+        state.step() + 1, parameters, slots, kept, state.clocks(), state.tuning());
   }
 
   /**
@@ -132,20 +149,21 @@ public final class StepReducer {
    */
   public TrainingState applyEach(TrainingState state, List<ShardResult> results) {
     float[] parameters = state.parameters().clone();
-    float[][] slots = copy(state.slots(), Optional.empty());
+    float[][] slots = copy(state.slots());
+    Optimizer tuned = state.tuning().applyTo(optimizer);
     long[] clocks = state.clocks().clone();
     long step = state.step();
     for (ShardResult result : results) {
       begin(-1, parameters.length);
-      add(-1, parameters.length, result);
+      add(-1, parameters.length, result, false);
       if (result.loss().weight() > 0) {
-        optimizer.apply(parameters, sum, result.loss().weight(), slots, step);
+        tuned.apply(parameters, sum, result.loss().weight(), slots, step);
       }
       step++;
       clocks[result.shard()]++;
     }
     requireFinite(parameters);
-    return new TrainingState(step, parameters, slots, state.residuals(), clocks);
+    return new TrainingState(step, parameters, slots, state.residuals(), clocks, state.tuning());
   }
 
   private void requireFinite(float[] parameters) {
@@ -157,7 +175,7 @@ public final class StepReducer {
     }
   }
 
-  static boolean isFinite(float[] values) {
+  public static boolean isFinite(float[] values) {
     // One NaN or infinity makes the sum of products with zero NaN, without a branch per entry. Four
     // sums, since each has to wait for the one before.
     float check0 = 0;
@@ -177,18 +195,7 @@ public final class StepReducer {
     return check0 + check1 + check2 + check3 == 0;
   }
 
-  private static float[][] copy(float[][] vectors, Optional<float[][]> into) {
-    float[][] copies = new float[vectors.length][];
-    for (int i = 0; i < vectors.length; i++) {
-      int slot = i;
-      copies[i] = copy(vectors[i], into.map(spare -> spare[slot]));
-    }
-    return copies;
-  }
-
-  private static float[] copy(float[] vector, Optional<float[]> into) {
-    float[] copy = into.orElseGet(() -> new float[vector.length]);
-    System.arraycopy(vector, 0, copy, 0, vector.length);
-    return copy;
+  private static float[][] copy(float[][] vectors) {
+    return Arrays.stream(vectors).map(float[]::clone).toArray(float[][]::new);
   }
 }

@@ -37,6 +37,11 @@ final class StepTally {
     bytesDown += bytes;
   }
 
+  /** The workers have sent their sum. */
+  void gathered(long bytes) {
+    bytesUp += bytes;
+  }
+
   void arrived(ShardResult result) {
     bytesUp += result.bytes();
     last = Optional.of(result.worker());

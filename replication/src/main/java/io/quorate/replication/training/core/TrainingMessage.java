@@ -17,8 +17,28 @@ import java.util.function.IntFunction;
  *  fields            in the order of the record: varint for counts and numbers, int64 for terms and
  *                    bits, float64 for losses, blocks for bytes, text for text
  * </pre>
+ *
+ * <p>The kinds from 17 on are new in this release; see {@link PeerMessage}.
  */
-public sealed interface TrainingMessage {
+public sealed interface TrainingMessage
+    permits PeerMessage,
+        TrainingMessage.Join,
+        TrainingMessage.Poll,
+        TrainingMessage.Fetch,
+        TrainingMessage.Part,
+        TrainingMessage.Busy,
+        TrainingMessage.Failed,
+        TrainingMessage.Leave,
+        TrainingMessage.Rejected,
+        TrainingMessage.OtherData,
+        TrainingMessage.Welcome,
+        TrainingMessage.Task,
+        TrainingMessage.Idle,
+        TrainingMessage.Floats,
+        TrainingMessage.Taken,
+        TrainingMessage.Stale,
+        TrainingMessage.JoinAgain,
+        TrainingMessage.Finished {
   int MAX_TEXT_BYTES = 4_096;
 
   /** The endpoint by which they travel. */
@@ -44,8 +64,15 @@ public sealed interface TrainingMessage {
   /** A part of a result of {@code total} bytes with this checksum: those from {@code from} on. */
   record Part(Work work, int from, int total, double lossSum, double weight, int crc, Slice content)
       implements TrainingMessage {
+    /** This message in an array made for it. */
+    public byte[] encode(IntFunction<byte[]> array) {
+      ByteWriter head = new ByteWriter();
+      writeHead(head);
+      return join(head, content, array);
+    }
+
     /** Writes all but the content, which follows. */
-    public void writeHead(ByteWriter out) {
+    private void writeHead(ByteWriter out) {
       out.int8(VERSION).int8(PART);
       work.write(out);
       out.varint(from).varint(total).float64(lossSum).float64(weight).int32(crc);
@@ -74,14 +101,33 @@ public sealed interface TrainingMessage {
 
   record Welcome(long term) implements TrainingMessage {}
 
-  /** Do this from that version of the state; if {@code checkpoint}, hand in the residual too. */
-  record Task(Work work, long version, boolean checkpoint) implements TrainingMessage {}
+  /**
+   * Do this from that version of the state.
+   *
+   * @param checkpoint true if the residual must be handed in too
+   * @param exact true if that residual must be dense, whatever the codec
+   * @param roster if above 0, the worker fetches the parameters from the members of this roster,
+   *     and holds the result for them
+   */
+  record Task(Work work, long version, boolean checkpoint, boolean exact, int roster)
+      implements TrainingMessage {
+    /** A task that all releases understand. */
+    Task(Work work, long version, boolean checkpoint) {
+      this(work, version, checkpoint, false, 0);
+    }
+  }
 
   /** Nothing to do: ask again. */
   record Idle() implements TrainingMessage {}
 
   record Floats(Slice content) implements TrainingMessage {
     private static final int MAX_HEAD_BYTES = 2 + 5;
+
+    /** The message with {@code content}, in an array made for it. */
+    public static byte[] encode(Slice content, IntFunction<byte[]> array) {
+      ByteWriter head = new ByteWriter(MAX_HEAD_BYTES);
+      return join(head.int8(VERSION).int8(FLOATS).varint(content.length()), content, array);
+    }
 
     /** The message with {@code count} of the entries of {@code vector}, in an array made for it. */
     public static byte[] encode(float[] vector, int from, int count, IntFunction<byte[]> array) {
@@ -114,11 +160,20 @@ public sealed interface TrainingMessage {
    * @param lane the worker's work place
    */
   record Work(long term, long step, int shard, int attempt, int lane) {
-    private void write(ByteWriter out) {
+    /** The pseudo work under which a leaving worker uploads the residual before {@code step}. */
+    public static Work handover(long term, long step, int shard) {
+      return new Work(term, step, shard, Integer.MAX_VALUE, Integer.MAX_VALUE);
+    }
+
+    boolean isHandover() {
+      return attempt == Integer.MAX_VALUE;
+    }
+
+    void write(ByteWriter out) {
       out.int64(term).varint(step).varint(shard).varint(attempt).varint(lane);
     }
 
-    private static Work read(ByteReader in) {
+    static Work read(ByteReader in) {
       return new Work(
           in.int64(),
           in.varint(),
@@ -156,9 +211,13 @@ public sealed interface TrainingMessage {
     } else if (this instanceof Welcome m) {
       out.int8(6).int64(m.term());
     } else if (this instanceof Task m) {
-      out.int8(7);
+      boolean extended = m.exact() || m.roster() > 0;
+      out.int8(extended ? 17 : 7);
       m.work().write(out);
       out.varint(m.version()).bool(m.checkpoint());
+      if (extended) {
+        out.bool(m.exact()).varint(m.roster());
+      }
     } else if (this instanceof Idle) {
       out.int8(8);
     } else if (this instanceof Floats m) {
@@ -177,17 +236,26 @@ public sealed interface TrainingMessage {
       out.int8(14).text(m.reason());
     } else if (this instanceof OtherData m) {
       out.int8(16).text(m.reason());
+    } else if (this instanceof PeerMessage m) {
+      m.write(out);
     } else {
       throw new AssertionError("unhandled message " + this);
     }
     return out.toByteArray();
   }
 
+  private static byte[] join(ByteWriter head, Slice content, IntFunction<byte[]> array) {
+    byte[] message = array.apply(head.size() + content.length());
+    System.arraycopy(head.array(), 0, message, 0, head.size());
+    System.arraycopy(content.array(), content.from(), message, head.size(), content.length());
+    return message;
+  }
+
   private static ByteWriter write(Slice content, ByteWriter out) {
     return out.bytes(content.array(), content.from(), content.length());
   }
 
-  private static Slice block(ByteReader in) {
+  static Slice block(ByteReader in) {
     int length = in.count(1, "bytes");
     return new Slice(in.array(), in.skip(length), length);
   }
@@ -233,11 +301,12 @@ public sealed interface TrainingMessage {
       case 14 -> new Rejected(in.text(MAX_TEXT_BYTES, "reason"));
       case 15 -> new Leave(in.int64());
       case 16 -> new OtherData(in.text(MAX_TEXT_BYTES, "reason"));
-      default -> throw in.malformed("message kind " + kind);
+      case 17 -> new Task(Work.read(in), in.varint(), in.bool(), in.bool(), number(in));
+      default -> PeerMessage.read(kind, in);
     };
   }
 
-  private static int number(ByteReader in) {
+  static int number(ByteReader in) {
     return in.varint(Integer.MAX_VALUE, "number");
   }
 }

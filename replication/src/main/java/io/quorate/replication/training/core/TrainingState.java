@@ -9,19 +9,34 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
 import java.util.HexFormat;
+import java.util.stream.IntStream;
 
 /**
- * Everything that decides how training goes on after a number of steps. Arrays are not copied;
- * whoever makes the next state leaves them as they are.
+ * Everything that decides how training goes on after a number of steps. Arrays are not copied. In
+ * lock step, the next state takes them over unless they are still in use.
  *
  * @param step steps done; without lock step, results that have counted
  * @param parameters the model
  * @param slots the optimizer's state vectors
  * @param residuals by shard, what the codec has kept back; empty for a stateless codec
  * @param clocks by shard, the steps that count; empty in lock step
+ * @param tuning the changes to the optimizer
  */
 public record TrainingState(
-    long step, float[] parameters, float[][] slots, float[][] residuals, long[] clocks) {
+    long step,
+    float[] parameters,
+    float[][] slots,
+    float[][] residuals,
+    long[] clocks,
+    Tuning tuning) {
+  private static final int CHUNK_FLOATS = 16_384;
+
+  /** A state whose optimizer is unchanged. */
+  public TrainingState(
+      long step, float[] parameters, float[][] slots, float[][] residuals, long[] clocks) {
+    this(step, parameters, slots, residuals, clocks, Tuning.NONE);
+  }
+
   /** A state in lock step. */
   TrainingState(long step, float[] parameters, float[][] slots, float[][] residuals) {
     this(step, parameters, slots, residuals, new long[0]);
@@ -38,10 +53,35 @@ public record TrainingState(
   /** The state at the begin of a job. */
   public static TrainingState initial(
       TrainingOptions options, Optimizer optimizer, float[] parameters) {
-    TrainingState state =
-        initial(parameters, optimizer.slots(), options.codec().isStateful() ? options.shards() : 0);
-    long[] clocks = new long[options.sync().isLockStep() ? 0 : options.shards()];
-    return new TrainingState(0, state.parameters(), state.slots(), state.residuals(), clocks);
+    return outline(options, optimizer, parameters).filled();
+  }
+
+  /** The initial state with empty vectors for slots and residuals, which a checkpoint may fill. */
+  public static TrainingState outline(
+      TrainingOptions options, Optimizer optimizer, float[] parameters) {
+    return new TrainingState(
+        0,
+        parameters.clone(),
+        new float[optimizer.slots()][0],
+        new float[options.codec().isStateful() ? options.shards() : 0][0],
+        new long[options.sync().isLockStep() ? 0 : options.shards()]);
+  }
+
+  /** This state with zeros in place of empty vectors. */
+  public TrainingState filled() {
+    return new TrainingState(step, parameters, filled(slots), filled(residuals), clocks, tuning);
+  }
+
+  private float[][] filled(float[][] vectors) {
+    return Arrays.stream(vectors)
+        .map(vector -> vector.length == 0 ? new float[parameters.length] : vector)
+        .toArray(float[][]::new);
+  }
+
+  /** This state with the optimizer's rates multiplied by {@code factor}. */
+  TrainingState scaled(double factor) {
+    Tuning scaled = new Tuning(tuning.rateFactor() * factor, tuning.optimizerStart());
+    return new TrainingState(step, parameters, slots, residuals, clocks, scaled);
   }
 
   /** Vector 0 is the parameters; 1 + s is the residual of shard s. */
@@ -54,14 +94,23 @@ public record TrainingState(
     try {
       MessageDigest sha = MessageDigest.getInstance("SHA-256");
       sha.update(new ByteWriter(Long.BYTES).int64(step).toByteArray());
-      sha.update(bytes(parameters));
+      chunks(parameters).forEach(sha::update);
       for (float[] slot : slots) {
-        sha.update(bytes(slot));
+        chunks(slot).forEach(sha::update);
       }
       return HexFormat.of().formatHex(sha.digest());
     } catch (NoSuchAlgorithmException e) {
       throw new AssertionError("every Java platform has SHA-256", e);
     }
+  }
+
+  /** The bytes of {@code values} in small arrays, each created when the iterator reaches it. */
+  public static Iterable<byte[]> chunks(float[] values) {
+    return () ->
+        IntStream.range(0, (values.length - 1) / CHUNK_FLOATS + 1)
+            .map(chunk -> chunk * CHUNK_FLOATS)
+            .mapToObj(from -> bytes(values, from, Math.min(CHUNK_FLOATS, values.length - from)))
+            .iterator();
   }
 
   public static byte[] bytes(float[] values) {
@@ -89,7 +138,8 @@ public record TrainingState(
         && Arrays.equals(parameters, that.parameters)
         && Arrays.deepEquals(slots, that.slots)
         && Arrays.deepEquals(residuals, that.residuals)
-        && Arrays.equals(clocks, that.clocks);
+        && Arrays.equals(clocks, that.clocks)
+        && tuning.equals(that.tuning);
   }
 
   @Override

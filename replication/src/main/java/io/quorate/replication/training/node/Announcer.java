@@ -4,12 +4,17 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Listeners;
+import io.quorate.core.callback.Scope;
 import io.quorate.replication.training.TrainingListener;
 import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.MasterCore;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,14 +29,21 @@ final class Announcer {
 
   private static final long PATIENCE_NANOS = 1_000_000_000;
 
+  /** The memory of the models that wait for the listener, unless a single one is larger. */
+  private static final long MAX_WAITING_BYTES = 64 << 20;
+
+  /** The models that were queued last. The listener's call, or a newer model, empties each. */
+  private final Deque<AtomicReference<TrainingModel>> models = new ArrayDeque<>();
+
+  private boolean skipped;
   private final TrainingOptions options;
-  private final EventLoop loop;
+  private final Scope loop;
   private final MasterDriver.Views views;
   private final Listeners<Consumer<TrainingListener>> listeners;
 
   Announcer(
       Environment environment,
-      EventLoop loop,
+      Scope loop,
       TrainingOptions options,
       TrainingListener listener,
       MasterDriver.Views views) {
@@ -53,21 +65,56 @@ final class Announcer {
   void afterAll(Runnable what) {
     CompletableFuture<Void> heard = new CompletableFuture<>();
     EventLoop.Timer timer = loop.schedule(PATIENCE_NANOS, () -> heard.complete(null));
-    heard.thenRunAsync(
-        () -> {
+    loop.then(
+        heard,
+        (done, failure) -> {
           timer.cancel();
           what.run();
-        },
-        loop);
+        });
     listeners.tell(listener -> heard.complete(null));
+  }
+
+  /** Completes once the listener has received all earlier events. */
+  CompletableFuture<Void> drained() {
+    CompletableFuture<Void> heard = new CompletableFuture<>();
+    listeners.tell(listener -> heard.complete(null));
+    return heard;
+  }
+
+  private void show(MasterCore.Modelled model) {
+    long room = MAX_WAITING_BYTES / ((long) Float.BYTES * model.parameters().length);
+    models.removeIf(slot -> slot.get() == null);
+    while (models.size() >= Math.max(1, Math.min(room, Listeners.MAX_WAITING))) {
+      if (models.remove().getAndSet(null) != null && !skipped) {
+        skipped = true;
+        log.warn("onModel is slower than training, models are skipped job={}", options.job());
+      }
+    }
+    AtomicReference<TrainingModel> slot =
+        new AtomicReference<>(views.model(options.model(), model.steps(), model.parameters()));
+    models.add(slot);
+    listeners.tell(
+        listener -> Optional.ofNullable(slot.getAndSet(null)).ifPresent(listener::onModel));
   }
 
   void tell(MasterCore.Effect effect) {
     if (effect instanceof MasterCore.Stepped stepped) {
       listeners.tell(listener -> listener.onStep(stepped.stats()));
     } else if (effect instanceof MasterCore.Modelled model) {
-      TrainingModel shown = views.model(options.model(), model.steps(), model.parameters());
-      listeners.tell(listener -> listener.onModel(shown));
+      show(model);
+    } else if (effect instanceof MasterCore.Stalled stalled) {
+      log.warn(
+          "training makes no progress job={} since={} reason={}",
+          options.job(),
+          stalled.duration(),
+          stalled.reason());
+      listeners.tell(listener -> listener.onStalled(stalled.duration(), stalled.reason()));
+    } else if (effect instanceof MasterCore.Centralized central) {
+      log.warn(
+          "workers cannot reach each other, the master adds gradients job={} for={} reason={}",
+          options.job(),
+          central.pause(),
+          central.reason());
     } else if (effect instanceof MasterCore.Joined joined) {
       log.info("worker joined job={} worker={}", options.job(), joined.worker());
       listeners.tell(listener -> listener.onJoined(joined.worker()));
@@ -87,6 +134,12 @@ final class Announcer {
       log.warn("no workers, training is waiting job={} since={}", options.job(), alone.since());
       listeners.tell(listener -> listener.onWaiting(alone.since()));
     } else if (effect instanceof MasterCore.RolledBack back) {
+      log.warn(
+          "steps are repeated job={} from={} to={} reason={}",
+          options.job(),
+          back.fromStep(),
+          back.toStep(),
+          back.reason());
       listeners.tell(listener -> listener.onRollback(back.fromStep(), back.toStep()));
     } else if (effect instanceof MasterCore.Saved saved) {
       listeners.tell(listener -> listener.onCheckpoint(saved.step()));

@@ -2,13 +2,19 @@ package io.quorate.replication.training.node;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
+import io.quorate.replication.checkpoint.CheckpointInfo;
+import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingListener;
 import io.quorate.replication.training.TrainingMaster;
@@ -16,15 +22,16 @@ import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingReport;
 import io.quorate.replication.training.core.MasterCore;
-import io.quorate.replication.training.core.StepReducer;
+import io.quorate.replication.training.core.MasterSettings;
+import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.TrainingMessage;
 import io.quorate.replication.training.core.TrainingState;
-import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -60,13 +67,22 @@ public final class MasterDriver {
   private final AwakeClock clock;
   private final StateSaver saver;
   private final Announcer announcer;
-  private final EventLoop loop;
-  private final Executor reducer;
-  private final StepReducer step;
+  private final EventLoop events;
+  private final Scope loop;
+  private final Reducing reducing;
+  private final Optimizer optimizer;
+  private final MasterSettings settings;
+  private final Optional<BestCheckpoint> best;
   private final CompletableFuture<TrainingReport> report = new CompletableFuture<>();
   private final TreeMap<Long, Request> requests = new TreeMap<>();
-  private final int parameters;
-  private final int modelEvery;
+
+  /** Completes once the core exists and the endpoint is open. */
+  private final CompletableFuture<Void> leading = new CompletableFuture<>();
+
+  /** Completes with the step of the next requested checkpoint, as it begins. */
+  private CompletableFuture<Long> requested = new CompletableFuture<>();
+
+  private Channels channels;
   private long lastRequest;
   private Optional<MasterCore.Completed> completed = Optional.empty();
 
@@ -81,6 +97,10 @@ public final class MasterDriver {
   private boolean finishing;
 
   private boolean stopped;
+
+  /** True while the effects of an input are performed. */
+  private boolean performing;
+
   private Endpoint endpoint;
   private MasterCore core;
   private EventLoop.Timer timer;
@@ -90,37 +110,47 @@ public final class MasterDriver {
     this.environment = environment;
     this.clock = new AwakeClock(environment.clock());
     this.options = plan.options();
-    this.parameters = plan.initial().length;
-    this.modelEvery = plan.modelEvery();
-    this.loop = environment.eventLoop("training");
+    this.optimizer = plan.optimizer();
+    this.events = environment.eventLoop("training");
+    this.loop =
+        new Scope(events, environment.clock(), "master of job " + options.job(), this::abandon);
     // A separate thread for each job: its optimizer may block without delaying other jobs.
-    this.reducer = environment.blockingExecutor("training-reduce-" + options.job());
+    Executor reducer = environment.blockingExecutor("training-reduce-" + options.job());
     this.announcer = new Announcer(environment, loop, options, listener, views);
     this.saver =
         new StateSaver(
-            plan.checkpoints(),
+            plan.checkpoints(), options, plan.optimizer(), loop, announcer::tell, this::saved);
+    this.reducing = new Reducing(loop, reducer, plan, saver, this::nowNanos, this::stepIfLeading);
+    this.settings =
+        new MasterSettings(
+            plan.term(),
             options,
-            plan.optimizer(),
-            loop,
-            announcer::tell,
-            this::reportIfDone);
-    this.step = new StepReducer(options.codec(), plan.optimizer());
+            plan.steps(),
+            plan.modelEvery(),
+            saver.saves(),
+            plan.bufferBytes(),
+            plan.amongWorkers());
+    this.best =
+        plan.validation()
+            .map(
+                validation ->
+                    new BestCheckpoint(
+                        loop,
+                        environment.blockingExecutor("training-validate-" + options.job()),
+                        plan.checkpoints().orElseThrow(),
+                        validation));
+    best.ifPresent(keeper -> saver.onSaved(keeper::offer));
   }
 
   /** Starts to lead a job, from the newest checkpoint if there is one. */
   public static TrainingMaster start(
       Environment environment, MasterPlan plan, TrainingListener listener, Views views) {
-    TrainingState fresh = TrainingState.initial(plan.options(), plan.optimizer(), plan.initial());
+    TrainingState fresh = TrainingState.outline(plan.options(), plan.optimizer(), plan.initial());
     MasterDriver driver = new MasterDriver(environment, plan, listener, views);
     TrainingMaster master = views.master(driver);
-    long term = plan.term();
-    long steps = plan.steps();
-    driver
-        .saver
-        .newest(fresh, plan.acceptsOtherSettings())
-        .whenComplete(
-            (state, failure) ->
-                driver.loop.execute(() -> driver.begin(master, state, failure, term, steps)));
+    driver.loop.then(
+        driver.saver.newest(fresh, plan.acceptsOtherSettings()),
+        (state, failure) -> driver.begin(master, state, failure));
     return master;
   }
 
@@ -129,9 +159,75 @@ public final class MasterDriver {
     return Reply.of(environment, report);
   }
 
+  /** Completes once the job has ended and the listener has received all events. */
+  public CompletableFuture<Void> listenerDone() {
+    return Reply.of(environment, ended().thenCompose(over -> announcer.drained()));
+  }
+
+  /** Completes with the best checkpoint once the job and its validations have ended. */
+  public CompletableFuture<Optional<CheckpointInfo>> best() {
+    BestCheckpoint keeper =
+        best.orElseThrow(
+            () -> new IllegalStateException("no validation is set: call MasterBuilder.keepBest"));
+    return Reply.of(environment, ended().thenCompose(over -> keeper.best()));
+  }
+
+  private CompletableFuture<Void> ended() {
+    CompletableFuture<Void> ended = new CompletableFuture<>();
+    loop.then(report, (result, failure) -> ended.complete(null));
+    return ended;
+  }
+
+  /** Saves a checkpoint as soon as possible. Thread-safe. */
+  public CompletableFuture<CheckpointInfo> checkpoint() {
+    if (settings.saves() == MasterSettings.Saves.NEVER) {
+      throw new IllegalStateException("the job has no store: call MasterBuilder.checkpoints");
+    }
+    return request(1, step -> saver.nextSave());
+  }
+
+  /** Multiplies the rate from a checkpoint on, and returns its step. Thread-safe. */
+  public CompletableFuture<Long> scaleRate(double factor) {
+    if (!(factor > 0) || Double.isInfinite(factor)) {
+      throw new IllegalArgumentException("factor must be finite and above 0, was " + factor);
+    }
+    // Throws here, instead of failing the job, if the optimizer cannot change its rate.
+    Objects.requireNonNull(optimizer.withRateFactor(factor), "withRateFactor returned null");
+    return request(
+        factor,
+        step ->
+            settings.saves() == MasterSettings.Saves.NEVER
+                ? CompletableFuture.completedFuture(step)
+                : saver.nextSave().handle((saved, failure) -> durable(step, failure)));
+  }
+
+  private static long durable(long step, Throwable failure) {
+    if (failure != null) {
+      throw new IndeterminateException(
+          "the rate has changed at step "
+              + step
+              + ", but a new master would lose the change until a checkpoint succeeds: "
+              + Failures.text(Failures.cause(failure)));
+    }
+    return step;
+  }
+
+  private <T> CompletableFuture<T> request(
+      double factor, Function<Long, CompletableFuture<T>> outcome) {
+    Supplier<CompletableFuture<T>> begin =
+        () -> {
+          CompletableFuture<T> result = requested.thenCompose(outcome);
+          if (!requested.isDone()) {
+            step(new MasterCore.Checkpoint(factor));
+          }
+          return result;
+        };
+    return Reply.of(environment, loop.call(() -> leading.thenCompose(begun -> begin.get())));
+  }
+
   /** Ends the job early. Thread-safe. */
   public void finish() {
-    run(
+    loop.execute(
         () -> {
           finishing = true;
           if (core != null && endpoint != null) {
@@ -143,24 +239,19 @@ public final class MasterDriver {
   /** Stops leading the job. Thread-safe. */
   public void close() {
     CompletableFuture<Void> free = JobServices.of(environment).leave(options);
-    run(
+    loop.execute(
         () -> {
           stop(new RefusedException("training master was closed"));
           free.complete(null);
         });
   }
 
-  private void run(Runnable task) {
-    try {
-      loop.execute(task);
-    } catch (RejectedExecutionException e) {
-      // The environment has closed, and so has this master.
-      report.completeExceptionally(new RefusedException("training master was closed"));
-    }
+  /** The environment has closed, and so has this master. */
+  private void abandon() {
+    report.completeExceptionally(new RefusedException("training master was closed"));
   }
 
-  private void begin(
-      TrainingMaster master, TrainingState state, Throwable failure, long term, long steps) {
+  private void begin(TrainingMaster master, TrainingState state, Throwable failure) {
     if (stopped) {
       return;
     }
@@ -168,24 +259,30 @@ public final class MasterDriver {
       stop(Failures.cause(failure));
       return;
     }
-    log.info("training started job={} term={} step={}", options.job(), term, state.step());
-    core = new MasterCore(term, options, state, steps, modelEvery, saver.isNeeded(), nowNanos());
+    long first = state.step();
+    log.info("training started job={} term={} step={}", options.job(), settings.term(), first);
+    core = new MasterCore(settings, state, nowNanos());
     Handler handler =
         new Handler() {
           @Override
           public void onRequest(Request request) {
             asked(request);
           }
+
+          @Override
+          public void onDisconnected(NodeId peer) {
+            stepIfLeading(new MasterCore.Disconnected(peer, nowNanos()));
+          }
         };
     CompletableFuture<Endpoint> opening;
     try {
-      opening = JobServices.of(environment).open(options, loop, handler);
+      opening = JobServices.of(environment).open(options, events, handler);
     } catch (IllegalStateException e) {
       // This node has another master or worker of this job.
       stop(e);
       return;
     }
-    opening.whenComplete((opened, problem) -> lead(master, state.step(), opened, problem));
+    opening.whenComplete((opened, problem) -> lead(master, first, opened, problem));
   }
 
   private void lead(TrainingMaster master, long step, Endpoint opened, Throwable problem) {
@@ -198,7 +295,10 @@ public final class MasterDriver {
       return;
     }
     endpoint = opened;
+    channels = new Channels(loop, environment.transport(), opened, options);
     announcer.begin(master, step);
+    best.ifPresent(keeper -> keeper.resume(options.job()));
+    leading.complete(null);
     if (finishing) {
       step(new MasterCore.Finish(nowNanos()));
     }
@@ -216,7 +316,11 @@ public final class MasterDriver {
     TrainingMessage message;
     try {
       message = TrainingMessage.decode(request.payload());
-    } catch (MalformedException e) {
+      if (message instanceof PeerMessage.Offer offer) {
+        // A malformed address must not reach a roster.
+        Address.parse(offer.address());
+      }
+    } catch (MalformedException | IllegalArgumentException e) {
       request.refuse(e.getMessage());
       return;
     }
@@ -230,12 +334,15 @@ public final class MasterDriver {
   }
 
   private void step(MasterCore.Input input) {
+    performing = true;
     try {
       core.step(input).forEach(this::perform);
     } catch (RuntimeException | Error e) {
       // A bug in this class or its core: the job's workers look for another master.
       log.error("training master stopped job={}", options.job(), e);
       stop(new TrainingException("the master failed: " + Failures.text(e), e));
+    } finally {
+      performing = false;
     }
   }
 
@@ -250,25 +357,24 @@ public final class MasterDriver {
                   answer.vector(), answer.from(), answer.count(), endpoint::array));
     } else if (effect instanceof MasterCore.Refuse refuse) {
       requests.remove(refuse.id()).refuse(refuse.reason());
-    } else if (effect instanceof MasterCore.Accumulate accumulate) {
-      reduce(accumulate.number(), () -> add(accumulate));
-    } else if (effect instanceof MasterCore.Reduce reduce) {
-      reduce(reduce.number(), () -> finish(reduce));
-    } else if (effect instanceof MasterCore.ApplyEach each) {
-      reduce(each.number(), () -> applyEach(each));
+    } else if (effect instanceof MasterCore.Requested begun) {
+      CompletableFuture<Long> served = requested;
+      requested = new CompletableFuture<>();
+      served.complete(begun.step());
     } else if (effect instanceof MasterCore.Save save) {
       saver.save(save);
     } else if (effect instanceof MasterCore.Completed completed) {
       complete(completed);
     } else if (effect instanceof MasterCore.Aborted aborted) {
       log.error("training failed job={} reason={}", options.job(), aborted.reason());
+      refuseRequests();
       stepOnLoop(new MasterCore.Settled(nowNanos()));
       announcer.afterAll(
           () -> report.completeExceptionally(new TrainingException(aborted.reason())));
     } else if (effect instanceof MasterCore.Dismissed) {
       dismissed = true;
       reportIfDone();
-    } else {
+    } else if (!reducing.perform(effect, channels)) {
       if (effect instanceof MasterCore.Joined joined) {
         saver.trainsWith(joined.data());
       }
@@ -276,57 +382,33 @@ public final class MasterDriver {
     }
   }
 
-  private List<MasterCore.Input> add(MasterCore.Accumulate accumulate) {
-    step.add(accumulate.number(), parameters, accumulate.result());
-    return List.of(new MasterCore.UsedUp(List.of(accumulate.result())));
-  }
-
-  private List<MasterCore.Input> finish(MasterCore.Reduce reduce) {
-    if (step.isSpoiled(reduce.number())) {
-      return List.of();
-    }
-    TrainingState next =
-        step.finish(reduce.number(), reduce.state(), reduce.weight(), reduce.spare());
-    return List.of(new MasterCore.Reduced(reduce.number(), next, nowNanos()));
-  }
-
-  private List<MasterCore.Input> applyEach(MasterCore.ApplyEach each) {
-    TrainingState next = step.applyEach(each.state(), each.results());
-    return List.of(
-        new MasterCore.Reduced(each.number(), next, nowNanos()),
-        new MasterCore.UsedUp(each.results()));
-  }
-
-  /** Runs a part of a reduction on its thread, and passes the outcome to the core. */
-  private void reduce(long number, Supplier<List<MasterCore.Input>> part) {
-    reducer.execute(
-        () -> {
-          List<MasterCore.Input> outcome;
-          try {
-            outcome = part.get();
-          } catch (StepReducer.BadResultException e) {
-            outcome =
-                List.of(new MasterCore.Spoiled(number, e.result(), e.getMessage(), nowNanos()));
-          } catch (RuntimeException | Error e) {
-            // The user's optimizer or codec has failed: the error must reach the core.
-            outcome = List.of(new MasterCore.ReduceFailed(number, Failures.text(e)));
-          }
-          outcome.forEach(this::stepOnLoop);
-        });
+  private void refuseRequests() {
+    reducing.close();
+    requested.completeExceptionally(new RefusedException("job " + options.job() + " has ended"));
   }
 
   private void stepOnLoop(MasterCore.Input input) {
-    loop.execute(
-        () -> {
-          if (endpoint != null) {
-            step(input);
-          }
-        });
+    loop.execute(() -> stepIfLeading(input));
+  }
+
+  private void stepIfLeading(MasterCore.Input input) {
+    if (performing) {
+      // The effects of the last input come first.
+      stepOnLoop(input);
+    } else if (endpoint != null && loop.inLoop()) {
+      step(input);
+    }
+  }
+
+  private void saved() {
+    reducing.resume();
+    reportIfDone();
   }
 
   private void complete(MasterCore.Completed last) {
     log.info("training finished job={} steps={}", options.job(), last.steps());
     completed = Optional.of(last);
+    refuseRequests();
     completedNanos = nowNanos();
     // Runs after the remaining effects, which may start a save.
     loop.execute(this::reportIfDone);
@@ -366,18 +448,24 @@ public final class MasterDriver {
       announcer.afterAll(() -> report.completeExceptionally(loss));
       return;
     }
-    MasterCore.Completed last = completed.get();
-    TrainingState state = last.state();
-    announcer.afterAll(
-        () ->
-            report.complete(
-                new TrainingReport(
-                    last.steps(), state.parameters().clone(), state.digest(), unsaved)));
+    loop.then(
+        reducing.report(completed.get(), unsaved),
+        (result, failure) ->
+            announcer.afterAll(
+                () -> {
+                  if (failure == null) {
+                    report.complete(result);
+                  } else {
+                    report.completeExceptionally(failure);
+                  }
+                }));
   }
 
   private void stop(Throwable reason) {
     stopped = true;
     saver.close();
+    reducing.close();
+    loop.close();
     if (completed.isPresent() && !reported) {
       // The job is done: its model must not be lost with the last checkpoint.
       report(saver.failure().or(() -> saver.isBusy() ? Optional.of(NOT_SAVED) : Optional.empty()));

@@ -1,20 +1,25 @@
 package io.quorate.replication.training.node;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.codec.MalformedException;
-import io.quorate.core.transport.Endpoint;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
 import io.quorate.replication.callback.LeaderLookup;
+import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.DataDescription;
 import io.quorate.replication.training.core.JobDescription;
+import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.ShardComputer;
+import io.quorate.replication.training.core.Slice;
 import io.quorate.replication.training.core.TrainingMessage;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
-import java.util.function.Supplier;
+import java.util.function.BooleanSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A worker's way to its master: joins, asks, and remembers the parameters of the newest step.
@@ -35,18 +40,38 @@ final class MasterLink {
     }
   }
 
-  /** Of all lanes together; each may have one. */
-  private static final int MAX_PIECES_ON_THE_WAY = 8;
+  /** The silence of the master after which the worker logs a warning, and repeats it. */
+  private static final long WARNING_NANOS = 30_000_000_000L;
 
-  private static final Duration PATIENCE = Duration.ofSeconds(1);
+  private static final Logger log =
+      LoggerFactory.getLogger("io.quorate.replication.training.TrainingWorker");
+
+  private final Scope scope;
 
   private final TrainingOptions options;
   private final String data;
   private final int parameters;
-  private final int parallelism;
+
   private final LeaderLookup leader;
+
   /** Set before the first request. */
-  private Endpoint endpoint;
+  private Channels channels;
+
+  private Transfers uploads;
+  private Transfers downloads;
+
+  /** True if the master understands {@link PeerMessage}. */
+  private boolean offered;
+
+  /** The number of the newest roster that was requested in this term, or 0; and its members. */
+  private int rosterNumber;
+
+  private CompletableFuture<PeerMessage.Roster> roster;
+
+  /** The time of the master's last answer, and of the last warning about its silence. */
+  private long heardNanos;
+
+  private long warnedNanos;
 
   private Optional<NodeId> joinedTo = Optional.empty();
   private long term = -1;
@@ -60,15 +85,13 @@ final class MasterLink {
    * @param data of this worker, for comparison with others; empty if it is not compared
    */
   MasterLink(
-      TrainingOptions options,
-      String data,
-      int parameters,
-      int parallelism,
-      LeaderLookup leader) {
+      Scope scope, TrainingOptions options, String data, int parameters, LeaderLookup leader) {
     this.options = options;
     this.data = data;
     this.parameters = parameters;
-    this.parallelism = parallelism;
+    this.scope = scope;
+    this.heardNanos = scope.nowNanos();
+    this.warnedNanos = heardNanos;
     this.leader = leader;
   }
 
@@ -76,9 +99,25 @@ final class MasterLink {
     return options;
   }
 
-  /** Sends all requests through {@code endpoint}. */
-  void open(Endpoint endpoint) {
-    this.endpoint = endpoint;
+  /** Sends all requests through {@code channels}. */
+  void open(Channels channels) {
+    this.channels = channels;
+    this.uploads = new Transfers(scope);
+    this.downloads = new Transfers(scope);
+  }
+
+  /** Warns from time to time while no master answers; {@code cause} is the last failure. */
+  void warnIfAlone(Throwable cause) {
+    long nowNanos = scope.nowNanos();
+    if (nowNanos - heardNanos > WARNING_NANOS && nowNanos - warnedNanos > WARNING_NANOS) {
+      warnedNanos = nowNanos;
+      log.warn(
+          "no master, worker is waiting job={} node={} since={} reason={}",
+          options.job(),
+          channels.self(),
+          Duration.ofNanos(nowNanos - heardNanos),
+          Failures.text(cause));
+    }
   }
 
   long term() {
@@ -88,6 +127,9 @@ final class MasterLink {
   /** Completes once this worker has joined whoever leads now. */
   CompletableFuture<Void> joined() {
     CompletableFuture<Optional<NodeId>> answer = leader.ask();
+    if (joining.isPresent() && !joining.get().isDone()) {
+      return joining.get();
+    }
     if (joinedTo.isPresent() && joinedTo.equals(leader.last())) {
       // A new leader counts as soon as the answer has come.
       return CompletableFuture.completedFuture(null);
@@ -114,7 +156,8 @@ final class MasterLink {
                           answer instanceof TrainingMessage.Rejected && !all.equals(job)
                               ? join(leader.get(), job)
                               : CompletableFuture.completedFuture(answer))
-                  .thenAccept(answer -> welcome(leader, answer)));
+                  .thenAccept(answer -> welcome(leader, answer))
+                  .thenCompose(welcomed -> offer()));
     }
     return joining.get();
   }
@@ -133,17 +176,54 @@ final class MasterLink {
     if (answer instanceof TrainingMessage.Welcome welcome && welcome.term() >= term) {
       joinedTo = leader;
       term = welcome.term();
+      rosterNumber = 0;
+      // The master has forgotten the shards of this worker, and may have changed the history.
+      residuals.clear();
+      model = SharedModel.none();
     } else {
       throw new TrainingException("master " + leader + " has an outdated term");
     }
   }
 
-  /** Tells the master, if there is one, that this worker stops; completes when it knows. */
-  CompletableFuture<TrainingMessage> sayGoodBye() {
-    return ask(new TrainingMessage.Leave(term));
+  private CompletableFuture<Void> offer() {
+    return ask(new PeerMessage.Offer(term, channels.advertised()))
+        .handle(
+            (answer, failure) -> {
+              offered = answer instanceof TrainingMessage.Taken;
+              // An older master refuses the request. After a lost answer, the worker joins again.
+              if (failure != null && !(Failures.cause(failure) instanceof RefusedException)) {
+                leave();
+              }
+              return null;
+            });
   }
 
-  /** The master does not know us any more, or cannot be reached. */
+  /** Hands over the residuals, and tells the master, if there is one, that this worker stops. */
+  CompletableFuture<TrainingMessage> sayGoodBye() {
+    CompletableFuture<?> handed =
+        offered && options.codec().isStateful()
+            ? ask(new PeerMessage.Leaving(term)).thenCompose(this::handOver)
+            : CompletableFuture.completedFuture(null);
+    // Without the residuals, the master returns to its last anchor and reports that.
+    return handed.handle((done, failure) -> new TrainingMessage.Leave(term)).thenCompose(this::ask);
+  }
+
+  private CompletableFuture<?> handOver(TrainingMessage answer) {
+    CompletableFuture<?> all = CompletableFuture.completedFuture(null);
+    if (answer instanceof PeerMessage.Handover wanted) {
+      for (TrainingMessage.Work work : wanted.residuals()) {
+        Optional<float[]> residual = residuals.find(work.step(), work.shard());
+        if (residual.isPresent()) {
+          all =
+              all.thenCompose(
+                  done -> deliver(work, ShardComputer.dense(residual.get()), () -> true));
+        }
+      }
+    }
+    return all;
+  }
+
+  /** The master does not know this worker any more. */
   void leave() {
     joinedTo = Optional.empty();
   }
@@ -157,31 +237,62 @@ final class MasterLink {
     return joinedTo
         .map(master -> ask(master, message))
         .orElseGet(
-            () -> CompletableFuture.failedFuture(new TrainingException(
-                "not connected to a master")));
+            () ->
+                CompletableFuture.failedFuture(new TrainingException("not connected to a master")));
   }
 
   private CompletableFuture<TrainingMessage> ask(NodeId master, byte[] message) {
-    return endpoint
-        .request(master, message, PATIENCE)
+    return channels
+        .ask(master, message)
         .thenApply(
-            bytes -> {
-              try {
-                return TrainingMessage.decode(bytes);
-              } catch (MalformedException e) {
-                throw new CompletionException(e);
-              }
+            answer -> {
+              heardNanos = scope.nowNanos();
+              return answer;
             });
+  }
+
+  /** The members of a roster. Fails if the master has a newer one. */
+  CompletableFuture<PeerMessage.Roster> roster(int number) {
+    if (number != rosterNumber || roster.isCompletedExceptionally()) {
+      rosterNumber = number;
+      roster = ask(new PeerMessage.AskRoster(term, number)).thenApply(this::meet);
+    }
+    return roster;
+  }
+
+  private PeerMessage.Roster meet(TrainingMessage answer) {
+    if (!(answer instanceof PeerMessage.Roster found) || found.members().isEmpty()) {
+      throw new OverException("the roster has changed");
+    }
+    channels.meet(found);
+    return found;
+  }
+
+  boolean hasModelAfter(long version) {
+    return model.isAfter(term, version);
   }
 
   /**
    * The parameters of a version of the state; several lanes share one transfer. Fails with {@link
    * OverException} if they are no longer needed. To be released when they have been used.
+   *
+   * @param roster the workers that relay the parameters; 0 for none
    */
-  SharedModel model(long version) {
+  SharedModel model(long version, int roster) {
     if (!model.isOf(term, version)) {
       float[] room = model.isFree() ? model.values() : new float[parameters];
-      model = new SharedModel(term, version, room, fetch(version, 0, room));
+      CompletableFuture<float[]> arrived = new CompletableFuture<>();
+      model = new SharedModel(term, version, room, arrived);
+      model.arriveBy(roster);
+      fetch(version, roster, model)
+          .whenComplete(
+              (done, failure) -> {
+                if (failure == null) {
+                  arrived.complete(room);
+                } else {
+                  arrived.completeExceptionally(failure);
+                }
+              });
     }
     model.use();
     return model;
@@ -207,60 +318,85 @@ final class MasterLink {
     }
   }
 
+  private CompletableFuture<?> fetch(long version, int roster, SharedModel into) {
+    if (roster == 0) {
+      return fetch(version, 0, into.values());
+    }
+    return roster(roster)
+        .<CompletableFuture<?>>handle(
+            (members, failure) ->
+                failure == null
+                    ? new ModelFetch(this, channels, members, version, into).run()
+                    : fetch(version, 0, into.values()))
+        .thenCompose(fetching -> fetching.thenRun(() -> {}));
+  }
+
+  private CompletableFuture<float[]> fetch(long version, int vector, float[] into) {
+    return fetch(new PeerMessage.Segment(version, 0, parameters), vector, into)
+        .thenApply(done -> into);
+  }
+
   /**
-   * Fetches a vector, some pieces at once.
+   * Fetches a range of a vector from the master.
    *
    * @param vector 0 for the parameters, 1 + s for the residual of shard s
    */
-  private CompletableFuture<float[]> fetch(long version, int vector, float[] into) {
-    VectorPieces pieces = new VectorPieces(term, version, vector, into);
-    return inTurns(pieces.isMoreThanOne(), () -> fetchRest(pieces)).thenApply(all -> into);
-  }
-
-  private CompletableFuture<Void> fetchRest(VectorPieces pieces) {
-    Optional<TrainingMessage.Fetch> next = pieces.next();
-    return next.isEmpty()
-        ? CompletableFuture.completedFuture(null)
-        : ask(next.get())
-            .thenCompose(
-                answer -> {
-                  endpoint.recycle(pieces.put(next.get(), answer));
-                  return fetchRest(pieces);
-                });
-  }
-
-  /** Hands in a result, some pieces at once. */
-  CompletableFuture<Void> deliver(TrainingMessage.Work work, ShardComputer.Computed result) {
-    ResultPieces pieces = new ResultPieces(endpoint, work, result);
-    return inTurns(pieces.isMoreThanOne(), () -> deliverRest(pieces));
-  }
-
-  private CompletableFuture<Void> deliverRest(ResultPieces pieces) {
-    if (pieces.isAllSent()) {
-      return CompletableFuture.completedFuture(null);
-    }
-    byte[] message = pieces.next();
-    return ask(message)
-        .thenCompose(
-            answer -> {
-              endpoint.recycle(message);
-              if (!(answer instanceof TrainingMessage.Taken)) {
-                pieces.stop();
+  CompletableFuture<Void> fetch(PeerMessage.Segment range, int vector, float[] into) {
+    long own = term;
+    Transfers.Mover mover =
+        (offset, bytes) -> {
+          int from = range.from() + (int) (offset / Float.BYTES);
+          int count = bytes / Float.BYTES;
+          return ask(new TrainingMessage.Fetch(own, range.step(), vector, from, count))
+              .thenApply(
+                  answer -> {
+                    boolean current = answer instanceof TrainingMessage.Floats;
+                    if (current) {
+                      put(answer, from, count, into);
+                    }
+                    return current;
+                  });
+        };
+    return downloads
+        .run((long) Float.BYTES * range.count(), mover, this::hasSameLeader)
+        .thenAccept(
+            whole -> {
+              if (!whole) {
+                throw new OverException("version " + range.step() + " is over");
               }
-              return deliverRest(pieces);
             });
   }
 
-  /**
-   * Takes turns at what is to be sent, each of which waits for an answer: so that this link is
-   * never idle, and nobody floods it.
-   */
-  private CompletableFuture<Void> inTurns(boolean many, Supplier<CompletableFuture<Void>> turns) {
-    int count = many ? Math.max(1, MAX_PIECES_ON_THE_WAY / parallelism) : 1;
-    CompletableFuture<?>[] all = new CompletableFuture<?>[count];
-    for (int i = 0; i < count; i++) {
-      all[i] = turns.get();
-    }
-    return CompletableFuture.allOf(all);
+  /** Copies the floats of {@code answer}, whose array is then reused. */
+  void put(TrainingMessage answer, int from, int count, float[] into) {
+    Slice floats = Channels.floats(answer, count);
+    floats.toFloats(into, from);
+    channels.endpoint().recycle(floats.array());
+  }
+
+  private boolean hasSameLeader() {
+    return joinedTo.isPresent() && joinedTo.equals(leader.last());
+  }
+
+  /** Hands in a result; completes with false if the master no longer wants it. */
+  CompletableFuture<Boolean> deliver(
+      TrainingMessage.Work work, ShardComputer.Computed result, BooleanSupplier wanted) {
+    int total = result.bytes().size();
+    Loss loss = result.loss();
+    Transfers.Mover mover =
+        (from, count) -> {
+          Slice content = new Slice(result.bytes().array(), (int) from, count);
+          byte[] message =
+              new TrainingMessage.Part(
+                      work, (int) from, total, loss.sum(), loss.weight(), result.crc(), content)
+                  .encode(channels.endpoint()::array);
+          return ask(message)
+              .thenApply(
+                  answer -> {
+                    channels.endpoint().recycle(message);
+                    return answer instanceof TrainingMessage.Taken;
+                  });
+        };
+    return uploads.run(total, mover, () -> wanted.getAsBoolean() && hasSameLeader());
   }
 }

@@ -2,8 +2,10 @@ package io.quorate.replication.training.node;
 
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.training.Optimizer;
+import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
 import java.util.Optional;
+import java.util.function.ToDoubleFunction;
 
 /**
  * The configuration of a master, documented in its builder.
@@ -18,4 +20,7 @@ public record MasterPlan(
     float[] initial,
     long term,
     long steps,
-    int modelEvery) {}
+    int modelEvery,
+    long bufferBytes,
+    boolean amongWorkers,
+    Optional<ToDoubleFunction<TrainingModel>> validation) {}

@@ -20,6 +20,10 @@ final class Residuals {
         .findFirst();
   }
 
+  void clear() {
+    byShard.clear();
+  }
+
   void remember(long step, int shard, float[] before, float[] after) {
     byShard.put(shard, List.of(new Residual(step, before), new Residual(step + 1, after)));
   }

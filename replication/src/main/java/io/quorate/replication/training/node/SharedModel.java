@@ -1,5 +1,8 @@
 package io.quorate.replication.training.node;
 
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -13,6 +16,12 @@ final class SharedModel {
   private final float[] values;
   private final CompletableFuture<float[]> arrived;
   private int users;
+
+  /** The roster by which the parameters arrive; 0 if they come straight from the master. */
+  private int roster;
+
+  /** The segments that this worker passes on, by their first index, until all have arrived. */
+  private final Map<Integer, CompletableFuture<Void>> relayed = new TreeMap<>();
 
   /**
    * Parameters that are on their way into {@code values}.
@@ -34,6 +43,32 @@ final class SharedModel {
   /** Returns whether these are the parameters of that version, or will be. */
   boolean isOf(long term, long version) {
     return this.term == term && this.version == version && !arrived.isCompletedExceptionally();
+  }
+
+  /** Returns whether these are the parameters of a later version in the same term. */
+  boolean isAfter(long term, long version) {
+    return this.term == term && this.version > version;
+  }
+
+  void arriveBy(int roster) {
+    this.roster = roster;
+  }
+
+  /**
+   * Completes once the segment at {@code from} is in {@link #values}. Empty if the parameters
+   * arrive by another roster, under which two workers could wait for each other.
+   */
+  Optional<CompletableFuture<?>> segment(int roster, int from) {
+    if (arrived.isDone()) {
+      return Optional.of(arrived);
+    }
+    return roster == this.roster
+        ? Optional.of(CompletableFuture.anyOf(relayed(from), arrived))
+        : Optional.empty();
+  }
+
+  CompletableFuture<Void> relayed(int from) {
+    return relayed.computeIfAbsent(from, unused -> new CompletableFuture<>());
   }
 
   CompletableFuture<float[]> arrived() {

@@ -2,6 +2,7 @@ package io.quorate.replication.training.node;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.callback.Failures;
+import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.checkpoint.SaveProgress;
 import io.quorate.replication.training.Optimizer;
@@ -9,11 +10,13 @@ import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.DataDescription;
 import io.quorate.replication.training.core.MasterCore;
+import io.quorate.replication.training.core.MasterSettings;
 import io.quorate.replication.training.core.TrainingState;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -33,7 +36,14 @@ final class StateSaver {
   private final EventLoop loop;
   private final Consumer<MasterCore.Effect> announcement;
   private final Runnable onIdle;
-  private boolean saving;
+  private Consumer<CheckpointInfo> onSaved = info -> {};
+
+  /** The state that is being saved, if there is one. */
+  private Optional<MasterCore.Save> saving = Optional.empty();
+
+  /** Completes with the next save that begins. */
+  private CompletableFuture<CheckpointInfo> nextSave = new CompletableFuture<>();
+
   private Optional<MasterCore.Save> waiting = Optional.empty();
 
   /** The newest state, if it could not be saved. */
@@ -55,7 +65,7 @@ final class StateSaver {
    * Creates a saver for {@code checkpoints}, which may be absent.
    *
    * @param announcement receives each state that was saved or could not be saved
-   * @param onIdle called when no state waits to be saved
+   * @param onIdle called after each save
    */
   StateSaver(
       Optional<CheckpointStore> checkpoints,
@@ -79,14 +89,14 @@ final class StateSaver {
    */
   CompletableFuture<TrainingState> newest(TrainingState fresh, boolean adapt) {
     if (checkpoints.isEmpty()) {
-      return CompletableFuture.completedFuture(fresh);
+      return CompletableFuture.completedFuture(fresh.filled());
     }
     CheckpointStore store = checkpoints.get();
     return StateShards.newestOf(store, options.job())
         .thenCompose(
             newest ->
                 newest.isEmpty()
-                    ? CompletableFuture.completedFuture(fresh)
+                    ? CompletableFuture.completedFuture(fresh.filled())
                     : StateShards.read(store, newest.get(), metadata, adapt, fresh)
                         .thenCombine(StateShards.dataOf(store, newest.get()), this::goOnFrom));
   }
@@ -110,14 +120,36 @@ final class StateSaver {
     data = itsData;
   }
 
-  /** Returns whether there is a store. */
-  boolean isNeeded() {
-    return checkpoints.isPresent();
+  MasterSettings.Saves saves() {
+    if (checkpoints.isEmpty()) {
+      return MasterSettings.Saves.NEVER;
+    }
+    return checkpoints.get() instanceof ScheduledCheckpoints
+        ? MasterSettings.Saves.ON_SCHEDULE
+        : MasterSettings.Saves.ANY_STEP;
+  }
+
+  /** Passes each durable checkpoint to {@code receiver}, before old ones are deleted. */
+  void onSaved(Consumer<CheckpointInfo> receiver) {
+    onSaved = receiver;
+  }
+
+  /** The outcome of the next save that begins. */
+  CompletableFuture<CheckpointInfo> nextSave() {
+    return nextSave;
+  }
+
+  /** Returns whether a save may still read {@code vector}. */
+  boolean reads(float[] vector) {
+    return Stream.concat(saving.stream(), waiting.stream())
+        .map(MasterCore.Save::state)
+        .flatMap(state -> Stream.concat(Stream.of(state.parameters()), Stream.of(state.slots())))
+        .anyMatch(own -> own == vector);
   }
 
   /** Returns whether a state is being saved or waits to be saved. */
   boolean isBusy() {
-    return saving;
+    return saving.isPresent();
   }
 
   /** The reason why the newest state could not be saved, if so. */
@@ -151,7 +183,7 @@ final class StateSaver {
     if (checkpoints.isEmpty() || closed) {
       return;
     }
-    if (saving) {
+    if (isBusy()) {
       waiting.ifPresent(
           old ->
               log.info(
@@ -161,17 +193,19 @@ final class StateSaver {
       waiting = Optional.of(save);
       return;
     }
-    saving = true;
+    saving = Optional.of(save);
+    CompletableFuture<CheckpointInfo> outcome = nextSave;
+    nextSave = new CompletableFuture<>();
     // Older unsaved states are obsolete.
     unsaved = unsaved.filter(last -> last.save() == save);
     CheckpointStore store = checkpoints.get();
     try {
       store
           .save(save.step(), metadata, StateShards.shards(save.state(), data), SaveProgress.NONE)
-          .whenCompleteAsync((saved, problem) -> saved(save, problem), loop);
+          .whenCompleteAsync((saved, problem) -> saved(save, saved, problem, outcome), loop);
     } catch (RuntimeException e) {
       // The store rejects all calls, for example because its node has closed.
-      loop.execute(() -> saved(save, e));
+      loop.execute(() -> saved(save, null, e, outcome));
     }
   }
 
@@ -189,11 +223,17 @@ final class StateSaver {
             });
   }
 
-  private void saved(MasterCore.Save save, Throwable problem) {
-    saving = false;
+  private void saved(
+      MasterCore.Save save,
+      CheckpointInfo info,
+      Throwable problem,
+      CompletableFuture<CheckpointInfo> outcome) {
+    saving = Optional.empty();
     if (problem == null) {
       unsaved = Optional.empty();
       announcement.accept(new MasterCore.Saved(save.step()));
+      onSaved.accept(info);
+      outcome.complete(info);
       collect();
     } else {
       // Training continues: a later checkpoint replaces this one.
@@ -207,9 +247,11 @@ final class StateSaver {
           failed.reason());
       log.debug("checkpoint not saved job={}", options.job(), failed.cause());
       announcement.accept(new MasterCore.SaveFailed(save.step(), failed.reason()));
+      outcome.completeExceptionally(failed.cause());
     }
     Optional<MasterCore.Save> next = waiting;
     waiting = Optional.empty();
-    next.ifPresentOrElse(this::save, onIdle);
+    next.ifPresent(this::save);
+    onIdle.run();
   }
 }

@@ -12,29 +12,35 @@ import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.JobDescription;
 import io.quorate.replication.training.core.StateAdapter;
 import io.quorate.replication.training.core.TrainingState;
+import io.quorate.replication.training.core.Tuning;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 
 /**
  * The state of a job as the shards of a checkpoint: {@code parameters}, {@code slot-N} and {@code
  * residual-N}, each a vector of big-endian floats, and without lock step {@code clocks}, a
  * big-endian int64 for each shard. The metadata names the job. From release 0.2 on, {@code data}
- * describes the training data in UTF-8, if the workers did so; release 0.1 ignores it.
+ * describes the training data in UTF-8, if the workers did so; release 0.1 ignores it. A job whose
+ * optimizer has changed also has the shard {@code tuning}: see {@link Tuning}.
  */
 public final class StateShards {
   private static final String JOB = "job";
   private static final String OPTIMIZER = "optimizer";
   private static final String CLOCKS = "clocks";
   private static final String DATA = "data";
+  private static final String TUNING = "tuning";
   private static final String SLOT = "slot-";
   private static final String RESIDUAL = "residual-";
 
@@ -89,8 +95,10 @@ public final class StateShards {
     if (!data.isEmpty()) {
       shards.put(DATA, out -> out.write(data.getBytes(StandardCharsets.UTF_8)));
     }
-    vectors(state)
-        .forEach((name, vector) -> shards.put(name, out -> out.write(TrainingState.bytes(vector))));
+    vectors(state).forEach((name, vector) -> shards.put(name, out -> write(vector, out)));
+    if (!state.tuning().equals(Tuning.NONE)) {
+      shards.put(TUNING, ShardSource.of(state.tuning().encode()));
+    }
     if (state.clocks().length > 0) {
       ByteWriter clocks = new ByteWriter();
       for (long clock : state.clocks()) {
@@ -99,6 +107,26 @@ public final class StateShards {
       shards.put(CLOCKS, out -> out.write(clocks.toByteArray()));
     }
     return shards;
+  }
+
+  private static void write(float[] vector, OutputStream out) throws IOException {
+    for (byte[] chunk : TrainingState.chunks(vector)) {
+      out.write(chunk);
+    }
+  }
+
+  /** Reads one shard that is a vector. */
+  public static CompletableFuture<float[]> vector(
+      CheckpointStore store, CheckpointInfo checkpoint, String name) {
+    VectorOutput out = new VectorOutput(Math.toIntExact(entries(checkpoint, name)));
+    return store.read(checkpoint, name, out).thenApply(done -> out.values());
+  }
+
+  private static long entries(CheckpointInfo checkpoint, String name) {
+    return checkpoint.shards().stream()
+        .filter(shard -> shard.name().equals(name))
+        .mapToLong(shard -> shard.bytes() / Float.BYTES)
+        .sum();
   }
 
   /** The description of the data that {@code checkpoint} was trained with; empty if unknown. */
@@ -131,22 +159,26 @@ public final class StateShards {
           new TrainingException(refusal(checkpoint, expected, adapt)));
     }
     SortedMap<String, ByteArrayOutputStream> contents = new TreeMap<>();
+    SortedMap<String, float[]> vectors = new TreeMap<>();
     CompletableFuture<Void> all = CompletableFuture.completedFuture(null);
-    Collection<String> names =
-        same
-            ? shards(like, "").keySet()
-            : checkpoint.shards().stream()
-                .map(ShardInfo::name)
-                .filter(name -> !name.equals(DATA))
-                .toList();
+    Set<String> names = new TreeSet<>(same ? shards(like, "").keySet() : Set.of());
+    checkpoint.shards().stream()
+        .map(ShardInfo::name)
+        .filter(name -> same ? name.equals(TUNING) : !name.equals(DATA))
+        .forEach(names::add);
     for (String name : names) {
-      ByteArrayOutputStream content = new ByteArrayOutputStream();
-      contents.put(name, content);
-      all = all.thenCompose(done -> store.read(checkpoint, name, content));
+      if (name.equals(CLOCKS) || name.equals(TUNING)) {
+        contents.put(name, new ByteArrayOutputStream());
+        all = all.thenCompose(done -> store.read(checkpoint, name, contents.get(name)));
+      } else {
+        all =
+            all.thenCompose(done -> vector(store, checkpoint, name))
+                .thenAccept(vector -> vectors.put(name, vector));
+      }
     }
     return all.thenApply(
         done -> {
-          StateAdapter.Saved saved = saved(checkpoint, contents, like);
+          StateAdapter.Saved saved = saved(checkpoint, contents, vectors, like);
           return same ? state(saved) : StateAdapter.adapt(saved, expected.get(OPTIMIZER), like);
         });
   }
@@ -184,7 +216,10 @@ public final class StateShards {
   }
 
   private static StateAdapter.Saved saved(
-      CheckpointInfo checkpoint, Map<String, ByteArrayOutputStream> contents, TrainingState like) {
+      CheckpointInfo checkpoint,
+      Map<String, ByteArrayOutputStream> contents,
+      SortedMap<String, float[]> vectors,
+      TrainingState like) {
     long[] clocks = new long[0];
     ByteArrayOutputStream saved = contents.remove(CLOCKS);
     if (saved != null) {
@@ -192,9 +227,7 @@ public final class StateShards {
       clocks = new long[shards];
       readClocks(checkpoint, saved.toByteArray(), clocks);
     }
-    SortedMap<String, float[]> vectors = new TreeMap<>();
-    contents.forEach(
-        (name, content) -> vectors.put(name, TrainingState.floats(content.toByteArray())));
+    ByteArrayOutputStream tuning = contents.get(TUNING);
     int length = like.parameters().length;
     vectors.forEach(
         (name, vector) -> {
@@ -216,7 +249,8 @@ public final class StateShards {
         vectors.get(PARAMETERS),
         numbered(vectors, SLOT),
         numbered(vectors, RESIDUAL),
-        clocks);
+        clocks,
+        tuning == null ? Tuning.NONE : Tuning.decode(tuning.toByteArray()));
   }
 
   private static List<float[]> numbered(SortedMap<String, float[]> vectors, String prefix) {
@@ -234,7 +268,8 @@ public final class StateShards {
         saved.parameters(),
         saved.slots().toArray(float[][]::new),
         saved.residuals().toArray(float[][]::new),
-        clocks);
+        clocks,
+        saved.tuning());
   }
 
   private static void readClocks(CheckpointInfo checkpoint, byte[] content, long[] clocks) {

@@ -5,8 +5,10 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
+import io.quorate.core.transport.Request;
 import io.quorate.replication.callback.LeaderLookup;
 import io.quorate.replication.training.BatchSource;
 import io.quorate.replication.training.GradientFunction;
@@ -18,7 +20,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -26,22 +28,40 @@ import java.util.stream.Stream;
 public final class WorkerDriver {
   private static final int MAX_DATA_CHARS = 1_000;
 
-  private final EventLoop loop;
-  private final CompletableFuture<Endpoint> endpoint;
+  private final Scope loop;
   private final MasterLink link;
+  private final int parameters;
   private final List<WorkerLane<?>> lanes = new ArrayList<>();
   private final Environment environment;
   private final CompletableFuture<Void> finished = new CompletableFuture<>();
+  private final CompletableFuture<Endpoint> endpoint;
+
+  /** Present once the endpoint is open. */
+  private Optional<PeerService> peers = Optional.empty();
 
   private WorkerDriver(
       Environment environment,
-      EventLoop loop,
-      CompletableFuture<Endpoint> endpoint,
-      MasterLink link) {
+      TrainingOptions options,
+      int parameters,
+      String data,
+      Supplier<Optional<NodeId>> master) {
     this.environment = environment;
-    this.loop = loop;
-    this.endpoint = endpoint;
-    this.link = link;
+    this.parameters = parameters;
+    EventLoop events = environment.eventLoop("training");
+    String name = "worker of job " + options.job();
+    this.loop = new Scope(events, environment.clock(), name, () -> finished.complete(null));
+    Executor lookups = environment.blockingExecutor("training-leader-" + options.job());
+    LeaderLookup leader = new LeaderLookup(loop, lookups, master);
+    this.link = new MasterLink(loop, options, data, parameters, leader);
+    Handler handler =
+        new Handler() {
+          @Override
+          public void onRequest(Request request) {
+            peers.ifPresentOrElse(
+                service -> service.serve(request), () -> request.refuse("worker is starting"));
+          }
+        };
+    this.endpoint = JobServices.of(environment).open(options, events, handler);
   }
 
   /** The components of one lane. */
@@ -75,18 +95,11 @@ public final class WorkerDriver {
     }
     List<Lane<?>> own = Stream.<Lane<?>>generate(lanes).limit(parallelism).toList();
     String data = dataOf(own.get(0).batches());
-    EventLoop loop = environment.eventLoop("training");
-    CompletableFuture<Endpoint> endpoint =
-        JobServices.of(environment).open(options, loop, Handler.NONE);
-    LeaderLookup leader =
-        new LeaderLookup(
-            loop, environment.blockingExecutor("training-leader-" + options.job()), master);
-    MasterLink link = new MasterLink(options, data, parameters, parallelism, leader);
-    WorkerDriver worker = new WorkerDriver(environment, loop, endpoint, link);
+    WorkerDriver worker = new WorkerDriver(environment, options, parameters, data, master);
     for (int number = 0; number < parallelism; number++) {
       worker.add(own.get(number), parameters, number);
     }
-    endpoint.whenComplete((its, failure) -> loop.execute(() -> worker.begin(its, failure)));
+    worker.loop.then(worker.endpoint, worker::begin);
     return worker;
   }
 
@@ -114,8 +127,11 @@ public final class WorkerDriver {
       end(Optional.of(Failures.cause(failure)));
       return;
     }
-    link.open(opened);
-    lanes.forEach(WorkerLane::begin);
+    Channels channels = new Channels(loop, environment.transport(), opened, link.options());
+    link.open(channels);
+    PeerService service = new PeerService(link, channels, parameters);
+    peers = Optional.of(service);
+    lanes.forEach(lane -> lane.open(service));
   }
 
   /** Completes when the job is over, or after {@link #close}. */
@@ -139,17 +155,15 @@ public final class WorkerDriver {
   /** Stops the worker. Thread-safe. */
   public void close() {
     CompletableFuture<Void> free = JobServices.of(environment).leave(link.options());
-    try {
-      loop.execute(
-          () -> {
-            lanes.forEach(WorkerLane::stop);
+    loop.execute(
+        () -> {
+          lanes.forEach(WorkerLane::stop);
+          if (!link.options().codec().isStateful()) {
             finished.complete(null);
-            endpoint.whenComplete((opened, failure) -> leave(opened, free));
-          });
-    } catch (RejectedExecutionException e) {
-      // The environment has closed, and so has this worker.
-      finished.complete(null);
-    }
+          }
+          free.whenComplete((left, failure) -> finished.complete(null));
+          endpoint.whenComplete((opened, failure) -> leave(opened, free));
+        });
   }
 
   /** Closes {@code opened}, which is null if it could not be opened. */

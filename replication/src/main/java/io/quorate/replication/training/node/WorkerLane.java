@@ -1,10 +1,13 @@
 package io.quorate.replication.training.node;
 
 import io.quorate.core.Environment;
-import io.quorate.core.EventLoop;
 import io.quorate.core.Text;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
+import io.quorate.replication.training.GradientCodec;
+import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.TrainingException;
+import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.ShardComputer;
 import io.quorate.replication.training.core.TrainingMessage;
 import io.quorate.replication.training.core.TrainingMessage.Work;
@@ -13,7 +16,6 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -30,13 +32,14 @@ final class WorkerLane<B> {
   private static final int MAX_CAUSES = 20;
 
   private final Environment environment;
-  private final EventLoop loop;
+  private final Scope loop;
   private final MasterLink link;
   private final ShardComputer<B> computer;
   private final int lane;
   private final Consumer<Optional<Throwable>> ending;
   private final Stages stages;
   private final Executor threads;
+  private PeerService peers;
   private volatile boolean stopped;
   private volatile Optional<Work> current = Optional.empty();
 
@@ -46,7 +49,7 @@ final class WorkerLane<B> {
    */
   WorkerLane(
       Environment environment,
-      EventLoop loop,
+      Scope loop,
       MasterLink link,
       ShardComputer<B> computer,
       Stages stages,
@@ -62,7 +65,12 @@ final class WorkerLane<B> {
     this.threads = environment.blockingExecutor("training-" + link.options().job() + "-" + lane);
   }
 
-  void begin() {
+  void open(PeerService peers) {
+    this.peers = peers;
+    begin();
+  }
+
+  private void begin() {
     if (stopped) {
       return;
     }
@@ -102,13 +110,9 @@ final class WorkerLane<B> {
       return;
     }
     log.debug("retrying node={} lane={}", environment.self(), lane, cause);
-    link.leave();
-    try {
-      loop.schedule(PAUSE_NANOS, this::begin);
-    } catch (RejectedExecutionException e) {
-      // The environment has closed, and so has this lane.
-      ending.accept(Optional.empty());
-    }
+    // A late answer is no reason to join again: the master says so if it has lost this worker.
+    link.warnIfAlone(cause);
+    loop.schedule(PAUSE_NANOS, this::begin);
   }
 
   private CompletableFuture<Void> act(TrainingMessage answer) {
@@ -130,12 +134,13 @@ final class WorkerLane<B> {
     Work work = task.work();
     current = Optional.of(work);
     keepAlive(work);
-    SharedModel model = link.model(task.version());
+    peers.begin(work);
+    SharedModel model = link.model(task.version(), task.roster());
     return begin(work)
         .thenCompose(begun -> begun ? compute(task, model) : none())
         .whenComplete((result, failure) -> model.release())
         .thenCompose(result -> result.isEmpty() ? none() : settle(work, result))
-        .thenCompose(result -> handIn(work, result));
+        .thenCompose(result -> handIn(task, result));
   }
 
   private static CompletableFuture<Optional<ShardComputer.Computed>> none() {
@@ -206,19 +211,7 @@ final class WorkerLane<B> {
 
   /** Runs users' code on this lane's thread; the future completes on the loop. */
   private <T> CompletableFuture<T> onThread(Callable<T> code) {
-    CompletableFuture<T> done = new CompletableFuture<>();
-    threads.execute(
-        () -> {
-          try {
-            T value = code.call();
-            loop.execute(() -> done.complete(value));
-          } catch (Throwable e) {
-            // Users' code has failed: the master decides, and the worker continues. Catches errors
-            // too, which would otherwise be lost.
-            loop.execute(() -> done.completeExceptionally(e));
-          }
-        });
-    return done;
+    return loop.blocking(threads, code);
   }
 
   private CompletableFuture<Optional<ShardComputer.Computed>> compute(
@@ -236,12 +229,16 @@ final class WorkerLane<B> {
       TrainingMessage.Task task, float[] model, float[] residual) {
     Work work = task.work();
     CompletableFuture<Optional<ShardComputer.Computed>> done = new CompletableFuture<>();
-    onThread(
-            () ->
-                computer.compute(work, model, residual, task.checkpoint(), () -> !isCurrent(work)))
+    GradientCodec residualCodec =
+        task.exact() ? GradientCodec.dense() : link.options().codec().residualCodec();
+    Optional<GradientCodec> handedIn = Optional.of(residualCodec).filter(any -> task.checkpoint());
+    onThread(() -> computer.compute(work, model, residual, handedIn, () -> !isCurrent(work)))
         .whenComplete(
             (computed, failure) -> {
-              if (failure == null) {
+              if (stopped) {
+                // The failure of a cancelled gradient must not make the job return to its anchor.
+                done.complete(Optional.empty());
+              } else if (failure == null) {
                 link.remember(work.step(), work.shard(), residual, computed.residual());
                 done.complete(Optional.of(computed));
               } else {
@@ -251,11 +248,25 @@ final class WorkerLane<B> {
     return done;
   }
 
-  private CompletableFuture<Void> handIn(Work work, Optional<ShardComputer.Computed> result) {
+  private CompletableFuture<Void> handIn(
+      TrainingMessage.Task task, Optional<ShardComputer.Computed> result) {
+    Work work = task.work();
     if (result.isEmpty() || !isCurrent(work)) {
       return CompletableFuture.completedFuture(null);
     }
-    return link.deliver(work, result.get());
+    ShardComputer.Computed computed = result.get();
+    if (task.roster() == 0) {
+      return link.deliver(work, computed, () -> isCurrent(work)).thenRun(() -> {});
+    }
+    Loss loss = computed.loss();
+    TrainingMessage held = new PeerMessage.Held(work, loss.sum(), loss.weight(), computed.crc());
+    // The computer reuses its array for the next shard.
+    return onThread(computed.bytes()::toByteArray)
+        .thenCompose(
+            bytes ->
+                peers.hold(work, bytes)
+                    ? link.ask(held).thenRun(() -> {})
+                    : CompletableFuture.completedFuture(null));
   }
 
   /** Tells the master that the work is still running; learns whether it is obsolete. */
@@ -272,7 +283,7 @@ final class WorkerLane<B> {
                         ending.accept(Optional.empty());
                       } else if (isOver(answer) && isCurrent(work)) {
                         current = Optional.empty();
-                      } else if (failure != null && stages != Stages.NONE) {
+                      } else if (failure != null) {
                         lookForMaster(work);
                       }
                     });
@@ -290,7 +301,6 @@ final class WorkerLane<B> {
    * otherwise wait for ever.
    */
   private void lookForMaster(Work work) {
-    link.leave();
     link.joined()
         .thenRun(
             () -> {

@@ -3,7 +3,8 @@ package io.quorate.replication.training.optimizer;
 import io.quorate.replication.training.Optimizer;
 
 /** Adam. Powers and roots by StrictMath, so that the bits are the same on every machine. */
-public record Adam(double rate, double beta1, double beta2, double epsilon) implements Optimizer {
+public record Adam(double rate, double beta1, double beta2, double epsilon, long firstStep)
+    implements Elementwise {
   public Adam {
     if (!(rate > 0) || Double.isInfinite(rate)) {
       throw new IllegalArgumentException("rate must be more than 0, was " + rate);
@@ -16,21 +17,32 @@ public record Adam(double rate, double beta1, double beta2, double epsilon) impl
   }
 
   @Override
+  public Optimizer startingAt(long step) {
+    return new Adam(rate, beta1, beta2, epsilon, step);
+  }
+
+  @Override
   public int slots() {
     return 2;
   }
 
   @Override
-  public void apply(
-      float[] parameters, float[] gradientSum, double weight, float[][] state, long step) {
-    float scale = (float) (1 / weight);
+  public Optimizer withRateFactor(double factor) {
+    return new Adam(rate * factor, beta1, beta2, epsilon, firstStep);
+  }
+
+  @Override
+  public void apply(Update update, int from, int to) {
+    float[] parameters = update.parameters();
+    float[] gradientSum = update.gradientSum();
+    float scale = (float) (1 / update.weight());
     float b1 = (float) beta1;
     float b2 = (float) beta2;
-    double correction1 = 1 - StrictMath.pow(beta1, step + 1);
-    double correction2 = 1 - StrictMath.pow(beta2, step + 1);
-    float[] mean = state[0];
-    float[] square = state[1];
-    for (int i = 0; i < parameters.length; i++) {
+    double correction1 = 1 - StrictMath.pow(beta1, update.step() - firstStep + 1);
+    double correction2 = 1 - StrictMath.pow(beta2, update.step() - firstStep + 1);
+    float[] mean = update.state()[0];
+    float[] square = update.state()[1];
+    for (int i = from; i < to; i++) {
       float g = gradientSum[i] * scale;
       mean[i] = b1 * mean[i] + (1 - b1) * g;
       square[i] = b2 * square[i] + (1 - b2) * g * g;

@@ -3,7 +3,7 @@ package io.quorate.replication.training.optimizer;
 import io.quorate.replication.training.Optimizer;
 
 /** v = momentum v + g; p = p - rate v. Without momentum it keeps no state. */
-public record Momentum(double rate, double momentum) implements Optimizer {
+public record Momentum(double rate, double momentum) implements Elementwise {
   public Momentum {
     if (!(rate > 0) || Double.isInfinite(rate)) {
       throw new IllegalArgumentException("rate must be more than 0, was " + rate);
@@ -24,19 +24,25 @@ public record Momentum(double rate, double momentum) implements Optimizer {
   }
 
   @Override
-  public void apply(
-      float[] parameters, float[] gradientSum, double weight, float[][] state, long step) {
-    float scale = (float) (1 / weight);
+  public Optimizer withRateFactor(double factor) {
+    return new Momentum(rate * factor, momentum);
+  }
+
+  @Override
+  public void apply(Update update, int from, int to) {
+    float[] parameters = update.parameters();
+    float[] gradientSum = update.gradientSum();
+    float scale = (float) (1 / update.weight());
     float by = (float) rate;
     if (momentum == 0) {
-      for (int i = 0; i < parameters.length; i++) {
+      for (int i = from; i < to; i++) {
         parameters[i] -= by * (gradientSum[i] * scale);
       }
       return;
     }
     float keep = (float) momentum;
-    float[] velocity = state[0];
-    for (int i = 0; i < parameters.length; i++) {
+    float[] velocity = update.state()[0];
+    for (int i = from; i < to; i++) {
       velocity[i] = keep * velocity[i] + gradientSum[i] * scale;
       parameters[i] -= by * velocity[i];
     }

@@ -3,7 +3,7 @@ package io.quorate.replication.training.optimizer;
 import io.quorate.replication.training.Optimizer;
 
 /** v = momentum v + g; p = p - rate (g + momentum v). */
-public record Nesterov(double rate, double momentum) implements Optimizer {
+public record Nesterov(double rate, double momentum) implements Elementwise {
   public Nesterov {
     if (!(rate > 0) || Double.isInfinite(rate)) {
       throw new IllegalArgumentException("rate must be more than 0, was " + rate);
@@ -24,13 +24,19 @@ public record Nesterov(double rate, double momentum) implements Optimizer {
   }
 
   @Override
-  public void apply(
-      float[] parameters, float[] gradientSum, double weight, float[][] state, long step) {
-    float scale = (float) (1 / weight);
+  public Optimizer withRateFactor(double factor) {
+    return new Nesterov(rate * factor, momentum);
+  }
+
+  @Override
+  public void apply(Update update, int from, int to) {
+    float[] parameters = update.parameters();
+    float[] gradientSum = update.gradientSum();
+    float scale = (float) (1 / update.weight());
     float by = (float) rate;
     float keep = (float) momentum;
-    float[] velocity = state[0];
-    for (int i = 0; i < parameters.length; i++) {
+    float[] velocity = update.state()[0];
+    for (int i = from; i < to; i++) {
       float g = gradientSum[i] * scale;
       velocity[i] = keep * velocity[i] + g;
       parameters[i] -= by * (g + keep * velocity[i]);

@@ -33,6 +33,23 @@ public final class Scheduled implements Optimizer {
   @Override
   public void apply(
       float[] parameters, float[] gradientSum, double weight, float[][] state, long step) {
-    optimizer.apply(schedule.rate(step)).apply(parameters, gradientSum, weight, state, step);
+    at(this, step).apply(parameters, gradientSum, weight, state, step);
+  }
+
+  /** The optimizer that {@code any} uses in {@code step}. */
+  static Optimizer at(Optimizer any, long step) {
+    return any instanceof Scheduled own
+        ? at(own.optimizer.apply(own.schedule.rate(step)), step)
+        : any;
+  }
+
+  @Override
+  public Optimizer withRateFactor(double factor) {
+    return new Scheduled(schedule, rate -> optimizer.apply(rate * factor));
+  }
+
+  @Override
+  public Optimizer startingAt(long step) {
+    return new Scheduled(schedule, rate -> optimizer.apply(rate).startingAt(step));
   }
 }

@@ -13,6 +13,7 @@ import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingOptions;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /** Tests that the error names the work that cannot be done, or was done wrongly. */
@@ -42,7 +43,7 @@ class BadWorkTest {
                     new TrainingMessage.Work(1, 0, 0, 0, 0),
                     new float[SimulatedJob.PARAMETERS],
                     new float[0],
-                    false,
+                    Optional.empty(),
                     () -> false))
         .isInstanceOf(TrainingException.class)
         .hasMessage("stepsPerEpoch must be at least 1, was 0");

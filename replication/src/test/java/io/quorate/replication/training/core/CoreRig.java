@@ -103,7 +103,7 @@ final class CoreRig {
   TrainingMessage.Part result(TrainingMessage.Work work, float[] model) {
     try {
       ShardComputer.Computed computed =
-          computer.compute(work, model, new float[0], false, () -> false);
+          computer.compute(work, model, new float[0], Optional.empty(), () -> false);
       return part(work, computed.loss(), computed.bytes().toByteArray());
     } catch (Exception e) {
       throw new AssertionError(e);
@@ -146,14 +146,13 @@ final class CoreRig {
       if (effect instanceof MasterCore.Accumulate add) {
         number = add.number();
         events.add(effect);
-        reducer.add(number, SimulatedJob.PARAMETERS, add.result());
+        reducer.add(number, SimulatedJob.PARAMETERS, add.result(), add.exactResidual());
       } else if (stuck && isReduction(effect)) {
         return true;
       } else if (effect instanceof MasterCore.Reduce reduce) {
         number = reduce.number();
         if (!reducer.isSpoiled(number)) {
-          TrainingState next =
-              reducer.finish(number, reduce.state(), reduce.weight(), reduce.spare());
+          TrainingState next = reducer.finish(reduce, true);
           inputs.add(new MasterCore.Reduced(number, next, nowNanos));
         }
       } else if (effect instanceof MasterCore.ApplyEach each) {

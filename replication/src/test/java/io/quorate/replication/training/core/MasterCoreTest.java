@@ -354,7 +354,9 @@ class MasterCoreTest {
 
   @Test
   void workers_are_kept_until_the_last_state_is_durable_since_another_master_may_need_them() {
-    MasterCore core = new MasterCore(1, PLAIN, CoreRig.of(PLAIN).begin(), 100, 10, true, 0);
+    MasterSettings settings =
+        new MasterSettings(1, PLAIN, 100, 10, MasterSettings.Saves.ANY_STEP, 1 << 20, true);
+    MasterCore core = new MasterCore(settings, CoreRig.of(PLAIN).begin(), 0);
     core.step(
         new MasterCore.Asked(
             1, A, new TrainingMessage.Join(JobDescription.of(PLAIN), SimulatedJob.PARAMETERS), 0));

@@ -33,14 +33,20 @@ class TrainingStateTest {
       for (int shard = 0; shard < TOP_K.shards(); shard++) {
         TrainingMessage.Work work = new TrainingMessage.Work(1, state.step(), shard, 0, 0);
         ShardComputer.Computed computed =
-            computer.compute(work, state.parameters(), state.residuals()[shard], true, () -> false);
+            computer.compute(
+                work,
+                state.parameters(),
+                state.residuals()[shard],
+                Optional.of(GradientCodec.dense()),
+                () -> false);
         byte[] bytes = computed.bytes().toByteArray();
         PartBuffer buffer = new PartBuffer(work, bytes.length, new byte[bytes.length]);
         buffer.add(CoreRig.part(work, computed.loss(), bytes));
-        reducer.add(state.step(), SimulatedJob.PARAMETERS, buffer.result(NodeId.of("w")));
+        reducer.add(state.step(), SimulatedJob.PARAMETERS, buffer.result(NodeId.of("w")), false);
         weight += computed.loss().weight();
       }
-      state = reducer.finish(state.step(), state, weight, Optional.empty());
+      state =
+          reducer.finish(new MasterCore.Reduce(state.step(), state, weight, false, false), true);
     }
     return state;
   }

@@ -1,0 +1,100 @@
+package io.quorate.replication.training.core;
+
+import io.quorate.core.NodeId;
+import io.quorate.replication.training.StepStats;
+import java.time.Duration;
+import java.util.List;
+
+/** The actions that {@link MasterCore} asks its driver to take. */
+public sealed interface MasterEffects permits MasterCore {
+  /** An action that the driver must take. */
+  sealed interface Effect {}
+
+  record Answer(long id, TrainingMessage message) implements Effect {}
+
+  /** Answer with {@code count} of the entries of {@code vector}, as they are now. */
+  record AnswerFloats(long id, float[] vector, int from, int count) implements Effect {}
+
+  record Refuse(long id, String reason) implements Effect {}
+
+  // Reductions run off the loop, in order. Spoiled and ReduceFailed report problems.
+
+  /**
+   * Add a result to the sum called {@code number}.
+   *
+   * @param exactResidual true if the residual is dense, whatever the codec
+   */
+  record Accumulate(long number, ShardResult result, boolean exactResidual) implements Effect {}
+
+  /**
+   * Compute the next state from the sum called {@code number}, then say {@link
+   * MasterInputs.Reduced}.
+   *
+   * @param shown true if a listener may still read the parameters of {@code state}
+   * @param anchor true if the job may return to {@code state}
+   */
+  record Reduce(long number, TrainingState state, double weight, boolean shown, boolean anchor)
+      implements Effect {}
+
+  /** Change the state by each result in turn, then say {@link MasterInputs.Reduced}. */
+  record ApplyEach(long number, TrainingState state, List<ShardResult> results) implements Effect {}
+
+  /** Save the state after {@code step} steps. */
+  record Save(long step, TrainingState state) implements Effect {}
+
+  /** A checkpoint is durable: said by the driver to itself. */
+  record Saved(long step) implements Effect {}
+
+  record SaveFailed(long step, String reason) implements Effect {}
+
+  record Stepped(StepStats stats) implements Effect {}
+
+  /** The model after {@code steps} steps, which does not change any more. */
+  record Modelled(long steps, float[] parameters) implements Effect {}
+
+  /** The job has had no workers since then. */
+  record Alone(Duration since) implements Effect {}
+
+  record Joined(NodeId worker, String data) implements Effect {}
+
+  /** The workers have other data than those of the steps before. */
+  record DataReplaced(String difference) implements Effect {}
+
+  record Gone(NodeId worker) implements Effect {}
+
+  /** A worker cannot take part, since its data differs from that of the others. */
+  record Refused(NodeId worker, String reason) implements Effect {}
+
+  record FailedWork(NodeId worker, long step, int shard, String reason) implements Effect {}
+
+  record Disagreement(NodeId worker, long step, int shard) implements Effect {}
+
+  record RolledBack(long fromStep, long toStep, String reason) implements Effect {}
+
+  record Completed(long steps, TrainingState state) implements Effect {}
+
+  record Aborted(String reason) implements Effect {}
+
+  /** The job is over, and all workers that can be reached have heard it. */
+  record Dismissed() implements Effect {}
+
+  /**
+   * Fetch the sum called {@code number} from the workers, segment by segment.
+   *
+   * @param holders for each shard, the index of the member that holds its gradient
+   */
+  record Gather(long number, long step, PeerMessage.Roster roster, List<Integer> holders)
+      implements Effect {}
+
+  /** The last {@link Gather} is obsolete. */
+  record StopGather() implements Effect {}
+
+  /** Gradients pass through the master for {@code pause}, since the workers could not add them. */
+  record Centralized(String reason, Duration pause) implements Effect {}
+
+  /** The {@link Save} that follows satisfies all {@link MasterInputs.Checkpoint} inputs so far. */
+  record Requested(long step) implements Effect {}
+
+  /** No step has ended for {@code duration}. */
+  record Stalled(Duration duration, String reason) implements Effect {}
+}

@@ -1,0 +1,50 @@
+package io.quorate.replication.training.core;
+
+import io.quorate.core.NodeId;
+import java.util.List;
+
+/** The events that {@link MasterCore} handles. */
+public sealed interface MasterInputs permits MasterCore {
+  /** An event that the core handles. */
+  sealed interface Input {}
+
+  /** A worker asks; the answer goes by {@code id}. */
+  record Asked(long id, NodeId from, TrainingMessage message, long nowNanos) implements Input {}
+
+  record Tick(long nowNanos) implements Input {}
+
+  /** The job is to end early, with the model that it has. */
+  record Finish(long nowNanos) implements Input {}
+
+  /** After the end: the last state is durable, or will never be. */
+  record Settled(long nowNanos) implements Input {}
+
+  /** The contents of these results are now in a sum or a state. */
+  record UsedUp(List<ShardResult> results) implements Input {}
+
+  /** A reduction is done; {@code state} is the next. */
+  record Reduced(long number, TrainingState state, long nowNanos) implements Input {}
+
+  /** A reduction found a bad result. */
+  record Spoiled(long number, ShardResult result, String problem, long nowNanos) implements Input {}
+
+  /** A reduction cannot be done, and no worker is to blame. */
+  record ReduceFailed(long number, String reason) implements Input {}
+
+  /**
+   * Save a checkpoint as soon as possible, and multiply the rate by {@code factor} from there on.
+   */
+  record Checkpoint(double factor) implements Input {}
+
+  /** The connection to a worker has closed. The worker may come back. */
+  record Disconnected(NodeId worker, long nowNanos) implements Input {}
+
+  /** A segment of a sum has arrived, so the links are busy. */
+  record Transferred(long nowNanos) implements Input {}
+
+  /** All segments of a {@link MasterEffects.Gather} are in the sum. */
+  record Gathered(long number) implements Input {}
+
+  /** The workers keep failing to add their gradients. */
+  record GatherFailed(long number, String reason, long nowNanos) implements Input {}
+}

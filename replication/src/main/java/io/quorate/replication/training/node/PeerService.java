@@ -1,0 +1,170 @@
+package io.quorate.replication.training.node;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.MalformedException;
+import io.quorate.core.transport.Request;
+import io.quorate.replication.training.TrainingOptions;
+import io.quorate.replication.training.codec.HalfCodec;
+import io.quorate.replication.training.core.PeerMessage;
+import io.quorate.replication.training.core.Segments;
+import io.quorate.replication.training.core.Slice;
+import io.quorate.replication.training.core.StepReducer;
+import io.quorate.replication.training.core.TrainingMessage;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * A worker's part in the reduction among workers. It holds the results of its shards, adds segments
+ * for the master, and relays segments of the parameters. All data is named by term and step, and
+ * requests only read, so they may be repeated or sent to another member. Owned by the event loop.
+ */
+final class PeerService {
+  private final TrainingOptions options;
+  private final int parameters;
+  private final MasterLink link;
+  private final Channels channels;
+
+  /** The encoded gradients of {@link #term} and {@link #step}, by shard. */
+  private final Map<Integer, Slice> held = new TreeMap<>();
+
+  private long term = -1;
+  private long step = -1;
+
+  PeerService(MasterLink link, Channels channels, int parameters) {
+    this.options = link.options();
+    this.parameters = parameters;
+    this.link = link;
+    this.channels = channels;
+  }
+
+  /** Drops the results of other steps, since the master has assigned {@code work}. */
+  void begin(TrainingMessage.Work work) {
+    if (work.term() != term || work.step() != step) {
+      held.clear();
+      term = work.term();
+      step = work.step();
+    }
+  }
+
+  /** Keeps a result, unless its step is over. */
+  boolean hold(TrainingMessage.Work work, byte[] result) {
+    boolean current = work.term() == term && work.step() == step;
+    if (current) {
+      held.put(work.shard(), new Slice(result, Integer.BYTES, result.length - Integer.BYTES));
+    }
+    return current;
+  }
+
+  void serve(Request request) {
+    CompletableFuture<byte[]> answer;
+    try {
+      answer = answer(TrainingMessage.decode(request.payload()));
+    } catch (MalformedException | RefusedException e) {
+      answer = CompletableFuture.failedFuture(e);
+    }
+    answer.whenComplete(
+        (bytes, failure) -> {
+          if (failure == null) {
+            request.respondAndRecycle(bytes);
+          } else {
+            request.refuse(Failures.text(Failures.cause(failure)));
+          }
+        });
+  }
+
+  private CompletableFuture<byte[]> answer(TrainingMessage message) {
+    if (!(message instanceof PeerMessage peer) || peer.term() != link.term()) {
+      throw new RefusedException(
+          "node " + channels.self() + " is not the master, and works in term " + link.term());
+    } else if (peer instanceof PeerMessage.Sum sum && sum.holders().size() == options.shards()) {
+      require(sum.segment());
+      return link.roster(sum.roster()).thenCompose(roster -> sum(sum, roster));
+    } else if (peer instanceof PeerMessage.Contribution part) {
+      require(part.segment());
+      return CompletableFuture.completedFuture(
+          TrainingMessage.Floats.encode(contribution(part), channels.endpoint()::array));
+    } else if (peer instanceof PeerMessage.Relay relay) {
+      require(relay.segment());
+      return relay(relay);
+    }
+    throw new RefusedException("a worker does not take this message");
+  }
+
+  private void require(PeerMessage.Segment segment) {
+    if (segment.from() % Segments.BLOCK != 0
+        || segment.count() > Math.min(Segments.MAX_LENGTH, parameters - segment.from())) {
+      throw new RefusedException("the model has no " + segment);
+    }
+  }
+
+  private Slice contribution(PeerMessage.Contribution wanted) {
+    PeerMessage.Segment segment = wanted.segment();
+    Slice all = held.get(wanted.shard());
+    if (all == null || wanted.term() != term || segment.step() != step) {
+      throw new RefusedException(
+          "worker "
+              + channels.self()
+              + " does not hold shard "
+              + wanted.shard()
+              + " of step "
+              + segment.step());
+    }
+    if (options.codec() instanceof HalfCodec) {
+      ByteWriter out = new ByteWriter();
+      HalfCodec.cut(all.reader(), parameters, segment.from(), segment.count(), out);
+      return new Slice(out.array(), 0, out.size());
+    }
+    return new Slice(
+        all.array(), all.from() + Float.BYTES * segment.from(), Float.BYTES * segment.count());
+  }
+
+  private CompletableFuture<byte[]> sum(PeerMessage.Sum sum, PeerMessage.Roster roster) {
+    List<CompletableFuture<Slice>> parts = new ArrayList<>();
+    for (int shard = 0; shard < options.shards(); shard++) {
+      NodeId holder = roster.members().get(sum.holders().get(shard)).id();
+      PeerMessage.Contribution wanted =
+          new PeerMessage.Contribution(sum.term(), sum.segment(), shard);
+      parts.add(
+          holder.equals(channels.self())
+              ? CompletableFuture.completedFuture(contribution(wanted))
+              : channels.ask(holder, wanted).thenApply(Channels::content));
+    }
+    return CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new))
+        .thenApply(all -> add(parts, sum.segment().count()));
+  }
+
+  /** Adds in the order of shards, as the master would, so that the sum has the same bits. */
+  private byte[] add(List<CompletableFuture<Slice>> parts, int count) {
+    float[] sum = new float[count];
+    for (CompletableFuture<Slice> part : parts) {
+      options.codec().decodeAdd(part.join().reader(), sum);
+    }
+    if (!StepReducer.isFinite(sum)) {
+      throw new RefusedException("the sum of the gradients has NaN or infinity");
+    }
+    return TrainingMessage.Floats.encode(sum, 0, count, channels.endpoint()::array);
+  }
+
+  private CompletableFuture<byte[]> relay(PeerMessage.Relay relay) {
+    PeerMessage.Segment segment = relay.segment();
+    if (link.hasModelAfter(segment.step())) {
+      throw new RefusedException("step " + segment.step() + " is over");
+    }
+    SharedModel model = link.model(segment.step(), relay.roster());
+    return model
+        .segment(relay.roster(), segment.from())
+        .orElseGet(
+            () -> CompletableFuture.failedFuture(new RefusedException("the roster has changed")))
+        .thenApply(
+            arrived ->
+                TrainingMessage.Floats.encode(
+                    model.values(), segment.from(), segment.count(), channels.endpoint()::array))
+        .whenComplete((bytes, failure) -> model.release());
+  }
+}

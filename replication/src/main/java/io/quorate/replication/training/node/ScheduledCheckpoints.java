@@ -1,0 +1,8 @@
+package io.quorate.replication.training.node;
+
+import io.quorate.replication.checkpoint.CheckpointStore;
+
+/**
+ * A store that takes checkpoints only every {@code checkpointEvery} steps and at the end of a job.
+ */
+public interface ScheduledCheckpoints extends CheckpointStore {}

@@ -1,0 +1,79 @@
+package io.quorate.replication.training;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.core.mutation.Mutant;
+import io.quorate.core.mutation.MutantLab;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Bugs that are put into the reduction among workers must be found by its campaign. */
+@Tag("campaign")
+class ReductionMutantsTest {
+  private static final String PACKAGE = "io.quorate.replication.training.";
+
+  static Stream<Mutant> bugs() {
+    return Stream.of(
+        bug(
+            "an owner adds its own shards first",
+            "node.PeerService",
+            "parts.add(\n",
+            "parts.add(holder.equals(channels.self()) ? 0 : shard,\n"),
+        bug(
+            "a segment is relayed before it has arrived",
+            "node.SharedModel",
+            "CompletableFuture.anyOf(relayed(from), arrived)",
+            "CompletableFuture.completedFuture(null)"),
+        bug(
+            "a held result shares the array of the next",
+            "node.WorkerLane",
+            "computed.bytes()::toByteArray",
+            "computed.bytes()::array"),
+        bug(
+            "the results of a lost worker still count",
+            "core.LockStep",
+            "board.reopen(worker);",
+            ""),
+        bug(
+            "the sum is used before its last segment",
+            "node.Gathering",
+            "--missing == 0",
+            "--missing == 1"),
+        bug(
+            "a segment has the scales of the first blocks",
+            "codec.HalfCodec",
+            "2 * entries + from / BLOCK",
+            "2 * entries"),
+        bug(
+            "the master does not take over from workers that are parted",
+            "core.Peers",
+            "failures == 0 ||",
+            "true ||"));
+  }
+
+  private static Mutant bug(String name, String type, String original, String replacement) {
+    return new Mutant(name, PACKAGE + type, original, replacement);
+  }
+
+  private static Optional<String> complaint(Mutant mutant, int seeds) {
+    return new MutantLab(mutant, Path.of("src/main/java"), PACKAGE)
+        .firstFailureOf(ReductionCampaign.class, "run", seeds);
+  }
+
+  @ParameterizedTest
+  @MethodSource("bugs")
+  void a_known_bug_is_caught(Mutant bug) {
+    assertThat(complaint(bug, 40)).isPresent();
+  }
+
+  @Test
+  void the_unchanged_sources_pass() {
+    assertThat(complaint(bug("none", "core.Peers", "final class Peers", "final class Peers"), 5))
+        .isEmpty();
+  }
+}

@@ -1,0 +1,132 @@
+package io.quorate.replication.training;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.quorate.core.sim.NetworkOptions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.UnaryOperator;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The workers add the gradients, and pass the parameters on. */
+class ReductionTest {
+  private static final int SEEDS = Integer.getInteger("training.reduction.seeds", 40);
+  private static final long GIGABIT = 1_000_000_000;
+
+  /** The bytes that the master moves in a step, in models; and its time, in ideal rings. */
+  private record Cost(double traffic, double time) {}
+
+  private static Cost cost(int workers, int parameters, UnaryOperator<MasterBuilder> setting) {
+    try (Fleet fleet = new Fleet(1, Fleet.job(workers), parameters, workers)) {
+      fleet.sim.network().bandwidth(GIGABIT);
+      // One message in a thousand still takes a hundred times as long.
+      fleet
+          .sim
+          .network()
+          .options(NetworkOptions.lan().withLatency(Duration.ofNanos(10_000), Duration.ZERO));
+      Traffic traffic = new Traffic();
+      setting.apply(fleet.master(traffic.of(fleet.environment()), 100)).open();
+      fleet.runSteps(3);
+      long bytes = traffic.bytes();
+      long nanos = fleet.sim.nowNanos();
+      fleet.runSteps(2);
+      double model = 4.0 * parameters;
+      double ringNanos = 2.0 * (workers - 1) / workers * model * 8;
+      return new Cost(
+          (traffic.bytes() - bytes) / 2.0 / model,
+          (fleet.sim.nowNanos() - nanos) / 2.0 / ringNanos);
+    }
+  }
+
+  @Tag("campaign")
+  @ParameterizedTest
+  @ValueSource(ints = {8, 32, 128})
+  void a_step_costs_the_master_two_models_and_takes_about_as_long_as_a_ring(int workers) {
+    int parameters = 1_500_000;
+    assumeTrue(
+        Runtime.getRuntime().maxMemory() > 20L * parameters * workers,
+        "all workers share one heap");
+    Cost cost = cost(workers, parameters, builder -> builder);
+    System.out.println(workers + " workers, " + parameters + " parameters: " + cost);
+
+    assertThat(cost.traffic()).isBetween(2.0, 2.2);
+    assertThat(cost.time()).isBetween(1.0, 1.3);
+  }
+
+  @Test
+  void a_master_that_adds_all_moves_two_models_for_each_worker() {
+    Cost cost = cost(4, ReductionCampaign.PARAMETERS, MasterBuilder::reduceOnMaster);
+
+    assertThat(cost.traffic()).isBetween(7.0, 9.0);
+    assertThat(cost.time()).isGreaterThan(2);
+  }
+
+  @Test
+  void the_result_has_the_bits_of_a_master_that_adds_all() {
+    ReductionCampaign.run(2);
+  }
+
+  @Tag("campaign")
+  @Test
+  void kills_pauses_stragglers_and_partitions_change_no_bit() {
+    LongStream.range(0, SEEDS).forEach(ReductionCampaign::run);
+  }
+
+  @Tag("campaign")
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void a_busy_link_slows_the_job_and_loses_no_worker(boolean amongWorkers) {
+    try (Fleet fleet = new Fleet(1, Fleet.job(16), 600_000, 16)) {
+      long bits = amongWorkers ? 10_000_000 : 100_000_000;
+      fleet.sim.network().bandwidth(Fleet.MASTER, bits);
+      MasterBuilder builder = fleet.master(100);
+      (amongWorkers ? builder : builder.reduceOnMaster()).open();
+      fleet.runSteps(4);
+
+      double linkNanos = 2 * (amongWorkers ? 1 : 16) * 600_000 * 32 * 1e9 / bits;
+      assertThat((double) fleet.steps.get(3).durationNanos()).isLessThan(linkNanos / 0.7);
+      assertThat(fleet.events).isEmpty();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {2, 5})
+  void a_job_continues_within_a_second_after_a_worker_is_killed(int workers) {
+    try (Fleet fleet = new Fleet(1, Fleet.job(workers), ReductionCampaign.PARAMETERS, workers)) {
+      fleet.computing = context -> Duration.ofMillis(50);
+      fleet.master(100).open();
+      fleet.runSteps(3);
+      fleet.sim.run(Duration.ofMillis(40));
+      fleet.workers.get(0).kill();
+      fleet.runSteps(2);
+
+      assertThat(fleet.steps).allMatch(step -> step.durationNanos() < 1_000_000_000);
+    }
+  }
+
+  @Test
+  void few_results_wait_for_a_late_shard_which_is_then_copied() {
+    try (Fleet fleet = new Fleet(1, Fleet.job(32), 1_000, 2)) {
+      List<Integer> begun = new ArrayList<>();
+      fleet.computing =
+          context -> {
+            boolean late = context.step() == 1 && context.shard() == 0 && context.attempt() == 0;
+            if (context.step() == 1) {
+              begun.add(context.shard());
+            }
+            return Duration.ofMillis(late ? 60_000 : 50);
+          };
+      fleet.master(100).bufferBytes(4 * 4_000).open();
+      fleet.runSteps(2);
+
+      assertThat(begun.lastIndexOf(0)).isLessThanOrEqualTo(4);
+      assertThat(fleet.steps.get(1).durationNanos()).isLessThan(5_000_000_000L);
+    }
+  }
+}

@@ -1,0 +1,217 @@
+package io.quorate.replication.training;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.within;
+
+import io.quorate.core.Environment;
+import io.quorate.core.RefusedException;
+import io.quorate.replication.checkpoint.CheckpointInfo;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.ToDoubleFunction;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** The control of a job while it runs, and workers that come and go. */
+class RunningJobTest {
+  static Stream<TrainingOptions> jobs() {
+    GradientCodec topK = GradientCodec.topK(0.1);
+    return Stream.of(GradientCodec.dense(), topK, topK.withResidual(GradientCodec.oneBit()))
+        .map(Fleet.job(4)::withCodec);
+  }
+
+  private static Fleet fleet(long seed, TrainingOptions options) {
+    Fleet fleet = new Fleet(seed, options, 50, 3);
+    fleet.computing = context -> Duration.ofMillis(100 + 20 * context.shard());
+    return fleet;
+  }
+
+  private static String undisturbed(TrainingOptions options, int steps) {
+    try (Fleet fleet = fleet(0, options)) {
+      return fleet.digest(fleet.master(steps));
+    }
+  }
+
+  @ParameterizedTest
+  @MethodSource("jobs")
+  void workers_that_leave_in_an_orderly_way_cost_no_step(TrainingOptions options) {
+    try (Fleet fleet = fleet(1, options)) {
+      TrainingMaster master = fleet.master(60).open();
+      for (int i = 0; i < 12; i++) {
+        fleet.sim.run(Duration.ofMillis(900 + 37 * i));
+        fleet.addWorker();
+        fleet.workers.get(i).service().close();
+      }
+
+      assertThat(fleet.await(master.report()).digest()).isEqualTo(undisturbed(options, 60));
+      assertThat(fleet.steps).hasSize(60);
+      assertThat(fleet.events).contains("gone").doesNotContain("rollback");
+    }
+  }
+
+  @ParameterizedTest
+  @MethodSource("jobs")
+  void a_job_ends_although_workers_crash_more_often_than_checkpoints_are_due(
+      TrainingOptions options) {
+    try (Fleet fleet = fleet(1, options)) {
+      CompletableFuture<TrainingReport> report = fleet.master(150).open().report();
+      for (int i = 0; i < 60 && !report.isDone(); i++) {
+        fleet.sim.run(Duration.ofSeconds(8));
+        fleet.addWorker();
+        fleet.workers.get(i).crash();
+      }
+
+      assertThat(report).isDone();
+      assertThat(report.join().digest()).isEqualTo(undisturbed(options, 150));
+    }
+  }
+
+  @ParameterizedTest
+  @MethodSource("jobs")
+  void a_new_master_resumes_from_a_requested_checkpoint_with_the_same_bits(
+      TrainingOptions options) {
+    try (Fleet fleet = fleet(1, options)) {
+      TrainingMaster first = fleet.master(30).open();
+      fleet.runSteps(7);
+      long step = fleet.await(first.checkpoint()).step();
+      first.close();
+      fleet.steps.clear();
+
+      assertThat(step).isBetween(7L, 9L);
+      assertThat(fleet.digest(fleet.master(30))).isEqualTo(undisturbed(options, 30));
+      assertThat(fleet.steps).hasSize(30 - (int) step);
+    }
+  }
+
+  @ParameterizedTest
+  @MethodSource("jobs")
+  void a_lower_rate_applies_from_the_reported_step_and_survives_its_master(
+      TrainingOptions options) {
+    try (Fleet fleet = fleet(1, options);
+        Fleet scheduled = fleet(2, options)) {
+      TrainingMaster first = fleet.master(14).open();
+      fleet.runSteps(7);
+      long step = fleet.await(first.scaleRate(0.25));
+      first.close();
+      scheduled.optimizer =
+          Optimizer.scheduled(
+              RateSchedule.staircase(0.01, 0.25, step), rate -> Optimizer.momentum(rate, 0.9));
+
+      assertThat(fleet.digest(fleet.master(14)))
+          .isEqualTo(scheduled.digest(scheduled.master(14)))
+          .isNotEqualTo(undisturbed(options, 14));
+    }
+  }
+
+  @Test
+  void requests_after_the_end_are_refused() {
+    try (Fleet fleet = fleet(1, Fleet.job(2))) {
+      TrainingMaster master = fleet.master(2).open();
+      fleet.await(master.report());
+
+      assertThatThrownBy(() -> fleet.await(master.checkpoint()))
+          .hasCauseInstanceOf(RefusedException.class);
+      assertThatThrownBy(() -> master.scaleRate(0)).hasMessageContaining("factor");
+    }
+  }
+
+  @Test
+  void the_best_checkpoint_outlives_later_ones_and_its_master() {
+    TrainingOptions.Limits limits =
+        new TrainingOptions.Limits(Duration.ofMinutes(1), Duration.ofSeconds(2), 2, 3);
+    try (Fleet fleet = fleet(1, Fleet.job(2).withLimits(limits))) {
+      ToDoubleFunction<TrainingModel> loss = model -> (double) Math.abs(model.step() - 6);
+      TrainingMaster first = fleet.master(100).keepBest(loss).open();
+      fleet.runSteps(21);
+      first.close();
+      TrainingMaster second = fleet.master(40).keepBest(loss).open();
+
+      assertThat(fleet.await(second.best()).orElseThrow().step()).isEqualTo(6);
+      fleet.await(fleet.store.collect());
+      assertThat(fleet.await(fleet.store.list()).stream().map(CheckpointInfo::step))
+          .containsExactly(40L, 38L, 36L, 6L);
+    }
+  }
+
+  @Tag("campaign")
+  @Test
+  void slow_validation_skips_large_models_but_not_the_last(@TempDir Path directory)
+      throws Exception {
+    List<Environment> nodes = Environment.local(directory, "master", "worker");
+    int size = 9_000_000;
+    List<Long> seen = new ArrayList<>();
+    CompletableFuture<Void> released = new CompletableFuture<>();
+    TrainingListener slow =
+        new TrainingListener() {
+          @Override
+          public void onModel(TrainingModel model) {
+            released.join();
+            seen.add(model.step());
+          }
+        };
+    try {
+      TrainingWorker.builder(
+              nodes.get(1),
+              Fleet.job(1),
+              (model, batch, sum, context) -> new Loss(1, 1),
+              Fleet.SHARDS)
+          .parameters(size)
+          .master(Fleet.MASTER)
+          .open();
+      TrainingMaster master =
+          TrainingMaster.builder(nodes.get(0), Fleet.job(1), Optimizer.sgd(1))
+              .initial(new float[size])
+              .steps(5)
+              .modelEvery(1)
+              .listener(slow)
+              .open();
+      master.report().get(1, TimeUnit.MINUTES);
+      assertThat(master.listenerDone()).isNotDone();
+      released.complete(null);
+      master.listenerDone().get(1, TimeUnit.MINUTES);
+
+      assertThat(seen).hasSizeLessThanOrEqualTo(2).endsWith(5L);
+    } finally {
+      released.complete(null);
+      nodes.forEach(Environment::close);
+    }
+  }
+
+  @Test
+  void a_job_without_progress_names_the_late_shard() {
+    try (Fleet fleet = new Fleet(1, Fleet.job(1), 5, 1)) {
+      fleet.computing = context -> Duration.ofSeconds(context.step() == 1 ? 90 : 1);
+      fleet.digest(fleet.master(3));
+
+      assertThat(fleet.events).containsExactly("stalled: step 1 is missing: shard 0 of w0");
+    }
+  }
+
+  @Test
+  void adam_counts_its_own_steps_after_a_change_of_the_optimizer() {
+    try (Fleet fleet = new Fleet(1, Fleet.job(1), 5, 1)) {
+      TrainingMaster first = fleet.master(1_000).open();
+      fleet.runSteps(300);
+      CheckpointInfo saved = fleet.await(first.checkpoint());
+      first.close();
+      TrainingModel before = fleet.await(TrainingModel.newest(fleet.store)).orElseThrow();
+      fleet.optimizer = Optimizer.adam(0.5);
+      float[] after =
+          fleet
+              .await(fleet.master(before.step() + 1).acceptOtherSettings().open().report())
+              .parameters();
+
+      assertThat(before.step()).isGreaterThanOrEqualTo(saved.step());
+      assertThat(Math.abs(after[0] - before.parameters()[0])).isCloseTo(0.5f, within(1e-3f));
+    }
+  }
+}

@@ -1,0 +1,75 @@
+package io.quorate.replication.training.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.codec.MalformedException;
+import io.quorate.replication.training.core.TrainingMessage.Work;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
+import org.junit.jupiter.api.Test;
+
+/** The bytes of the messages among workers, and of the tuning in a checkpoint. */
+class PeerMessageTest {
+  private static final String TERM = "0000000000000001";
+  private static final String WORK = TERM + "02030405";
+
+  private static Map<TrainingMessage, String> golden() {
+    Work work = new Work(1, 2, 3, 4, 5);
+    String address = "h:9";
+    PeerMessage.Segment segment = new PeerMessage.Segment(2, 256, 7);
+    Map<TrainingMessage, String> all = new LinkedHashMap<>();
+    all.put(new TrainingMessage.Task(work, 2, true), "07" + WORK + "0201");
+    all.put(new TrainingMessage.Task(work, 2, true, true, 6), "11" + WORK + "02010106");
+    all.put(new PeerMessage.Offer(1, address), "12" + TERM + "03683a39");
+    all.put(
+        new PeerMessage.Held(work, 0, 2, 7),
+        "13" + WORK + "0000000000000000400000000000000000000007");
+    all.put(new PeerMessage.AskRoster(1, 6), "14" + TERM + "06");
+    all.put(
+        new PeerMessage.Roster(1, 6, List.of(new PeerMessage.Member(NodeId.of("a"), address))),
+        "15" + TERM + "0601016103683a39");
+    all.put(new PeerMessage.Sum(1, segment, 6, List.of(1, 0)), "16" + TERM + "0280020706020100");
+    all.put(new PeerMessage.Contribution(1, segment, 3), "17" + TERM + "0280020703");
+    all.put(new PeerMessage.Relay(1, segment, 6), "18" + TERM + "0280020706");
+    all.put(new PeerMessage.Leaving(1), "19" + TERM);
+    all.put(new PeerMessage.Handover(1, List.of(work)), "1a" + TERM + "01" + WORK);
+    return all;
+  }
+
+  @Test
+  void each_message_has_its_bytes() {
+    golden()
+        .forEach(
+            (message, hex) -> {
+              assertThat(HexFormat.of().formatHex(message.encode())).isEqualTo("02" + hex);
+              assertThat(TrainingMessage.decode(message.encode())).isEqualTo(message);
+            });
+    for (Class<?> kind : PeerMessage.class.getPermittedSubclasses()) {
+      assertThat(golden().keySet()).anyMatch(kind::isInstance);
+    }
+    assertThat(HexFormat.of().formatHex(new Tuning(2, 1).encode()))
+        .isEqualTo("014000000000000000" + TERM);
+  }
+
+  @Test
+  void damaged_messages_are_read_or_refused() {
+    SplittableRandom random = new SplittableRandom(1);
+    int refused = 0;
+    for (TrainingMessage message : golden().keySet()) {
+      for (int i = 0; i < 2_000; i++) {
+        byte[] bytes = message.encode();
+        bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
+        try {
+          TrainingMessage.decode(bytes);
+        } catch (MalformedException e) {
+          refused++;
+        }
+      }
+    }
+    assertThat(refused).isGreaterThan(2_000);
+  }
+}
