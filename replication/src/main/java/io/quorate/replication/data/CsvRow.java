@@ -1,30 +1,38 @@
 package io.quorate.replication.data;
 
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.OptionalDouble;
-import java.util.regex.Pattern;
 
 /** A row of a table with named columns. Immutable. */
 public final class CsvRow {
-  private static final Pattern NUMBER =
-      Pattern.compile("[+-]?(\\d+\\.?\\d*|\\.\\d+)([eE][+-]?\\d+)?");
+  /** The texts that R, pandas, spreadsheets and databases write for a missing number. */
+  private static final List<String> MISSING =
+      List.of("", "na", "n/a", "#n/a", "nan", "null", "none");
 
   private final Map<String, Integer> columns;
   private final List<String> cells;
+  private final CsvDialect dialect;
 
-  CsvRow(Map<String, Integer> columns, List<String> cells) {
+  CsvRow(Map<String, Integer> columns, List<String> cells, CsvDialect dialect) {
+    this.dialect = dialect;
     this.columns = columns;
     this.cells = cells;
   }
 
   /**
-   * The text in {@code column}; may be empty.
+   * The text in {@code column}; may be empty. The name may differ in letter case from that in the
+   * file, if only one column matches.
    *
    * @throws IllegalArgumentException if the file has no such column
    */
   public String text(String column) {
     Integer at = columns.get(column);
+    if (at == null) {
+      List<String> alike = columns.keySet().stream().filter(column::equalsIgnoreCase).toList();
+      at = alike.size() == 1 ? columns.get(alike.get(0)) : null;
+    }
     if (at == null) {
       throw new IllegalArgumentException(
           "there is no column " + column + ", only " + columns.keySet() + otherSeparator());
@@ -45,7 +53,8 @@ public final class CsvRow {
   }
 
   /**
-   * The number in {@code column}, with a decimal point if it has decimals.
+   * The number in {@code column}, with a decimal point or comma. A number such as {@code 1,234} is
+   * refused unless other numbers at the beginning of the file have a decimal comma.
    *
    * @throws IllegalArgumentException if the cell is empty or not a number, or the file has no such
    *     column
@@ -57,19 +66,20 @@ public final class CsvRow {
                 new IllegalArgumentException(
                     "column "
                         + column
-                        + " is empty: read it with optionalNumber if that is allowed"));
+                        + (text(column).isBlank() ? " is empty" : " is " + text(column).strip())
+                        + ": read it with optionalNumber if that is allowed"));
   }
 
   /**
-   * The number in {@code column}; empty if the cell is empty. Otherwise fails as {@link #number}
-   * does.
+   * The number in {@code column}; empty if the cell is empty, or has a text such as {@code NA} or
+   * {@code null}. Otherwise fails as {@link #number} does.
    */
   public OptionalDouble optionalNumber(String column) {
-    String text = text(column).strip();
-    if (text.isEmpty()) {
+    String text = dialect.normalize(text(column));
+    if (MISSING.contains(text.toLowerCase(Locale.ROOT))) {
       return OptionalDouble.empty();
     }
-    if (!NUMBER.matcher(text).matches()) {
+    if (!CsvDialect.isNumber(text)) {
       throw new IllegalArgumentException(
           "column " + column + " must be a number, was \"" + text + "\"");
     }

@@ -2,23 +2,29 @@ package io.quorate.replication.data;
 
 import io.quorate.core.Text;
 import java.io.IOException;
-import java.io.InputStream;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
 /** A format of rows whose columns are named in the first line of their file. */
-record CsvTable<E>(char separator, Parser<CsvRow, E> parser) implements ExampleFormat<E> {
+record CsvTable<E>(String separators, Parser<CsvRow, E> parser) implements CsvDialect.Table<E> {
   private static final int MAX_EXCERPT = 100;
 
   /** Converts the rows of one file to examples. */
   private final class Rows implements Parser<String, E> {
-    private Map<String, Integer> columns = Map.of();
-    private int width;
-    private String first = "";
+    private final CsvDialect dialect;
+    private final Map<String, Integer> columns;
+    private final int width;
+    private final String first;
 
-    void name(String header) throws IOException {
-      List<String> names = CsvCells.parse(header, separator);
+    Rows(CsvDialect dialect, String header) throws IOException {
+      this.dialect = dialect;
+      List<String> names;
+      try {
+        names = CsvCells.parse(header, dialect.separator());
+      } catch (IllegalArgumentException e) {
+        throw new IOException("the column names have " + e.getMessage(), e);
+      }
       Map<String, Integer> places = new LinkedHashMap<>();
       for (int i = 0; i < names.size(); i++) {
         String name = names.get(i).strip();
@@ -33,7 +39,7 @@ record CsvTable<E>(char separator, Parser<CsvRow, E> parser) implements ExampleF
 
     @Override
     public E parse(String text) throws Exception {
-      List<String> cells = CsvCells.parse(text, separator);
+      List<String> cells = CsvCells.parse(text, dialect.separator());
       boolean tooMany = cells.stream().skip(width).anyMatch(cell -> !cell.isBlank());
       if (cells.size() < width || tooMany) {
         throw new IllegalArgumentException(
@@ -44,26 +50,17 @@ record CsvTable<E>(char separator, Parser<CsvRow, E> parser) implements ExampleF
                 + "; the first line is: "
                 + first);
       }
-      return parser.parse(new CsvRow(columns, cells));
+      return parser.parse(new CsvRow(columns, cells, dialect));
     }
   }
 
   @Override
-  public ExampleReader<E> open(InputStream bytes, FilePosition start) throws IOException {
-    return openPart(
-        bytes,
-        start,
-        () -> {
-          throw new IOException("column names are needed: call openPart");
-        });
+  public boolean needsHeader() {
+    return true;
   }
 
   @Override
-  public ExampleReader<E> openPart(InputStream bytes, FilePosition start, Beginning file)
-      throws IOException {
-    Rows rows = new Rows();
-    LineReader<E> reader = new LineReader<>(bytes, start, String.valueOf(separator), rows);
-    rows.name(reader.skipHeaders(start, file));
-    return reader;
+  public Parser<String, E> parser(CsvDialect dialect, String header) throws IOException {
+    return new Rows(dialect, header);
   }
 }

@@ -1,6 +1,7 @@
 package io.quorate.replication.data;
 
 import java.io.BufferedInputStream;
+import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -32,11 +33,11 @@ final class ExampleFiles<E> {
   /** An open file. */
   static final class Open<E> {
     private final String file;
-    private final InputStream bytes;
+    private final Closeable bytes;
     private final ExampleReader<E> reader;
     private FilePosition begin = FilePosition.BEGIN;
 
-    private Open(String file, InputStream bytes, ExampleReader<E> reader) {
+    private Open(String file, Closeable bytes, ExampleReader<E> reader) {
       this.file = file;
       this.bytes = bytes;
       this.reader = reader;
@@ -58,7 +59,9 @@ final class ExampleFiles<E> {
         try {
           return reader.next();
         } catch (BrokenExampleException e) {
-          continue;
+          if (reader instanceof IndexedFormat.Reader) {
+            throw named(file, begin, e);
+          }
         } catch (IOException e) {
           throw named(file, begin, e);
         }
@@ -77,7 +80,27 @@ final class ExampleFiles<E> {
 
   /** Opens {@code file} at an example. */
   Open<E> open(String file, FilePosition at) throws IOException {
+    if (format instanceof IndexedFormat<E> indexed) {
+      try {
+        IndexedFormat.Reader<E> reader = indexed.read(folder, file, at.line() - 1);
+        return new Open<>(file, reader, reader);
+      } catch (IOException e) {
+        throw named(file, at, e);
+      }
+    }
     return open(file, at, bytes -> bytes);
+  }
+
+  /** The nearest position at or before an example from which {@code file} can be read. */
+  ExampleIndex.Mark markBefore(ExampleIndex.File file, long number) {
+    if (format instanceof IndexedFormat) {
+      return new ExampleIndex.Mark(number, new FilePosition(0, number + 1));
+    }
+    ExampleIndex.Mark nearest = file.marks().get(0);
+    for (ExampleIndex.Mark later : file.marks()) {
+      nearest = later.number() <= number ? later : nearest;
+    }
+    return nearest;
   }
 
   /** As above; the file is read through {@code filter}. */
@@ -150,6 +173,16 @@ final class ExampleFiles<E> {
     CRC32C checksum = new CRC32C();
     long bytes = bytes(file);
     Marks marks = new Marks();
+    if (format instanceof IndexedFormat<E> indexed) {
+      try {
+        IndexedFormat.Summary summary = indexed.summarize(folder, file);
+        checksums.put(file, summary.checksum());
+        marks.add(0, FilePosition.BEGIN);
+        return new ExampleIndex.File(file, bytes, summary.examples(), marks.all());
+      } catch (IOException e) {
+        throw new IOException(file + ": " + reason(e), e);
+      }
+    }
     long examples = 0;
     Open<E> open =
         open(file, FilePosition.BEGIN, content -> new CheckedInputStream(content, checksum));
@@ -158,7 +191,7 @@ final class ExampleFiles<E> {
         FilePosition position = open.reader().position();
         try {
           if (open.reader().next().isEmpty()) {
-            if (readsToEnd(open.bytes)) {
+            if (open.bytes instanceof InputStream rest && readsToEnd(rest)) {
               checksums.put(file, checksum.getValue());
             }
             return new ExampleIndex.File(file, bytes, examples, marks.all());

@@ -60,9 +60,26 @@ public interface ExampleFormat<E> {
   /**
    * Rows as for {@link #csv}, with cells found by column name. The first line of each file has the
    * names, in any order; where they are repeated later, as in joined files, that row is skipped. A
-   * row with a different number of cells is not a valid example.
+   * row with a different number of cells is not a valid example. Title rows above the names, which
+   * have a single text each, are skipped.
    */
   static <E> ExampleFormat<E> csvByName(char separator, Parser<CsvRow, E> parser) {
-    return new CsvTable<>(separator, parser);
+    return new CsvTable<>(String.valueOf(separator), parser);
+  }
+
+  /**
+   * As {@link #csvByName(char, Parser)}, for files with commas, semicolons, tabs or vertical bars.
+   * The first 64 KiB of each file show its separator.
+   */
+  static <E> ExampleFormat<E> csvByName(Parser<CsvRow, E> parser) {
+    return new CsvTable<>(CsvDialect.SEPARATORS, parser);
+  }
+
+  /**
+   * Rows of numbers with any separator of {@link #csvByName(Parser)}. A header is optional, and is
+   * skipped. The parser gets numbers with a decimal point, and no empty cells at the end of a row.
+   */
+  static <E> ExampleFormat<E> csvOfNumbers(Parser<List<String>, E> parser) {
+    return new CsvNumbers<>(parser);
   }
 }

@@ -83,7 +83,8 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
   }
 
   /**
-   * Reads all files once to count their examples; the future then completes.
+   * Reads all files once to count their examples; the future then completes. Of an {@link
+   * IndexedFormat}, only the indexes are read.
    *
    * @return fails with {@link IOException} if a file cannot be read, or if more lines are broken
    *     than {@code options} allow, naming file and line; also if there are no examples

@@ -77,6 +77,9 @@ public final class KeyedFiles {
     if (count < 1) {
       throw new IllegalArgumentException("count must be at least 1, was " + count);
     }
+    if (format instanceof IndexedFormat) {
+      throw new IllegalArgumentException("format must consist of lines, was " + format);
+    }
     Reply<Void> done = new Reply<>(environment);
     environment
         .blockingExecutor("training-data")

@@ -141,8 +141,28 @@ final class LineReader<E> implements ExampleReader<E> {
     return !header.isEmpty() && header.equals(text.startsWith("\ufeff") ? text.substring(1) : text);
   }
 
+  /** The remaining rows as examples of {@code other}, without lines that repeat {@code names}. */
+  <T> ExampleReader<T> continueWith(String names, ExampleFormat.Parser<String, T> other) {
+    header = names;
+    return new ExampleReader<>() {
+      @Override
+      public Optional<T> next() throws IOException {
+        return LineReader.this.next(other);
+      }
+
+      @Override
+      public FilePosition position() {
+        return LineReader.this.position();
+      }
+    };
+  }
+
   @Override
   public Optional<E> next() throws IOException {
+    return next(parser);
+  }
+
+  private <T> Optional<T> next(ExampleFormat.Parser<String, T> parser) throws IOException {
     while (true) {
       long begin = number;
       String text = read();

@@ -145,11 +145,7 @@ final class Stretch<E> {
   private void seek(long place) throws IOException {
     file = files.fileAt(place);
     long number = place - files.start(file);
-    ExampleIndex.File wanted = files.file(file);
-    ExampleIndex.Mark nearest = wanted.marks().get(0);
-    for (ExampleIndex.Mark later : wanted.marks()) {
-      nearest = later.number() <= number ? later : nearest;
-    }
+    ExampleIndex.Mark nearest = data.markBefore(files.file(file), number);
     open(nearest.position());
     for (next = files.start(file) + nearest.number(); next < place; ) {
       read();

@@ -241,8 +241,8 @@ class DataInputTest {
 
     assertRefused(utf8("name,age\nada\n"), ages, "line 2: expected 2 cells as in the first line");
     assertRefused(utf8("name,age\nada,\n"), ages, "line 2: column age is empty: read it with");
-    assertRefused(utf8("name,age\nada,\"1,5\"\n"), ages, "age must be a number, was \"1,5\"");
-    assertRefused(utf8("name,Age\nada,1\n"), ages, "no column age, only [name, Age]");
+    assertRefused(utf8("name,age\nada,\"1,500\"\n"), ages, "may separate decimals or thousands");
+    assertRefused(utf8("name,Old\nada,1\n"), ages, "no column age, only [name, Old]");
     assertRefused(utf8("age,age\n1,1\n"), ages, "two columns have the name age");
   }
 

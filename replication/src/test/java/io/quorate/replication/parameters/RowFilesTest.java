@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -155,18 +156,48 @@ class RowFilesTest {
   }
 
   @Test
+  void rows_are_imported_as_a_spreadsheet_saves_them() {
+    begin(TableRuns.ITEMS, "Vectors;;;\rkey;0;1;\r5;1,5;-2;\r;;;\r6;1,234;2;\r");
+    runs.train(10);
+
+    assertThat(export(TableRuns.ITEMS)).contains("5,1.5,-2.0", "6,1.234,2.0");
+  }
+
+  @Test
   void a_line_that_is_no_row_fails_the_job_and_is_named() {
     begin(TableRuns.ITEMS, "key,a,b\n1,2,3\n\n5,6\n");
     assertThatThrownBy(() -> runs.train(20))
         .isInstanceOf(TrainingException.class)
         .hasMessageContaining("table items")
-        .hasMessageContaining("line 4 has 1 values, expected 2");
+        .hasMessageContaining("line 4: the row has 1 values, expected 2");
 
     begin(TableRuns.ITEMS, "1,2,NaN");
     assertThatThrownBy(() -> runs.train(20)).hasMessageContaining("line 1: a value must be finite");
 
     begin(TableRuns.ITEMS, "1".repeat(10_000));
-    assertThatThrownBy(() -> runs.train(20)).hasMessageContaining("line 1 is too long");
+    assertThatThrownBy(() -> runs.train(20)).hasMessageContaining("line 1: the row has 0 values");
+
+    begin(TableRuns.ITEMS, "key,a,b\n");
+    assertThatThrownBy(() -> runs.train(20)).hasMessageContaining("the file has no rows");
+
+    begin(TableRuns.ITEMS, "NA,2.5,3\n1,2,3\n");
+    assertThatThrownBy(() -> runs.train(20)).hasMessageContaining("line 1");
+  }
+
+  @Test
+  void a_lookup_uses_its_keys_as_they_were_at_the_call_and_is_refused_after_close() {
+    begin(TableRuns.ITEMS, "5,1,1\n6,2,2\n");
+    runs.train(10);
+    ParameterStore store = runs.master.service().store();
+    long[] keys = {5};
+    CompletableFuture<Lookup> answer = store.lookup(TableRuns.ITEMS, keys, LIMIT);
+    keys[0] = 6;
+
+    assertThat(runs.sim.await(answer, LIMIT).values()).containsExactly(1, 1);
+    store.close();
+    runs.sim.run(Duration.ofSeconds(1));
+    assertThatThrownBy(() -> runs.sim.await(store.leave(), LIMIT))
+        .hasCauseInstanceOf(RefusedException.class);
   }
 
   @Test

@@ -6,6 +6,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.TopicKind;
@@ -37,7 +38,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -57,7 +57,7 @@ public final class ParameterNode {
   private final TrainingOptions training;
   private final ParameterOptions options;
   private final Job job;
-  private final EventLoop loop;
+  private final Scope loop;
   private final Exchange exchange;
   private final PlanLookup plans;
   private final RowClient client;
@@ -75,8 +75,9 @@ public final class ParameterNode {
     this.training = training;
     this.options = options;
     this.job = new Job(training, options.tables(), options.slots());
-    this.loop = environment.eventLoop("parameters");
-    this.exchange = new Exchange(environment, job, loop);
+    EventLoop events = environment.eventLoop("parameters");
+    this.loop = new Scope(events, environment.clock(), "parameter store");
+    this.exchange = new Exchange(environment, job, events);
     LeaderLookup lookup =
         new LeaderLookup(
             loop, environment.blockingExecutor("parameters-leader-" + job.name), leader);
@@ -194,13 +195,12 @@ public final class ParameterNode {
   public CompletableFuture<Long> exportRows(ParameterTable table, OutputStream out) {
     int index = job.indexOf(table);
     Objects.requireNonNull(out, "out");
-    CompletableFuture<Long> result = new CompletableFuture<>();
-    try {
-      loop.execute(() -> export(index, out, result));
-    } catch (RejectedExecutionException e) {
-      result.completeExceptionally(new RefusedException("parameter store was closed"));
-    }
-    return Reply.of(environment, result);
+    return call(
+        () -> {
+          CompletableFuture<Long> result = new CompletableFuture<>();
+          export(index, out, result);
+          return result;
+        });
   }
 
   private void export(int table, OutputStream out, CompletableFuture<Long> result) {
@@ -232,7 +232,12 @@ public final class ParameterNode {
 
   /** Restores the rows of the newest checkpoint on the nodes. */
   public CompletableFuture<Optional<TrainingModel>> serve(long term, CheckpointStore checkpoints) {
-    return Reply.of(environment, TrainingModel.newest(lead(term, checkpoints, false)));
+    CheckpointStore joint = lead(term, checkpoints, false);
+    return call(() -> TrainingModel.newest(joint));
+  }
+
+  private <T> CompletableFuture<T> call(Supplier<CompletableFuture<T>> work) {
+    return Reply.of(environment, loop.call(work));
   }
 
   /** Publishes each new version to {@code bus} while this node leads. */
@@ -277,14 +282,14 @@ public final class ParameterNode {
   /** Looks up rows as of the newest checkpoint. Thread-safe. */
   public CompletableFuture<Lookup> lookup(ParameterTable table, long[] keys, Duration timeout) {
     int index = job.indexOf(table);
-    CompletableFuture<Lookup> result = new CompletableFuture<>();
+    long[] own = keys.clone();
     long deadlineNanos = environment.clock().monotonicNanos() + timeout.toNanos();
-    try {
-      loop.execute(() -> look(index, keys.clone(), deadlineNanos, result));
-    } catch (RejectedExecutionException e) {
-      result.completeExceptionally(new RefusedException("parameter store was closed"));
-    }
-    return Reply.of(environment, result);
+    return call(
+        () -> {
+          CompletableFuture<Lookup> result = new CompletableFuture<>();
+          look(index, own, deadlineNanos, result);
+          return result;
+        });
   }
 
   private void look(int table, long[] keys, long deadlineNanos, CompletableFuture<Lookup> result) {
@@ -338,34 +343,18 @@ public final class ParameterNode {
 
   /** Moves this node's rows to others; completes when they have them. */
   public CompletableFuture<Void> leave() {
-    CompletableFuture<Void> left = new CompletableFuture<>();
-    loop.execute(
-        () ->
-            host.map(RowHost::leave)
-                .orElseGet(() -> CompletableFuture.completedFuture(null))
-                .whenComplete(
-                    (done, failure) -> {
-                      if (failure == null) {
-                        left.complete(null);
-                      } else {
-                        left.completeExceptionally(failure);
-                      }
-                    }));
-    return Reply.of(environment, left);
+    return call(
+        () -> host.map(RowHost::leave).orElseGet(() -> CompletableFuture.completedFuture(null)));
   }
 
   /** Stops holding, fetching and leading. Thread-safe. */
   public void close() {
-    try {
-      loop.execute(
-          () -> {
-            leaders.forEach(Leader::close);
-            host.ifPresent(RowHost::close);
-            exchange.close();
-          });
-    } catch (RejectedExecutionException e) {
-      // The environment has closed, and so has this node.
-      return;
-    }
+    loop.execute(
+        () -> {
+          leaders.forEach(Leader::close);
+          host.ifPresent(RowHost::close);
+          exchange.close();
+          loop.close();
+        });
   }
 }

@@ -1,16 +1,21 @@
 package io.quorate.replication.parameters.node;
 
-import java.io.BufferedReader;
+import io.quorate.core.Text;
+import io.quorate.replication.data.BrokenExampleException;
+import io.quorate.replication.data.ExampleFormat;
+import io.quorate.replication.data.ExampleReader;
+import io.quorate.replication.data.FilePosition;
 import java.io.BufferedWriter;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.InputStreamReader;
 import java.io.OutputStream;
 import java.io.OutputStreamWriter;
 import java.io.Writer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
@@ -21,15 +26,11 @@ import java.util.regex.Pattern;
  *  42,0.5,-1.25,3.0E-4
  * </pre>
  *
- * <p>Values are decimal numbers that convert back to the same floats. When reading, the header may
- * be missing, and blank lines, quotes and blanks around numbers are ignored. Keys may end with
- * {@code .0}, as in some exports of pandas. The last of several rows with the same key counts.
+ * <p>Values are decimal numbers that convert back to the same floats. Files are read by {@link
+ * ExampleFormat#csvOfNumbers}. Keys may end with {@code .0}, as in some exports of pandas. The last
+ * of several rows with the same key counts.
  */
 final class RowLines {
-  /** The longest text of a float, with its comma and some blanks. */
-  private static final int MAX_CHARS_A_CELL = 40;
-
-  private static final char BYTE_ORDER_MARK = '\ufeff';
 
   /** The decimals of a key that went through a column of floats. */
   private static final Pattern INTEGRAL = Pattern.compile("\\.0+$");
@@ -72,84 +73,67 @@ final class RowLines {
 
   /** Reads rows. */
   static final class Input implements Closeable {
-    private final BufferedReader in;
+    private record Row(long key, float[] values) {}
+
+    private final InputStream in;
     private final int width;
-    private final StringBuilder text = new StringBuilder();
-    private long line;
+    private ExampleReader<Row> reader;
 
     Input(InputStream in, int width) {
-      this.in = new BufferedReader(new InputStreamReader(in, StandardCharsets.UTF_8));
+      this.in = in;
       this.width = width;
     }
 
     /**
      * Reads the next rows; empty at the end.
      *
-     * @throws IOException if a line is not a valid row; names the line
+     * @throws IOException if a line is not a valid row; names the line. Also if the file has no
+     *     rows
      */
     Batch next(int most) throws IOException {
       long[] keys = new long[most];
       float[] values = new float[most * width];
       int count = 0;
-      while (count < most && readLine()) {
-        String row = text.toString().replace("\"", "");
-        String[] cells = row.split(",", -1);
-        if (row.isBlank() || line == 1 && !isNumber(cells[0])) {
-          continue;
+      boolean first = reader == null;
+      if (first) {
+        reader = ExampleFormat.csvOfNumbers(this::parse).open(in, FilePosition.BEGIN);
+      }
+      try {
+        for (Optional<Row> row; count < most && (row = reader.next()).isPresent(); count++) {
+          keys[count] = row.get().key;
+          System.arraycopy(row.get().values, 0, values, count * width, width);
         }
-        if (cells.length != width + 1) {
-          throw new IOException(
-              "line " + line + " has " + (cells.length - 1) + " values, expected " + width);
-        }
-        try {
-          keys[count] = Long.parseLong(INTEGRAL.matcher(cells[0].strip()).replaceFirst(""));
-          for (int i = 0; i < width; i++) {
-            values[count * width + i] = finite(cells[i + 1]);
-          }
-        } catch (NumberFormatException e) {
-          throw new IOException("line " + line + ": " + e.getMessage(), e);
-        }
-        count++;
+      } catch (BrokenExampleException e) {
+        throw new IOException("line " + e.line() + ": " + e.getMessage(), e);
+      }
+      if (first && count == 0) {
+        throw new IOException("the file has no rows");
       }
       return new Batch(Arrays.copyOf(keys, count), Arrays.copyOf(values, count * width));
     }
 
-    /** Returns whether a cell of the first line is a key, valid or not, and no column name. */
-    private static boolean isNumber(String cell) {
-      return cell.strip().matches("[+-]?\\.?\\d.*");
+    private Row parse(List<String> cells) {
+      if (cells.size() != width + 1) {
+        throw new IllegalArgumentException(
+            "the row has " + (cells.size() - 1) + " values, expected " + width);
+      }
+      float[] values = new float[width];
+      for (int i = 0; i < width; i++) {
+        values[i] = finite(cells.get(i + 1));
+      }
+      return new Row(Long.parseLong(INTEGRAL.matcher(cells.get(0)).replaceFirst("")), values);
     }
 
     private static float finite(String cell) {
-      float value = Float.parseFloat(cell);
-      if (!Float.isFinite(value)) {
-        throw new NumberFormatException("a value must be finite, was " + cell.strip());
-      }
-      return value;
-    }
-
-    /** Reads a line of bounded length; false at the end. */
-    private boolean readLine() throws IOException {
-      text.setLength(0);
-      line++;
-      int next = in.read();
-      if (line == 1 && next == BYTE_ORDER_MARK) {
-        next = in.read();
-      }
-      if (next < 0) {
-        return false;
-      }
-      for (; next >= 0 && next != '\n'; next = in.read()) {
-        if (text.length() > MAX_CHARS_A_CELL * (width + 1)) {
-          throw new IOException(
-              "line " + line + " is too long for a row of " + width + " values: " + start());
+      try {
+        float value = Float.parseFloat(cell);
+        if (Float.isFinite(value)) {
+          return value;
         }
-        text.append((char) next);
+      } catch (NumberFormatException e) {
+        throw new IllegalArgumentException("a value must be a number, was " + Text.quote(cell), e);
       }
-      return true;
-    }
-
-    private String start() {
-      return text.substring(0, 40) + "...";
+      throw new IllegalArgumentException("a value must be finite, was " + cell);
     }
 
     @Override

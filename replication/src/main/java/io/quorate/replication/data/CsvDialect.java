@@ -1,0 +1,217 @@
+package io.quorate.replication.data;
+
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+
+/**
+ * The way in which a CSV file was saved, as its first rows show it.
+ *
+ * @param titles the rows before the table, not counting blank ones
+ * @param header true if the first row of the table has names and no data; only tables of numbers
+ *     may lack it
+ * @param decimalCommas true if a comma in a number is known to be the decimal mark
+ */
+record CsvDialect(char separator, int titles, boolean header, boolean decimalCommas) {
+  /** The bytes at the beginning of a file that are examined. */
+  static final int SAMPLE_BYTES = 1 << 16;
+
+  /** In the order of preference: the cells of a file with semicolons often contain commas. */
+  static final String SEPARATORS = "\t;|,";
+
+  private static final Pattern NUMBER =
+      Pattern.compile("[+-]?(\\d++([.,]\\d*+)?|[.,]\\d++)([eE][+-]?\\d++)?");
+
+  /** A number whose mark may separate thousands. */
+  private static final Pattern AMBIGUOUS = Pattern.compile("[+-]?[1-9]\\d{0,2}[.,]\\d{3}");
+
+  /**
+   * Detects the dialect of a file that begins with {@code sample}, and has one of {@code
+   * separators}.
+   */
+  static CsvDialect of(byte[] sample, String separators) {
+    CsvDialect best = null;
+    double bestScore = -1;
+    for (char separator : separators.toCharArray()) {
+      List<List<String>> rows = rows(sample, separator);
+      int titles = titles(rows);
+      List<List<String>> table = rows.subList(titles, rows.size());
+      int width = table.isEmpty() ? 0 : table.get(0).size();
+      long alike = table.stream().filter(row -> row.size() == width).count();
+      double score = width < 2 ? (separator == ',' ? 0.1 : 0) : (double) alike / rows.size();
+      if (score > bestScore) {
+        bestScore = score;
+        boolean commas = hasMark(table, ',') && !hasMark(table, '.');
+        best = new CsvDialect(separator, titles, table.isEmpty() || isHeader(table.get(0)), commas);
+      }
+    }
+    return Objects.requireNonNull(best, "separators");
+  }
+
+  /** The rows of the sample, up to the first that cannot be read with this separator. */
+  private static List<List<String>> rows(byte[] sample, char separator) {
+    List<List<String>> rows = new ArrayList<>();
+    try {
+      LineReader<List<String>> reader =
+          new LineReader<>(
+              new ByteArrayInputStream(sample),
+              FilePosition.BEGIN,
+              String.valueOf(separator),
+              text -> CsvCells.parse(text, separator));
+      for (Optional<List<String>> row = reader.next(); row.isPresent(); row = reader.next()) {
+        boolean cut = reader.position().offset() == SAMPLE_BYTES;
+        if (!cut || rows.isEmpty()) {
+          rows.add(row.get());
+        }
+      }
+      return rows;
+    } catch (IOException e) {
+      // The reader of the whole file reports this problem with its line.
+      return rows;
+    }
+  }
+
+  /** Counts the leading rows with a single text, if a row that can begin a table follows them. */
+  private static int titles(List<List<String>> rows) {
+    int count = 0;
+    while (count < rows.size()
+        && texts(rows.get(count)).size() == 1
+        && !isNumber(texts(rows.get(count)).get(0))) {
+      count++;
+    }
+    boolean named =
+        count > 0
+            && count < rows.size()
+            && texts(rows.get(count)).size() > 1
+            && isHeader(rows.get(count))
+            // The first name may be empty, as pandas writes it for its index.
+            && !(rows.get(0).size() == 2 && rows.get(0).get(0).isBlank());
+    return named ? count : 0;
+  }
+
+  private static List<String> texts(List<String> row) {
+    return row.stream().filter(cell -> !cell.isBlank()).toList();
+  }
+
+  /** Returns whether the row has only names, which may be column numbers after the first. */
+  private static boolean isHeader(List<String> row) {
+    List<String> rest = texts(row.subList(1, row.size())).stream().map(CsvDialect::bare).toList();
+    boolean counts =
+        IntStream.of(0, 1)
+            .anyMatch(
+                first ->
+                    IntStream.range(0, rest.size())
+                        .allMatch(i -> rest.get(i).equals(Integer.toString(first + i))));
+    return !isNumber(row.get(0)) && (counts || rest.stream().noneMatch(CsvDialect::isNumber));
+  }
+
+  private static boolean hasMark(List<List<String>> rows, char mark) {
+    return rows.stream()
+        .flatMap(List::stream)
+        .anyMatch(
+            cell ->
+                cell.indexOf(mark) >= 0
+                    && isNumber(cell)
+                    && !AMBIGUOUS.matcher(bare(cell)).matches());
+  }
+
+  static boolean isNumber(String cell) {
+    return NUMBER.matcher(bare(cell)).matches();
+  }
+
+  /** The cell without blanks around it, and without quotes that followed a blank. */
+  private static String bare(String cell) {
+    String text = cell.strip();
+    boolean quoted = text.length() > 1 && text.startsWith("\"") && text.endsWith("\"");
+    return quoted ? text.substring(1, text.length() - 1).strip() : text;
+  }
+
+  /**
+   * A number with a decimal point instead of a comma; any other cell without the blanks around it.
+   *
+   * @throws IllegalArgumentException if the mark may separate thousands
+   */
+  String normalize(String cell) {
+    String text = bare(cell);
+    boolean comma = text.indexOf(',') >= 0;
+    if (comma != decimalCommas && AMBIGUOUS.matcher(text).matches()) {
+      throw new IllegalArgumentException(
+          "the mark in \""
+              + text
+              + "\" may separate decimals or thousands: save the file with decimal points, and"
+              + " without marks for thousands");
+    }
+    return comma && isNumber(text) ? text.replace(',', '.') : text;
+  }
+
+  /** Opens a reader at {@code start}, whose parser is made for the file's dialect and header. */
+  static <E> ExampleReader<E> open(
+      InputStream bytes, FilePosition start, ExampleFormat.Beginning file, Table<E> table)
+      throws IOException {
+    boolean first = start.equals(FilePosition.BEGIN);
+    try (InputStream other = first ? null : file.open()) {
+      InputStream head = first ? bytes : other;
+      byte[] sample = head.readNBytes(SAMPLE_BYTES);
+      CsvDialect dialect = of(sample, table.separators());
+      String separator = String.valueOf(dialect.separator);
+      LineReader<String> lines =
+          new LineReader<>(rejoin(sample, head), FilePosition.BEGIN, separator, text -> text);
+      for (int i = 0; i < dialect.titles; i++) {
+        lines.header();
+      }
+      String header = dialect.header || table.needsHeader() ? lines.header() : "";
+      LineReader<String> rows =
+          first ? lines : new LineReader<>(bytes, start, separator, text -> text);
+      return rows.continueWith(header, table.parser(dialect, header));
+    }
+  }
+
+  /** The sample and the rest of its stream, which stays open at its end. */
+  private static InputStream rejoin(byte[] sample, InputStream rest) {
+    InputStream first = new ByteArrayInputStream(sample);
+    return new InputStream() {
+      @Override
+      public int read() throws IOException {
+        return (first.available() > 0 ? first : rest).read();
+      }
+
+      @Override
+      public int read(byte[] target, int from, int length) throws IOException {
+        return (first.available() > 0 ? first : rest).read(target, from, length);
+      }
+    };
+  }
+
+  /** A format of tables whose dialect is detected. */
+  interface Table<E> extends ExampleFormat<E> {
+    /** The separators that a file may have. */
+    String separators();
+
+    /** Returns whether the first row is a header, whatever it looks like. */
+    boolean needsHeader();
+
+    Parser<String, E> parser(CsvDialect dialect, String header) throws IOException;
+
+    @Override
+    default ExampleReader<E> open(InputStream bytes, FilePosition start) throws IOException {
+      return openPart(
+          bytes,
+          start,
+          () -> {
+            throw new IOException("column names are needed: call openPart");
+          });
+    }
+
+    @Override
+    default ExampleReader<E> openPart(InputStream bytes, FilePosition start, Beginning file)
+        throws IOException {
+      return CsvDialect.open(bytes, start, file, this);
+    }
+  }
+}

@@ -1,0 +1,38 @@
+package io.quorate.replication.data;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.InputStream;
+
+/**
+ * A format whose files state the number of their examples and can be read from any example on, such
+ * as Parquet. {@link FileBatches} needs no counting pass over such files. It therefore cannot skip
+ * broken examples: the first one fails the work that reads it.
+ */
+public interface IndexedFormat<E> extends ExampleFormat<E> {
+  /**
+   * The contents of a file, as its own index states them.
+   *
+   * @param examples at least 0
+   * @param checksum of that index, by which workers compare their files
+   */
+  record Summary(long examples, long checksum) {}
+
+  /**
+   * An open file. The line of its position is the number of the next example, from 1 on. The offset
+   * grows by the size of each example in memory, approximately.
+   */
+  interface Reader<E> extends ExampleReader<E>, Closeable {}
+
+  /** Reads the index of a file, and no examples. */
+  Summary summarize(DataFolder folder, String file) throws IOException;
+
+  /** Opens a file at the example with the index {@code first}, from 0 on. */
+  Reader<E> read(DataFolder folder, String file, long first) throws IOException;
+
+  /** Always fails, since the format needs random access. */
+  @Override
+  default ExampleReader<E> open(InputStream bytes, FilePosition start) throws IOException {
+    throw new IOException("this format cannot be read as a stream: use FileBatches");
+  }
+}

@@ -1,0 +1,84 @@
+package io.quorate.replication.data;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.SplittableRandom;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tables as people and spreadsheets save them. */
+class CsvDialectTest {
+  private static final ExampleFormat<String> PRICES =
+      ExampleFormat.csvByName(
+          row -> row.text("name") + "=" + row.optionalNumber("price").orElse(-1));
+
+  private static List<String> read(String file, FilePosition start) throws IOException {
+    byte[] bytes = file.getBytes(StandardCharsets.UTF_8);
+    ExampleReader<String> reader =
+        PRICES.openPart(
+            new ByteArrayInputStream(bytes, (int) start.offset(), bytes.length),
+            start,
+            () -> new ByteArrayInputStream(bytes));
+    List<String> examples = new ArrayList<>();
+    for (Optional<String> next = reader.next(); next.isPresent(); next = reader.next()) {
+      examples.add(next.get());
+    }
+    return examples;
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "name,price\na,1.5\nb,\nc,2.125\n",
+        "name;price\na;1,5\nb;NA\nc;2,125\n",
+        "Name\tPRICE\ra\t1.5\rb\tnull\rc\t2.125",
+        "name,price\r\na,\"1,5\"\r\nb,#N/A\r\nc,\"2,125\"\r\n",
+        "Prices of May\n\nname,price\na,1.5\nb,\nc,2.125\n",
+        "\ufeffPrices, May;;\nname;price;\na;1,5;\n;;\nb;;\nc;2,125;\n",
+        "sep=|\nname|price\na|1.5\nb|\nc|2.125\n",
+        "name,price,tags\na,1.5,x;y\nb,,x;z\nc,2.125,y;z\n"
+      })
+  void each_form_gives_the_examples_of_the_clean_file(String file) throws IOException {
+    int last = file.substring(0, file.lastIndexOf('c')).getBytes(StandardCharsets.UTF_8).length;
+
+    assertThat(read(file, FilePosition.BEGIN)).containsExactly("a=1.5", "b=-1.0", "c=2.125");
+    assertThat(read(file, new FilePosition(last, 4))).containsExactly("c=2.125");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"name;price\na;2,125\n", "name;price\na;1,5\nb;2.125\n"})
+  void a_mark_that_may_separate_thousands_is_refused(String file) {
+    assertThatThrownBy(() -> read(file, FilePosition.BEGIN))
+        .hasMessageContaining("decimals or thousands");
+  }
+
+  @Test
+  void random_text_is_read_or_refused() {
+    SplittableRandom random = new SplittableRandom(1);
+    List<String> words =
+        List.of("name", "price", ",", ";", "\t", "\n", "\n", "\r", "\"", "1", ".", " ");
+    int refused = 0;
+    for (int i = 0; i < 1_000; i++) {
+      String file =
+          random
+              .ints(random.nextInt(30), 0, words.size())
+              .mapToObj(words::get)
+              .collect(Collectors.joining());
+      try {
+        read(file, FilePosition.BEGIN);
+      } catch (IOException e) {
+        refused++;
+      }
+    }
+    assertThat(refused).isBetween(100, 999);
+  }
+}
