@@ -69,6 +69,14 @@ final class Autograd {
     JniUtils.setGraphExecutorOptimize(false);
   }
 
+  /**
+   * Applies the number of threads within an operation to this thread. OpenMP and MKL keep that
+   * number for each thread, and PyTorch would set it only after the first matrix product.
+   */
+  static void initialiseThread() {
+    JniUtils.getNumThreads();
+  }
+
   /** The number of threads within an operation, which affects the last bits of results. */
   static int threads() {
     return JniUtils.getNumThreads();

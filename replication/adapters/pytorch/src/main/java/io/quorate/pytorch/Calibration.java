@@ -2,11 +2,10 @@ package io.quorate.pytorch;
 
 import ai.djl.ndarray.NDArray;
 import ai.djl.ndarray.NDManager;
-import ai.djl.nn.Block;
 import ai.djl.nn.Parameter;
-import ai.djl.nn.SymbolBlock;
 import java.util.List;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 
 /**
  * A statistic of batch normalisation, computed as its mean over fixed batches. It then depends on
@@ -18,6 +17,11 @@ import java.util.function.Function;
 final class Calibration {
   /** Much larger than a statistic, which makes the factor precise. */
   private static final float LARGE = 1 << 20;
+
+  /** The change, relative to a tensor's largest value, below which a moving average has settled. */
+  private static final double SETTLED = 1e-3;
+
+  private static final int MAX_PASSES = 20_000;
 
   private final NDArray array;
   private final float[] initial;
@@ -43,16 +47,11 @@ final class Calibration {
    * @param forward computes a batch in training mode
    * @throws IllegalArgumentException if no batch has examples, but the network has statistics
    */
-  static <B> void run(Block network, List<B> batches, Function<B, TorchLoss> forward) {
+  static <B> void run(LaneTensors tensors, List<B> batches, Function<B, TorchLoss> forward) {
     List<Calibration> all =
-        network.getParameters().values().stream()
-            .filter(Calibration::isStatistic)
-            .distinct()
-            .map(parameter -> new Calibration(parameter.getArray()))
-            .toList();
-    if (all.isEmpty() || network instanceof SymbolBlock) {
-      // Scripts hide their statistics, so these remain moving averages.
-      batches.forEach(forward::apply);
+        tensors.statistics().stream().map(own -> new Calibration(own.getArray())).toList();
+    settleScripts(tensors, batches, forward);
+    if (all.isEmpty()) {
       return;
     }
     double weight = 0;
@@ -64,11 +63,61 @@ final class Calibration {
       all.forEach(Calibration::add);
     }
     if (weight == 0 && all.stream().allMatch(statistic -> statistic.batches == 0)) {
-      throw new IllegalArgumentException(
-          "calibration must have at least one batch with examples, since the network has batch"
-              + " normalisation");
+      throw withoutExamples();
     }
     all.forEach(Calibration::finish);
+  }
+
+  private static IllegalArgumentException withoutExamples() {
+    return new IllegalArgumentException(
+        "calibration must have at least one batch with examples, since the network has batch"
+            + " normalisation");
+  }
+
+  /** DJL cannot set the statistics of scripts, so the batches are repeated until they settle. */
+  private static <B> void settleScripts(
+      LaneTensors tensors, List<B> batches, Function<B, TorchLoss> forward) {
+    double weight = batches.stream().mapToDouble(batch -> forward.apply(batch).weight()).sum();
+    List<float[]> before = statisticsOfScripts(tensors);
+    if (before.isEmpty()) {
+      return;
+    }
+    if (weight == 0) {
+      throw withoutExamples();
+    }
+    for (long rounds = 1; rounds == 1 || rounds * batches.size() < MAX_PASSES; rounds *= 2) {
+      for (long round = 0; round < rounds; round++) {
+        batches.forEach(forward::apply);
+      }
+      List<float[]> former = before;
+      List<float[]> after = statisticsOfScripts(tensors);
+      if (IntStream.range(0, after.size()).allMatch(i -> isClose(former.get(i), after.get(i)))) {
+        return;
+      }
+      before = after;
+    }
+    throw new IllegalArgumentException(
+        "the statistics of the script still change after "
+            + MAX_PASSES
+            + " batches of calibration; raise the momentum of its batch normalisation");
+  }
+
+  private static List<float[]> statisticsOfScripts(LaneTensors tensors) {
+    return tensors.buffers().stream()
+        .filter(ScriptArchive.Buffer::statistic)
+        .map(buffer -> requireFinite(buffer.values()))
+        .toList();
+  }
+
+  /** Returns whether two tensors differ by no more than rounding, or a settled average does. */
+  static boolean isClose(float[] one, float[] other) {
+    double largest = 0;
+    double change = 0;
+    for (int i = 0; i < one.length; i++) {
+      largest = Math.max(largest, Math.abs(other[i]));
+      change = Math.max(change, Math.abs(one[i] - other[i]));
+    }
+    return !(change > SETTLED * largest + 1e-7);
   }
 
   static boolean isStatistic(Parameter parameter) {
@@ -81,9 +130,8 @@ final class Calibration {
     array.muli(0).addi(value);
   }
 
-  private void prepareSecondPass() {
-    fromZero = array.toFloatArray();
-    for (float value : fromZero) {
+  private static float[] requireFinite(float[] statistic) {
+    for (float value : statistic) {
       if (!Float.isFinite(value)) {
         throw new IllegalArgumentException(
             "calibration must give finite statistics, but gave "
@@ -91,6 +139,11 @@ final class Calibration {
                 + "; check its batches and the parameters for NaN and infinity");
       }
     }
+    return statistic;
+  }
+
+  private void prepareSecondPass() {
+    fromZero = requireFinite(array.toFloatArray());
     fill(Math.min(LARGE * (1 + Math.abs(fromZero[0])), Float.MAX_VALUE / 2));
   }
 

@@ -5,6 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
+import java.util.List;
 
 /** Short SHA-256 digests for the names of models. */
 final class Digests {
@@ -27,6 +28,15 @@ final class Digests {
     ByteBuffer bytes = ByteBuffer.allocate(Math.multiplyExact(values.length + 1, Float.BYTES));
     bytes.putInt(threads).asFloatBuffer().put(values);
     return digest(bytes.array());
+  }
+
+  /** A digest of {@code layout}, which is itself a digest, and of the frozen values, if any. */
+  static String of(String layout, List<float[]> frozen) {
+    String all = layout;
+    for (float[] values : frozen) {
+      all = digest((all + of(values, 0)).getBytes(StandardCharsets.UTF_8));
+    }
+    return all;
   }
 
   private static String digest(byte[] bytes) {

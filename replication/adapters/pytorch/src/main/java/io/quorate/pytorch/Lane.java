@@ -22,6 +22,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.IdentityHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.Function;
@@ -35,8 +36,12 @@ import java.util.function.Function;
 final class Lane implements AutoCloseable {
   private static final int ALIGNMENT = 64;
 
+  /** A NaN that marks the memory of an adopted parameter, so that a tied one is recognised. */
+  private static final int ADOPTED = 0x7fc5_a5a5;
+
   /** A trained parameter and its place among all. */
-  record Weight(String name, NDArray array, int from, int length, ByteBuffer memory) {}
+  record Weight(
+      String name, Parameter parameter, NDArray array, int from, int length, ByteBuffer memory) {}
 
   /** Arrays that live as long as the lane, such as constants that blocks keep. */
   private final NDManager manager;
@@ -54,24 +59,29 @@ final class Lane implements AutoCloseable {
   /** The parameters of scripts, whose arrays cannot be replaced. */
   private final Set<Parameter> scripted = Collections.newSetFromMap(new IdentityHashMap<>());
 
+  private boolean checked;
   private final boolean copies;
   private final int size;
+  private final LaneTensors tensors;
 
   /**
    * Creates a network.
    *
    * @param source creates the network and its initial parameters with the given manager
    * @param copies whether parameters are copied by PyTorch, as GPUs need it
+   * @param ties whether a tensor that several layers of a script share counts once
    */
-  Lane(Device device, boolean copies, Function<NDManager, Block> source) {
+  Lane(Device device, boolean copies, boolean ties, Function<NDManager, Block> source) {
     this.copies = copies;
     manager = TorchEngine.instance().newBaseManager(device);
+    Autograd.initialiseThread();
     try {
       owner = manager.newSubManager();
       block = source.apply(owner);
       store = new ParameterStore(manager, false);
       scriptsIn(block).forEach(script -> scripted.addAll(script.getParameters().values()));
-      size = adopt();
+      size = adopt(ties);
+      tensors = new LaneTensors(this);
       // Blocks may have created constants beside their parameters.
       lasting.addAll(owner.getManagedArrays());
     } catch (RuntimeException | Error e) {
@@ -91,7 +101,8 @@ final class Lane implements AutoCloseable {
   }
 
   /** Finds the parameters, in the order of the network, and returns how many numbers they have. */
-  private int adopt() {
+  private int adopt(boolean ties) {
+    Map<Weight, Integer> firstValues = new IdentityHashMap<>();
     long next = 0;
     Set<Parameter> seen = Collections.newSetFromMap(new IdentityHashMap<>());
     for (Pair<String, Parameter> pair : block.getParameters()) {
@@ -102,19 +113,41 @@ final class Lane implements AutoCloseable {
           prepare(parameter);
         }
         if (isTrained(parameter)) {
-          Weight weight = weight(pair.getKey(), parameter, next);
-          weights.add(weight);
-          next += weight.length;
+          if (!isAdopted(parameter)) {
+            Weight weight = weight(pair.getKey(), parameter, next);
+            weights.add(weight);
+            next += weight.length;
+            if (ties && scripted.contains(parameter) && weight.length > 0) {
+              firstValues.put(weight, weight.memory.getInt(0));
+              setFirst(weight, ADOPTED);
+            }
+          }
         } else if (!Calibration.isStatistic(parameter)) {
           frozen.add(parameter.getArray().getShape());
         }
         parameters.add(parameter.getArray());
       }
     }
+    firstValues.forEach(this::setFirst);
     if (next == 0) {
       throw new IllegalArgumentException("the network has no parameters to train");
     }
     return (int) next;
+  }
+
+  private boolean isAdopted(Parameter parameter) {
+    NDArray array = parameter.getArray();
+    return scripted.contains(parameter)
+        && array.size() > 0
+        && array.getDataType() == DataType.FLOAT32
+        && array.toByteBuffer().getInt(0) == ADOPTED;
+  }
+
+  private void setFirst(Weight weight, int bits) {
+    weight.memory.putInt(0, bits);
+    if (copies) {
+      weight.array.set(weight.memory);
+    }
   }
 
   private void prepare(Parameter parameter) {
@@ -135,7 +168,7 @@ final class Lane implements AutoCloseable {
     }
   }
 
-  private boolean isTrained(Parameter parameter) {
+  boolean isTrained(Parameter parameter) {
     return scripted.contains(parameter)
         ? parameter.getArray().hasGradient()
         : parameter.requiresGradient();
@@ -161,7 +194,7 @@ final class Lane implements AutoCloseable {
       parameter.setInitializer((manager, shape, type) -> manager.create(memory, shape, type));
       parameter.initialize(owner, DataType.FLOAT32);
     }
-    return new Weight(name, parameter.getArray(), (int) from, length, memory);
+    return new Weight(name, parameter, parameter.getArray(), (int) from, length, memory);
   }
 
   private static ByteBuffer allocate(int floats) {
@@ -192,6 +225,10 @@ final class Lane implements AutoCloseable {
     return Collections.unmodifiableList(frozen);
   }
 
+  LaneTensors tensors() {
+    return tensors;
+  }
+
   Block block() {
     return block;
   }
@@ -219,12 +256,18 @@ final class Lane implements AutoCloseable {
 
   /** Runs {@code work} with the network in training or inference mode, and closes its arrays. */
   <T> T compute(boolean training, BiFunction<Network, NDManager, T> work) {
+    Autograd.initialiseThread();
     if (training && !scripted.isEmpty()) {
       Autograd.keepOrderOfOperations();
     }
     try (NDManager arrays = manager.newSubManager()) {
       Network network = inputs -> block.forward(store, inputs, training);
-      return Autograd.recording(training, () -> work.apply(network, arrays));
+      T result = Autograd.recording(training, () -> work.apply(network, arrays));
+      if (training && !checked) {
+        tensors.requireFrozenStatistics();
+        checked = true;
+      }
+      return result;
     } finally {
       // Operations on parameters leave their results with the owner of the parameters.
       for (NDArray array : owner.getManagedArrays()) {

@@ -3,7 +3,9 @@ package io.quorate.pytorch;
 import ai.djl.Device;
 import ai.djl.ndarray.NDManager;
 import ai.djl.nn.Block;
+import io.quorate.replication.training.Weights;
 import java.util.ArrayDeque;
+import java.util.Optional;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
 
@@ -12,13 +14,22 @@ final class Lanes implements AutoCloseable {
   private final NetworkSource source;
   private final Device device;
   private final boolean copies;
+  private final boolean ties;
+  private final Optional<Weights> weights;
 
   private final ReentrantLock lock = new ReentrantLock();
   // Guarded by the lock.
   private final ArrayDeque<Lane> idle = new ArrayDeque<>();
   private boolean closed;
 
-  private Lanes(NetworkSource source, Device device, boolean copies) {
+  private Lanes(
+      NetworkSource source,
+      Device device,
+      boolean copies,
+      boolean ties,
+      Optional<Weights> weights) {
+    this.ties = ties;
+    this.weights = weights;
     this.source = source;
     this.device = device;
     this.copies = copies;
@@ -26,12 +37,26 @@ final class Lanes implements AutoCloseable {
 
   /** Creates lanes on the CPU when they are needed. */
   Lanes(NetworkSource source) {
-    this(source, Device.cpu(), false);
+    this(source, Device.cpu(), false, true, Optional.empty());
   }
 
   /** Other lanes for the same network; {@code copies} is as for {@link Lane}. */
   Lanes on(Device device, boolean copies) {
-    return new Lanes(source, device, copies);
+    return new Lanes(source, device, copies, ties, weights);
+  }
+
+  /** Other lanes, which begin with these tensors. */
+  Lanes with(Weights weights) {
+    return new Lanes(source, device, copies, ties, Optional.of(weights));
+  }
+
+  /** Other lanes, in which tied tensors count for each of their layers. */
+  Lanes untied() {
+    return new Lanes(source, device, copies, false, weights);
+  }
+
+  boolean ties() {
+    return ties;
   }
 
   NetworkSource source() {
@@ -44,12 +69,19 @@ final class Lanes implements AutoCloseable {
 
   /** Creates a lane that the caller closes, with initial parameters that follow from the seed. */
   Lane create(long seed) {
-    return Randomness.seeded(seed, () -> read(source::create));
+    Lane lane = Randomness.seeded(seed, () -> read(source::create));
+    try {
+      weights.ifPresent(lane.tensors()::load);
+      return lane;
+    } catch (RuntimeException e) {
+      lane.close();
+      throw e;
+    }
   }
 
   /** Creates a lane that the caller closes. */
   Lane read(Function<NDManager, Block> network) {
-    return new Lane(device, copies, network);
+    return new Lane(device, copies, ties, network);
   }
 
   /** An idle lane, or a new one. The caller puts it back. */

@@ -28,7 +28,7 @@ record ScriptSource(Path script) implements NetworkSource {
     }
     try {
       return read(manager, script);
-    } catch (EngineException e) {
+    } catch (EngineException | IOException e) {
       throw new IllegalArgumentException(
           "script "
               + script
@@ -39,7 +39,22 @@ record ScriptSource(Path script) implements NetworkSource {
   }
 
   @Override
-  public Block read(NDManager manager, Path file) {
+  public Block read(NDManager manager, Path file) throws IOException {
+    try (ScriptArchive archive = ScriptArchive.open(file)) {
+      if (!archive.needsMarks()) {
+        return load(manager, file);
+      }
+      Path marked = Files.createTempFile("script", ".pt");
+      try {
+        archive.writeMarked(marked);
+        return load(manager, marked);
+      } finally {
+        Files.delete(marked);
+      }
+    }
+  }
+
+  private static Block load(NDManager manager, Path file) {
     PtSymbolBlock block =
         JniUtils.loadModule((PtNDManager) manager, file, false, new String[0], new String[0], true);
     // Loaded modules are in inference mode, but DJL assumes training mode.
@@ -49,8 +64,12 @@ record ScriptSource(Path script) implements NetworkSource {
 
   @Override
   public void write(Block network, Path file) throws IOException {
+    writeScript((PtSymbolBlock) network, file);
+  }
+
+  static void writeScript(PtSymbolBlock script, Path file) throws IOException {
     try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(file))) {
-      JniUtils.writeModule((PtSymbolBlock) network, out, false);
+      JniUtils.writeModule(script, out, false);
     }
   }
 }

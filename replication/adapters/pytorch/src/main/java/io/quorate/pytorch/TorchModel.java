@@ -12,17 +12,22 @@ import ai.djl.ndarray.types.Shape;
 import ai.djl.nn.Block;
 import io.quorate.replication.training.GradientFunction;
 import io.quorate.replication.training.Loss;
+import io.quorate.replication.training.ParameterLayout;
 import io.quorate.replication.training.StepContext;
+import io.quorate.replication.training.Weights;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.Tensor;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CancellationException;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -43,7 +48,12 @@ public final class TorchModel<B> implements AutoCloseable {
   private final Lanes lanes;
   private final Randomness randomness = new Randomness();
   private final int size;
+  private final ParameterLayout tensors;
+
+  /** A digest of names and shapes, and another that also covers the frozen values. */
   private final String layout;
+
+  private final String identity;
 
   private TorchModel(Lanes lanes, Shape input, Objective<B> objective) {
     this.lanes = lanes;
@@ -52,6 +62,8 @@ public final class TorchModel<B> implements AutoCloseable {
     Lane first = lanes.take();
     size = first.size();
     layout = Digests.of(first);
+    identity = lanes.ties() ? Digests.of(layout, first.tensors().frozenValues()) : layout;
+    tensors = first.tensors().layout();
     lanes.putBack(first);
   }
 
@@ -104,6 +116,46 @@ public final class TorchModel<B> implements AutoCloseable {
     return new TorchModel<>(lanes.on(device, device.isGpu()), input, objective);
   }
 
+  /**
+   * The same model, whose initial parameters and frozen tensors are those of {@code weights}, by
+   * the names of {@link #layout}. Further tensors in {@code weights} are ignored.
+   *
+   * @throws IllegalArgumentException if a tensor is missing or has another shape
+   */
+  public TorchModel<B> withWeights(Weights weights) {
+    return new TorchModel<>(lanes.with(weights), input, objective);
+  }
+
+  /**
+   * The same model with the {@link #name} and {@link #size} that earlier versions of this adapter
+   * gave it, to resume their checkpoints. Those names ignore frozen values, and those sizes count
+   * the tied weights of a script twice. Other networks do not need this method.
+   */
+  public TorchModel<B> withLegacyLayout() {
+    return new TorchModel<>(lanes.untied(), input, objective);
+  }
+
+  /**
+   * The trained tensors, for {@code Optimizer.grouped} and {@code TrainingModel.weights}. The names
+   * are those of PyTorch: the weight of the first layer of a sequence is {@code 0.weight}.
+   */
+  public ParameterLayout layout() {
+    return tensors;
+  }
+
+  /**
+   * All tensors of the trained network, including frozen ones and statistics, for a safetensors
+   * file that PyTorch's {@code load_state_dict} accepts. Integer buffers of scripts are left out.
+   *
+   * @param parameters as for {@link #open(float[], List)}
+   * @param calibration as for {@link #open(float[], List)}
+   */
+  public Weights weights(float[] parameters, List<B> calibration) {
+    try (Lane lane = trained(parameters, calibration)) {
+      return lane.tensors().export();
+    }
+  }
+
   /** The same model, whose parameters are copied as for a GPU. */
   TorchModel<B> copying() {
     return new TorchModel<>(lanes.on(lanes.device(), true), input, objective);
@@ -116,12 +168,12 @@ public final class TorchModel<B> implements AutoCloseable {
 
   /**
    * A name for {@code TrainingOptions} that contains a digest of the names and shapes of all
-   * parameters, so that the master refuses workers with another network.
+   * parameters and of the frozen values, so that the master refuses workers with another network.
    *
    * @param version the version of your program and data
    */
   public String name(String version) {
-    return version + "-" + layout;
+    return version + "-" + identity;
   }
 
   /**
@@ -251,10 +303,39 @@ public final class TorchModel<B> implements AutoCloseable {
    *
    * @param parameters from a {@code TrainingModel} or {@code TrainingReport}
    * @param calibration fixed batches for the statistics of batch normalisation; may be empty for
-   *     networks without. For a script, whose statistics are moving averages, at least 50
+   *     networks without. Frozen layers keep their statistics
+   * @throws IllegalArgumentException if the statistics cannot be computed, or if the answers vary
    */
   public Model<Tensor, Tensor> open(float[] parameters, List<B> calibration) {
-    return new ServedNetwork(trained(parameters, calibration), input);
+    return serve(trained(parameters, calibration));
+  }
+
+  private Model<Tensor, Tensor> serve(Lane lane) {
+    Optional<float[]> first = trial(lane, 1);
+    if (first.isPresent() && !Calibration.isClose(first.get(), trial(lane, 2).orElseThrow())) {
+      lane.close();
+      throw new IllegalArgumentException(
+          "the network gives different answers to the same input. If it was traced in training"
+              + " mode, its dropout is always on: use torch.jit.script instead");
+    }
+    return new ServedNetwork(lane, input);
+  }
+
+  /** The answer to a fixed input; empty if the network does not take that input. */
+  private Optional<float[]> trial(Lane lane, long seed) {
+    Shape batch = sample(input);
+    return lane.compute(
+        false,
+        (network, arrays) -> {
+          NDArray values = arrays.create(pattern(batch.size()), batch);
+          try {
+            NDList outputs = Randomness.seeded(seed, () -> applyToNumbers(network, values));
+            return Optional.of(outputs.head().toType(DataType.FLOAT32, false).toFloatArray());
+          } catch (RuntimeException e) {
+            // Networks may refuse made-up numbers. Real requests report their own failures.
+            return Optional.empty();
+          }
+        });
   }
 
   /**
@@ -268,7 +349,7 @@ public final class TorchModel<B> implements AutoCloseable {
       lane.close();
       throw new IllegalArgumentException("file " + file + " contains another network");
     }
-    return new ServedNetwork(lane, input);
+    return serve(lane);
   }
 
   private Block read(NDManager manager, Path file) {
@@ -281,7 +362,7 @@ public final class TorchModel<B> implements AutoCloseable {
 
   /**
    * Writes trained parameters to a file that {@link #open(Path)} and programs with the same version
-   * of DJL can read. Replaces the file atomically.
+   * of DJL can read. Replaces the file atomically and durably.
    *
    * @param parameters as for {@link #open(float[], List)}
    * @param calibration as for {@link #open(float[], List)}
@@ -296,12 +377,23 @@ public final class TorchModel<B> implements AutoCloseable {
       Path written = directory.resolve("model");
       try {
         lanes.source().write(lane.block(), written);
+        sync(written, StandardOpenOption.WRITE);
         Files.move(
             written, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+        // Windows cannot open a directory, and makes the move durable by itself.
+        if (parent.getFileSystem().supportedFileAttributeViews().contains("posix")) {
+          sync(parent, StandardOpenOption.READ);
+        }
       } finally {
         Files.deleteIfExists(written);
         Files.delete(directory);
       }
+    }
+  }
+
+  private static void sync(Path path, StandardOpenOption mode) throws IOException {
+    try (FileChannel channel = FileChannel.open(path, mode)) {
+      channel.force(true);
     }
   }
 
@@ -313,7 +405,7 @@ public final class TorchModel<B> implements AutoCloseable {
       List<B> batches = calibration.stream().filter(batch -> !isEmpty(batch)).toList();
       // Each batch has its own seed, so that dropout does not always drop the same inputs.
       Calibration.run(
-          lane.block(),
+          lane.tensors(),
           IntStream.range(0, batches.size()).boxed().toList(),
           index ->
               lane.compute(

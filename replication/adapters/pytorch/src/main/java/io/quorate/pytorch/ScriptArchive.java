@@ -1,0 +1,308 @@
+package io.quorate.pytorch;
+
+import ai.djl.pytorch.engine.PtSymbolBlock;
+import java.io.BufferedOutputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.FloatBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.IdentityHashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipFile;
+import java.util.zip.ZipOutputStream;
+
+/**
+ * The modules and buffers in a TorchScript file. DJL shows neither, and sets one mode for all
+ * modules.
+ *
+ * <p>A module is <i>frozen</i> if it has parameters and none of them is trained, if it was saved in
+ * inference mode within a network in training mode, or if it is a part of a frozen module.
+ */
+final class ScriptArchive implements AutoCloseable {
+  /** The attribute by which a frozen module ignores the training mode. */
+  private static final String MARK = "keeps_inference_mode";
+
+  private static final Pattern CLASS =
+      Pattern.compile("(?m)^class (\\w+)\\(Module\\):\\n((?:[ \\n].*+\\n?)*+)");
+  private static final int MAX_DEPTH = 200;
+
+  /**
+   * A tensor of floats that is no parameter.
+   *
+   * @param statistic true if training mode updates it, as in batch normalisation
+   */
+  record Buffer(
+      String name, List<Integer> shape, float[] values, boolean frozen, boolean statistic) {}
+
+  /** A module, whose attributes are by name. */
+  private record Node(
+      String path,
+      String code,
+      Map<String, Object> attributes,
+      int trainingOffset,
+      List<Node> children) {
+    boolean is(String attribute) {
+      return Boolean.TRUE.equals(attributes.get(attribute));
+    }
+
+    /** The arguments of {@code _rebuild_tensor_v2} for each tensor in a list of the class. */
+    Map<String, List<Object>> tensors(String list) {
+      String names =
+          code.lines().filter(line -> line.startsWith("  " + list)).findFirst().orElse("");
+      Map<String, List<Object>> tensors = new LinkedHashMap<>();
+      attributes.forEach(
+          (name, value) -> {
+            if (names.contains('"' + name + '"')
+                && value instanceof Pickle.Call call
+                && "torch._utils._rebuild_tensor_v2".equals(call.function)) {
+              tensors.put(name, items(call.arguments));
+            }
+          });
+      return tensors;
+    }
+
+    /** For each parameter of this module and its parts, whether it is trained. */
+    Stream<Object> trained() {
+      return Stream.concat(
+          tensors("__parameters__").values().stream().map(tensor -> tensor.get(4)),
+          children.stream().flatMap(Node::trained));
+    }
+  }
+
+  private final ZipFile zip;
+  private final String folder;
+  private final Map<String, String> classes = new HashMap<>();
+  private final List<Node> modules = new ArrayList<>();
+  private final Set<Node> frozen = Collections.newSetFromMap(new IdentityHashMap<>());
+
+  private ScriptArchive(ZipFile zip) throws IOException {
+    this.zip = zip;
+    String first = zip.stream().findFirst().map(ZipEntry::getName).orElse("");
+    this.folder = first.substring(0, first.indexOf('/') + 1);
+    for (ZipEntry entry : Collections.list(zip.entries())) {
+      if (isCode(entry)) {
+        String name = entry.getName();
+        String prefix =
+            name.substring((folder + "code/").length(), name.length() - 2).replace('/', '.');
+        CLASS
+            .matcher(new String(read(name), StandardCharsets.UTF_8))
+            .results()
+            .forEach(found -> classes.put(prefix + found.group(1), found.group(2)));
+      }
+    }
+    Node root =
+        node("", Pickle.read(read(folder + "data.pkl")), 0)
+            .orElseThrow(() -> new IOException("data.pkl contains no module"));
+    visit(root, root.is("training"), false);
+  }
+
+  static ScriptArchive open(Path file) throws IOException {
+    ZipFile zip = new ZipFile(file.toFile());
+    try {
+      return new ScriptArchive(zip);
+    } catch (IOException | RuntimeException e) {
+      zip.close();
+      throw e;
+    }
+  }
+
+  /** The present buffers of a loaded script. */
+  static List<Buffer> buffersOf(PtSymbolBlock script) {
+    try {
+      Path file = Files.createTempFile("script", ".pt");
+      try {
+        ScriptSource.writeScript(script, file);
+        try (ScriptArchive archive = open(file)) {
+          return archive.buffers();
+        }
+      } finally {
+        Files.delete(file);
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(
+          "the buffers of a script cannot be read: " + e.getMessage(), e);
+    }
+  }
+
+  private boolean isCode(ZipEntry entry) {
+    return entry.getName().startsWith(folder + "code/") && entry.getName().endsWith(".py");
+  }
+
+  private byte[] read(String name) throws IOException {
+    ZipEntry entry = zip.getEntry(name);
+    if (entry == null) {
+      throw new IOException("the archive has no " + name);
+    }
+    try (InputStream in = zip.getInputStream(entry)) {
+      return in.readAllBytes();
+    }
+  }
+
+  private static List<Object> items(Object value) {
+    return value instanceof Pickle.Items items ? items.values : List.of();
+  }
+
+  private Optional<Node> node(String path, Object value, int depth) throws IOException {
+    if (!(value instanceof Pickle.Call call
+        && call.function instanceof String type
+        && classes.containsKey(type))) {
+      return Optional.empty();
+    }
+    if (depth > MAX_DEPTH) {
+      throw new IOException("modules are nested more than " + MAX_DEPTH + " deep");
+    }
+    Map<String, Object> attributes = new LinkedHashMap<>();
+    List<Node> children = new ArrayList<>();
+    int trainingOffset = -1;
+    List<Object> state = items(call.state);
+    for (int i = 0; i + 1 < state.size(); i += 2) {
+      if (state.get(i) instanceof Pickle.Key key) {
+        attributes.put(key.text(), state.get(i + 1));
+        trainingOffset = key.text().equals("training") ? key.offset() : trainingOffset;
+        node(path + key.text() + ".", state.get(i + 1), depth + 1).ifPresent(children::add);
+      }
+    }
+    return Optional.of(new Node(path, classes.get(type), attributes, trainingOffset, children));
+  }
+
+  private void visit(Node node, boolean rootTrains, boolean withinFrozen) {
+    modules.add(node);
+    if (withinFrozen
+        || node.is(MARK)
+        || (rootTrains && node.trainingOffset >= 0 && !node.is("training"))
+        || node.trained().distinct().toList().equals(List.of(false))) {
+      frozen.add(node);
+    }
+    node.children.forEach(child -> visit(child, rootTrains, frozen.contains(node)));
+  }
+
+  private List<Buffer> buffers() throws IOException {
+    List<Buffer> buffers = new ArrayList<>();
+    for (Node node : modules) {
+      boolean normalises = node.code.contains("_norm") && node.code.contains("self.training");
+      for (Map.Entry<String, List<Object>> tensor : node.tensors("__buffers__").entrySet()) {
+        List<Object> arguments = tensor.getValue();
+        List<Object> storage = items(arguments.get(0));
+        if (storage.get(1).equals("torch.FloatStorage")) {
+          byte[] bytes = read(folder + "data/" + ((Pickle.Key) storage.get(2)).text());
+          List<Integer> shape = numbers(arguments.get(2));
+          float[] values =
+              gather(bytes, ((Long) arguments.get(1)).intValue(), shape, numbers(arguments.get(3)));
+          buffers.add(
+              new Buffer(
+                  node.path + tensor.getKey(),
+                  shape,
+                  values,
+                  frozen.contains(node),
+                  normalises && !frozen.contains(node)));
+        }
+      }
+    }
+    return buffers;
+  }
+
+  private static List<Integer> numbers(Object tuple) {
+    return items(tuple).stream().map(number -> Math.toIntExact((Long) number)).toList();
+  }
+
+  private static float[] gather(
+      byte[] storage, int offset, List<Integer> shape, List<Integer> strides) {
+    FloatBuffer all = ByteBuffer.wrap(storage).order(ByteOrder.LITTLE_ENDIAN).asFloatBuffer();
+    float[] values = new float[shape.stream().reduce(1, Math::multiplyExact)];
+    for (int i = 0; i < values.length; i++) {
+      int at = offset;
+      int rest = i;
+      for (int axis = shape.size() - 1; axis >= 0; axis--) {
+        at += rest % shape.get(axis) * strides.get(axis);
+        rest /= shape.get(axis);
+      }
+      values[i] = all.get(at);
+    }
+    return values;
+  }
+
+  /** Returns whether a frozen module would follow the training mode. */
+  boolean needsMarks() {
+    return modules.stream().noneMatch(node -> node.attributes.containsKey(MARK))
+        && modules.stream()
+            .anyMatch(node -> frozen.contains(node) && node.code.contains("self.training"));
+  }
+
+  /** Writes a copy in which frozen modules always run in inference mode. */
+  void writeMarked(Path file) throws IOException {
+    try (ZipOutputStream out =
+        new ZipOutputStream(new BufferedOutputStream(Files.newOutputStream(file)))) {
+      out.setLevel(0);
+      for (ZipEntry entry : Collections.list(zip.entries())) {
+        String name = entry.getName();
+        // The positions in the debug information would be wrong.
+        if (!name.endsWith(".debug_pkl")) {
+          out.putNextEntry(new ZipEntry(name));
+          out.write(
+              isCode(entry)
+                  ? markedCode(name)
+                  : name.equals(folder + "data.pkl") ? markedData(name) : read(name));
+        }
+      }
+    }
+  }
+
+  private byte[] markedCode(String name) throws IOException {
+    return CLASS
+        .matcher(new String(read(name), StandardCharsets.UTF_8))
+        .replaceAll(
+            found ->
+                Matcher.quoteReplacement(
+                    found
+                        .group()
+                        .replace(
+                            "\n  training : bool\n", "\n  training : bool\n  " + MARK + " : bool\n")
+                        .replaceAll(
+                            "\\bself\\.training\\b", "(self.training and not self." + MARK + ")")))
+        .getBytes(StandardCharsets.UTF_8);
+  }
+
+  private byte[] markedData(String name) throws IOException {
+    byte[] data = read(name);
+    SortedMap<Integer, Boolean> marks = new TreeMap<>();
+    modules.stream()
+        .filter(node -> node.trainingOffset >= 0)
+        .forEach(
+            node -> marks.merge(node.trainingOffset, frozen.contains(node), Boolean::logicalOr));
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    int from = 0;
+    for (Map.Entry<Integer, Boolean> mark : marks.entrySet()) {
+      out.write(data, from, mark.getKey() - from);
+      from = mark.getKey();
+      out.write(new byte[] {'X', (byte) MARK.length(), 0, 0, 0});
+      out.write(MARK.getBytes(StandardCharsets.UTF_8));
+      out.write(mark.getValue() ? 0x88 : 0x89);
+    }
+    out.write(data, from, data.length - from);
+    return out.toByteArray();
+  }
+
+  @Override
+  public void close() throws IOException {
+    zip.close();
+  }
+}
