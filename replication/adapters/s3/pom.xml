@@ -13,7 +13,7 @@
 
   <artifactId>quorate-s3</artifactId>
   <name>Quorate for S3</name>
-  <description>Copies of checkpoints in an S3 bucket</description>
+  <description>Copies of checkpoints and training data in an S3 bucket</description>
 
   <properties>
     <awssdk.version>2.59.7</awssdk.version>

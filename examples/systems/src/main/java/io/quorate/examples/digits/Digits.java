@@ -1,17 +1,22 @@
 package io.quorate.examples.digits;
 
+import io.quorate.parquet.ParquetFormat;
+import io.quorate.replication.data.BrokenExampleException;
+import io.quorate.replication.data.DataFolder;
+import io.quorate.replication.data.ExampleFormat;
+import io.quorate.replication.data.ExampleReader;
+import io.quorate.replication.data.FilePosition;
+import io.quorate.replication.data.IndexedFormat;
 import io.quorate.replication.training.BatchSource;
 import io.quorate.resilience.serving.Tensor;
-import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.InputStreamReader;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.zip.GZIPInputStream;
 
@@ -32,54 +37,59 @@ record Digits(List<float[]> pixels, List<Integer> labels) {
           "abcdef", "bc", "abged", "abgcd", "fgbc", "afgcd", "afgedc", "abc", "abcdefg", "abcdfg");
 
   /**
-   * Reads lines such as {@code 7,0,0,255,...}: a digit and its pixels from 0 to 255. The file may
-   * have a header and may be compressed with gzip.
+   * Reads a Parquet file with the columns {@code digit} and {@code pixels}, or CSV with lines such
+   * as {@code 7,0,0,255,...}, perhaps with a header and gzip. Pixels range from 0 to 255.
    */
   static Digits read(Path file) throws IOException {
-    Digits digits = new Digits(new ArrayList<>(), new ArrayList<>());
-    try (InputStream bytes = Files.newInputStream(file);
-        BufferedReader lines =
-            new BufferedReader(
-                new InputStreamReader(
-                    file.toString().endsWith(".gz") ? new GZIPInputStream(bytes) : bytes,
-                    StandardCharsets.UTF_8))) {
-      int number = 0;
-      for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-        number++;
-        if (number > 1 || !line.startsWith("digit")) {
-          digits.add(file, number, line.split(","));
-        }
+    if (file.toString().endsWith(".parquet")) {
+      ParquetFormat<Digits> format =
+          ParquetFormat.of(
+              List.of("digit", "pixels"), row -> one(row.number("digit"), row.floats("pixels")));
+      String name = file.getFileName().toString();
+      try (IndexedFormat.Reader<Digits> rows = format.read(DataFolder.of(file), name, 0)) {
+        return all(file, rows);
       }
+    }
+    try (InputStream bytes = Files.newInputStream(file);
+        InputStream text = file.toString().endsWith(".gz") ? new GZIPInputStream(bytes) : bytes) {
+      return all(file, ExampleFormat.csvOfNumbers(Digits::parse).open(text, FilePosition.BEGIN));
+    }
+  }
+
+  private static Digits all(Path file, ExampleReader<Digits> rows) throws IOException {
+    Digits digits = new Digits(new ArrayList<>(), new ArrayList<>());
+    try {
+      for (Optional<Digits> row = rows.next(); row.isPresent(); row = rows.next()) {
+        digits.pixels.addAll(row.get().pixels);
+        digits.labels.addAll(row.get().labels);
+      }
+    } catch (BrokenExampleException e) {
+      throw new IOException(file + ": line " + e.line() + ": " + e.getMessage(), e);
     }
     return digits;
   }
 
-  private void add(Path file, int number, String[] cells) throws IOException {
-    try {
-      if (cells.length != 1 + PIXELS) {
-        throw new IllegalArgumentException(cells.length + " cells");
-      }
-      int label = Integer.parseInt(cells[0]);
-      if (label < 0 || label >= CLASSES) {
-        throw new IllegalArgumentException("digit " + label);
-      }
-      float[] image = new float[PIXELS];
-      for (int i = 0; i < PIXELS; i++) {
-        image[i] = Integer.parseInt(cells[1 + i]) / 255f;
-      }
-      pixels.add(image);
-      labels.add(label);
-    } catch (IllegalArgumentException e) {
-      throw new IOException(
-          file
-              + ": line "
-              + number
-              + ": expected a digit and "
+  private static Digits parse(List<String> cells) {
+    float[] image = new float[cells.size() - 1];
+    for (int i = 0; i < image.length; i++) {
+      image[i] = Float.parseFloat(cells.get(1 + i));
+    }
+    return one(Double.parseDouble(cells.get(0)), image);
+  }
+
+  private static Digits one(double label, float[] image) {
+    boolean digit = label >= 0 && label < CLASSES && label == Math.rint(label);
+    if (image.length != PIXELS || !digit) {
+      throw new IllegalArgumentException(
+          "expected a digit and "
               + PIXELS
               + " pixels, found "
-              + e.getMessage(),
-          e);
+              + (digit ? (1 + image.length) + " cells" : "digit " + label));
     }
+    for (int i = 0; i < PIXELS; i++) {
+      image[i] /= 255f;
+    }
+    return new Digits(List.of(image), List.of((int) label));
   }
 
   /** Draws digits as on a seven-segment display, each at another place and with noise. */

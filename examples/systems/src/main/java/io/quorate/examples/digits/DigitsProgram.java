@@ -4,13 +4,17 @@ import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.examples.cli.TemporaryDirectory;
 import io.quorate.pytorch.TorchModel;
+import io.quorate.replication.training.AdamOptions;
 import io.quorate.replication.training.Optimizer;
+import io.quorate.replication.training.ParameterGroup;
 import io.quorate.replication.training.StepStats;
 import io.quorate.replication.training.TrainingListener;
 import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingModel;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.io.PrintWriter;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -22,6 +26,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -51,9 +56,15 @@ public final class DigitsProgram implements Callable<Integer> {
       paramLabel = "FILE",
       defaultValue = "",
       description =
-          "A CSV file with a digit and 784 pixels on each line, perhaps gzipped. By default, the"
-              + " program draws digits.")
+          "A Parquet file with the columns digit and pixels, or a CSV file with a digit and 784"
+              + " pixels on each line, perhaps gzipped. By default, the program draws digits.")
   private String data;
+
+  @Option(
+      names = "--weights",
+      paramLabel = "FILE",
+      description = "Writes the trained network to this safetensors file.")
+  private Path weights;
 
   private PrintWriter out;
 
@@ -80,8 +91,37 @@ public final class DigitsProgram implements Callable<Integer> {
       for (var version : trained.entrySet()) {
         model.save(version.getValue(), calibration, versions.path().resolve(version.getKey()));
       }
+      if (weights != null) {
+        export(model, trained.get("v2"), calibration, unseen);
+      }
       return deploy(model, versions.path(), unseen) ? 0 : 1;
     }
+  }
+
+  private void export(
+      TorchModel<Digits> model, float[] parameters, List<Digits> calibration, Digits unseen)
+      throws IOException {
+    try (OutputStream file = Files.newOutputStream(weights);
+        var network = model.open(parameters, calibration)) {
+      model.weights(parameters, calibration).write(file);
+      long right =
+          IntStream.range(0, unseen.size())
+              .filter(
+                  i ->
+                      Measured.best(network.predict(List.of(unseen.image(i))).get(0).floats(), 0)
+                          == unseen.labels().get(i))
+              .count();
+      out.printf("%s recognises %d of %d unseen digits%n", weights, right, unseen.size());
+    }
+  }
+
+  /** AdamW with clipping. Biases do not decay. */
+  private static Optimizer optimizer(TorchModel<Digits> model) {
+    AdamOptions options = AdamOptions.of(0.003, 0.05);
+    ParameterGroup biases =
+        ParameterGroup.of(
+            "biases", name -> name.endsWith("bias"), Optimizer.adamW(options.withWeightDecay(0)));
+    return Optimizer.grouped(model.layout(), Optimizer.adamW(options), biases).clipped(1);
   }
 
   static List<Digits> calibration(Digits training) {
@@ -124,7 +164,7 @@ public final class DigitsProgram implements Callable<Integer> {
         };
     try (Environment node = Environment.real(EnvironmentOptions.of(DigitsJob.MASTER, "digits"));
         TrainingMaster master =
-            TrainingMaster.builder(node, DigitsJob.options(model), Optimizer.adam(0.003))
+            TrainingMaster.builder(node, DigitsJob.options(model), optimizer(model))
                 .initial(model.initial(42))
                 .steps(STEPS)
                 .modelEvery(FIRST_VERSION)

@@ -2,6 +2,8 @@ package io.quorate.examples.digits;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.replication.training.Weights;
+import java.io.InputStream;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Files;
@@ -20,9 +22,14 @@ class DigitsProgramTest {
   }
 
   @Test
-  void a_network_is_trained_and_deployed_although_a_process_is_killed() {
+  void a_network_is_trained_and_deployed_although_a_process_is_killed(@TempDir Path directory)
+      throws Exception {
+    Path file = directory.resolve("digits.safetensors");
     StringWriter out = new StringWriter();
-    assertThat(run(out)).as(out.toString()).isZero();
+    assertThat(run(out, "--weights", file.toString())).as(out.toString()).isZero();
+    try (InputStream in = Files.newInputStream(file)) {
+      assertThat(Weights.read(in).tensor("1.running_var")).hasSize(8).doesNotContain(1);
+    }
     assertThat(out.toString())
         .containsPattern("worker-1 \\(process \\d+\\) is killed")
         .contains("v2 answers all users")

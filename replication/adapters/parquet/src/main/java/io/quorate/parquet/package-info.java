@@ -1,0 +1,2 @@
+/** Reads training data from Parquet files. */
+package io.quorate.parquet;
