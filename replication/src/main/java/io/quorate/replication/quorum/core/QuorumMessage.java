@@ -68,8 +68,8 @@ public sealed interface QuorumMessage {
   enum Reason {
     /** The request is of another placement than the replica's. */
     OTHER_EPOCH("it follows another placement"),
-    /** The replica's disk is new and it has not caught up with its peers. */
-    NOT_CAUGHT_UP("it has not caught up"),
+    /** The replica has not caught up with its peers, or too many requests wait for its disk. */
+    NOT_CAUGHT_UP("it has not caught up, or its disk is too slow"),
     /** The version is too far ahead of the replica's clock. Only release 0.1 refuses it. */
     DRIFT("the version is ahead of its clock"),
     /** The version is older than what the replica has forgotten. */

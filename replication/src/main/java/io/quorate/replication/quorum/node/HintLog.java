@@ -4,6 +4,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.replication.Tag;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.local.LocalStore;
@@ -74,9 +75,9 @@ final class HintLog {
     remember(target, key);
   }
 
-  /** Some of the keys for which {@code target} has hints. */
-  List<Key> some(NodeId target, int max) {
-    return keysOf.getOrDefault(target, Set.of()).stream().limit(max).toList();
+  /** The keys for which {@code target} has hints, oldest first. */
+  List<Key> keys(NodeId target) {
+    return List.copyOf(keysOf.getOrDefault(target, Set.of()));
   }
 
   /** Nodes for which there are hints. */
@@ -97,9 +98,9 @@ final class HintLog {
   }
 
   /** The replica has {@code upTo}, or needs it no more: a newer hint stays. */
-  void delivered(NodeId target, Key key, Cell upTo) {
+  void delivered(NodeId target, Key key, Tag upTo) {
     Stored held = store.find(keyOf(target, key)).orElse(null);
-    if (held != null && held.tag().compareTo(upTo.tag()) <= 0) {
+    if (held != null && held.tag().compareTo(upTo) <= 0) {
       forget(target, key);
     }
   }

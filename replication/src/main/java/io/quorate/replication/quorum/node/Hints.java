@@ -1,46 +1,75 @@
 package io.quorate.replication.quorum.node;
 
-import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.Scope;
+import io.quorate.replication.calls.Values;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.quorum.core.QuorumMessage;
-import java.util.HashMap;
-import java.util.Iterator;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Delivers hints: a few at a time to each replica that has some, until it has them. A replica takes
- * a hint as any write, by comparing versions, so an old one harms nothing. If the key has moved,
- * its new replicas get the hint. Belongs to the loop.
+ * Delivers hints. The hints of each replica are sent in passes over their keys, as fast as the
+ * replica's {@link HintWindow} allows. A refused or unanswered hint waits for the next pass, so it
+ * does not block the others.
+ *
+ * <p>A replica compares the version of a hint like that of any write, so an old hint is harmless.
+ * If the key has moved, its new replicas get the hint. Owned by the event loop.
  */
 final class Hints {
-  private static final long INTERVAL_NANOS = 200_000_000;
-  private static final int PER_ROUND = 128;
-  private static final int BYTES_PER_ROUND = 1 << 20;
+  /** The interval at which passes begin and time-outs are checked. */
+  private static final long TICK_NANOS = 200_000_000;
+
+  private static final int KEYS_PER_TURN = 256;
 
   private final HintLog hintLog;
   private final QuorumNode node;
-  private final EventLoop loop;
-  private final Map<Long, Delivery> deliveries = new HashMap<>();
-  private long nextOperation = 1;
-  private boolean closed;
+  private final Scope scope;
+  private final Map<NodeId, Target> targets = new TreeMap<>();
+  private long lastOperation = -1;
 
-  private record Delivery(NodeId target, Key key, Cell cell) {}
+  /** A replica that has hints. */
+  private static final class Target {
+    final NodeId id;
+    final HintWindow window;
 
-  Hints(HintLog hintLog, QuorumNode node, EventLoop loop) {
+    /** The remaining keys of the present pass. */
+    final Deque<Key> pass = new ArrayDeque<>();
+
+    /** True while hints are being read or sent. */
+    boolean busy;
+
+    /** True from a refusal until the next tick. */
+    boolean refusing;
+
+    Target(NodeId id, HintWindow window) {
+      this.id = id;
+      this.window = window;
+    }
+  }
+
+  /** Starts the delivery; {@link #shutdown} closes {@code scope}. */
+  Hints(HintLog hintLog, QuorumNode node, Scope scope) {
     this.hintLog = hintLog;
     this.node = node;
-    this.loop = loop;
-    plan();
+    this.scope = scope;
+    scope.every(TICK_NANOS, this::tick);
   }
 
   /** Hints and operations share replies; a hint's number is odd. */
   static boolean isHint(long operation) {
     return (operation & 1) == 1;
+  }
+
+  private long nextOperation() {
+    lastOperation += 2;
+    return lastOperation;
   }
 
   HintLog log() {
@@ -51,78 +80,107 @@ final class Hints {
     hintLog.keep(target, key, cell);
   }
 
-  private void plan() {
-    loop.schedule(
-        INTERVAL_NANOS,
-        () -> {
-          if (!closed) {
-            deliveries.clear();
-            hintLog.targets().forEach(this::deliver);
-            plan();
-          }
-        });
+  /** Resends without waiting for the time-out: hints on the former connection may be lost. */
+  void connected(NodeId replica) {
+    Target target = targets.get(replica);
+    if (target != null) {
+      target.window.reconnected();
+    }
   }
 
-  private void deliver(NodeId target) {
-    deliver(target, hintLog.some(target, PER_ROUND).iterator(), BYTES_PER_ROUND);
+  /** Resends without waiting for the time-out: the keys may have other replicas now. */
+  void placementChanged() {
+    targets.values().forEach(target -> target.window.releaseAll());
   }
 
-  /** One after the other, until a round's share of bytes is used up. */
-  private void deliver(NodeId target, Iterator<Key> keys, int bytes) {
-    int left = bytes;
-    while (keys.hasNext() && left > 0 && !closed) {
-      Key key = keys.next();
-      CompletableFuture<Optional<Cell>> cell = hintLog.read(target, key);
-      if (!cell.isDone()) {
-        int before = left;
-        cell.thenAccept(
+  private void tick() {
+    List<NodeId> ids = hintLog.targets();
+    targets.values().removeIf(target -> !target.busy && !ids.contains(target.id));
+    for (NodeId id : ids) {
+      Target target =
+          targets.computeIfAbsent(id, its -> new Target(its, new HintWindow(this::nextOperation)));
+      target.refusing = false;
+      target.window.expire(scope.nowNanos());
+      if (target.pass.isEmpty()) {
+        target.pass.addAll(hintLog.keys(id));
+      }
+      fillWindow(target);
+    }
+  }
+
+  private void fillWindow(Target target) {
+    if (!target.busy) {
+      target.busy = true;
+      continuePass(target);
+    }
+  }
+
+  private void continuePass(Target target) {
+    for (int i = 0; i < KEYS_PER_TURN; i++) {
+      if (scope.isClosed()
+          || target.refusing
+          || target.pass.isEmpty()
+          || !target.window.hasRoom()) {
+        target.busy = false;
+        return;
+      }
+      Key key = target.pass.poll();
+      if (target.window.isInFlight(key)) {
+        continue;
+      }
+      // A damaged hint reads as absent, so the future does not fail.
+      CompletableFuture<Optional<Cell>> hint = hintLog.read(target.id, key);
+      if (!hint.isDone()) {
+        hint.thenAccept(
             its -> {
-              its.ifPresent(held -> deliver(target, key, held));
-              deliver(target, keys, before - bytesOf(its));
+              scope.execute(() -> continuePass(target));
+              deliver(target, key, its);
             });
         return;
       }
-      Optional<Cell> its = cell.join();
-      its.ifPresent(held -> deliver(target, key, held));
-      left -= bytesOf(its);
+      deliver(target, key, hint.join());
     }
+    scope.execute(() -> continuePass(target));
   }
 
-  private static int bytesOf(Optional<Cell> cell) {
-    return cell.map(held -> held.value().length).orElse(0);
-  }
-
-  private void deliver(NodeId target, Key key, Cell cell) {
-    if (closed) {
+  private void deliver(Target target, Key key, Optional<Cell> hint) {
+    if (hint.isEmpty() || scope.isClosed()) {
+      target.window.remove(key);
       return;
     }
+    Cell cell = hint.get();
     List<NodeId> owners = node.topology().setOf(key.bytes());
-    if (!owners.contains(target)) {
+    if (!owners.contains(target.id)) {
       owners.forEach(owner -> hintLog.keep(owner, key, cell));
-      hintLog.delivered(target, key, cell);
+      hintLog.delivered(target.id, key, cell.tag());
+      target.window.remove(key);
       return;
     }
-    long operation = nextOperation;
-    nextOperation += 2;
-    deliveries.put(operation, new Delivery(target, key, cell));
-    node.send(target, new QuorumMessage.Write(operation, node.topology().epoch(), key, cell));
+    int bytes = Values.OVERHEAD_BYTES + key.bytes().length + cell.value().length;
+    long operation = target.window.sent(key, cell.tag(), bytes, scope.nowNanos());
+    node.send(target.id, new QuorumMessage.Write(operation, node.topology().epoch(), key, cell));
   }
 
-  void answered(QuorumMessage.Reply reply) {
-    Delivery delivery = deliveries.remove(reply.operation());
-    if (delivery == null) {
+  void answered(NodeId from, QuorumMessage.Reply reply) {
+    Target target = targets.get(from);
+    if (target == null || scope.isClosed()) {
       return;
     }
-    boolean useless =
-        reply instanceof QuorumMessage.Refused refused
-            && refused.reason() == QuorumMessage.Reason.TOO_OLD;
-    if (reply instanceof QuorumMessage.Stored || useless) {
-      hintLog.delivered(delivery.target, delivery.key, delivery.cell);
+    if (reply instanceof QuorumMessage.Refused refused
+        && refused.reason() != QuorumMessage.Reason.TOO_OLD) {
+      target.window.refused(reply.operation());
+      target.refusing = true;
+      return;
     }
+    target
+        .window
+        .acknowledged(reply.operation(), scope.nowNanos())
+        .ifPresent(delivery -> hintLog.delivered(from, delivery.key, delivery.tag));
+    fillWindow(target);
   }
 
   CompletableFuture<Void> shutdown() {
-    closed = true;
+    scope.close();
     return hintLog.shutdown();
   }
 }

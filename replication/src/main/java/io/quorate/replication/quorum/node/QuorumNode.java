@@ -7,6 +7,7 @@ import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.Wakeup;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.storage.StorageException;
@@ -163,7 +164,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
             identity.epoch(),
             new LeftOut(environment.metrics(), name.service(Frames.SERVICE)),
             this);
-    this.hints = new Hints(hintLog, this, loop);
+    this.hints = new Hints(hintLog, this, new Scope(loop, environment.clock(), "hint delivery"));
     this.repair =
         new Repair(
             environment,
@@ -225,6 +226,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
   /** The table has gone over to another placement. */
   private void replan() {
     topology().state().nodes().forEach(environment.transport()::reserveConnection);
+    hints.placementChanged();
     coordinator.replan(topology().epoch(), environment.clock().monotonicNanos());
     settle();
   }
@@ -418,7 +420,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
 
   private void answerOwn(QuorumMessage.Reply reply) {
     if (Hints.isHint(reply.operation())) {
-      hints.answered(reply);
+      hints.answered(self, reply);
       return;
     }
     ownAnswers.add(reply);
@@ -444,6 +446,11 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
   }
 
   @Override
+  public void onConnected(NodeId peer) {
+    hints.connected(peer);
+  }
+
+  @Override
   public void onMessage(NodeId from, byte[] payload) {
     QuorumFrames.Frame frame;
     try {
@@ -465,7 +472,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
       } else if (frame.incarnation() == identity.epoch()) {
         QuorumMessage.Reply reply = (QuorumMessage.Reply) message;
         if (Hints.isHint(reply.operation())) {
-          hints.answered(reply);
+          hints.answered(from, reply);
         } else if (reply.operation() == ClockComparison.OPERATION) {
           comparison.answered(from, reply);
         } else {

@@ -27,6 +27,7 @@ final class Replica {
   private final TagClock clock;
   private final Standing standing;
   private final Consumer<Key> onDamaged;
+  private final Backlog backlog = new Backlog();
 
   /**
    * A replica.
@@ -39,6 +40,7 @@ final class Replica {
     this.clock = clock;
     this.standing = standing;
     this.onDamaged = onDamaged;
+    table.store().onFailure(failure -> backlog.diskFailed());
   }
 
   /** The requests for which other nodes may rely on a replica. */
@@ -57,6 +59,12 @@ final class Replica {
 
   /** Handles one request; answers once, at once or when the disk has. */
   void handle(QuorumMessage.Request request, Answer answer) {
+    if (!backlog.add(request)) {
+      // Coordinators of all releases repeat a request after this reason. A final reason would be
+      // wrong, because an earlier copy of the request may still take effect.
+      answer.send(refusal(request, QuorumMessage.Reason.NOT_CAUGHT_UP));
+      return;
+    }
     table
         .store()
         .whenFound(
@@ -83,7 +91,16 @@ final class Replica {
   }
 
   private void refuse(QuorumMessage.Request request, QuorumMessage.Reason reason, Answer answer) {
-    answer.send(new QuorumMessage.Refused(request.operation(), reason, table.topology().epoch()));
+    reply(request, refusal(request, reason), answer);
+  }
+
+  private QuorumMessage.Reply refusal(QuorumMessage.Request request, QuorumMessage.Reason reason) {
+    return new QuorumMessage.Refused(request.operation(), reason, table.topology().epoch());
+  }
+
+  private void reply(QuorumMessage.Request request, QuorumMessage.Reply reply, Answer answer) {
+    backlog.remove(request);
+    answer.send(reply);
   }
 
   private void read(QuorumMessage.Read read, Answer answer) {
@@ -98,21 +115,22 @@ final class Replica {
       table
           .store()
           .whenDurable(
-              table.store().sequenceOf(read.key()), () -> answer.send(held(read, Cell.NONE, true)));
+              table.store().sequenceOf(read.key()),
+              () -> reply(read, held(read, Cell.NONE, true), answer));
     } else if (!read.withValue() || held.get().isTombstone()) {
       Cell cell = withoutValue(held.get());
       table
           .store()
           .whenDurable(
               table.store().sequenceOf(read.key()),
-              () -> answer.send(held(read, cell, cell.isTombstone())));
+              () -> reply(read, held(read, cell, cell.isTombstone()), answer));
     } else {
       table
           .read(read.key())
           .whenComplete(
               (cell, failure) -> {
                 if (failure == null) {
-                  answer.send(held(read, cell.orElse(Cell.NONE), true));
+                  reply(read, held(read, cell.orElse(Cell.NONE), true), answer);
                 } else {
                   onDamaged.accept(read.key());
                   refuse(read, QuorumMessage.Reason.DAMAGED, answer);
@@ -171,7 +189,8 @@ final class Replica {
       }
       table
           .store()
-          .whenDurable(sequence, () -> answer.send(new QuorumMessage.Stored(write.operation())));
+          .whenDurable(
+              sequence, () -> reply(write, new QuorumMessage.Stored(write.operation()), answer));
     }
   }
 }

@@ -1,0 +1,44 @@
+package io.quorate.replication.quorum.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.core.NodeId;
+import io.quorate.replication.Tag;
+import io.quorate.replication.local.Key;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Test;
+
+class HintWindowTest {
+  private static final long MILLI = 1_000_000;
+  private static final Key KEY = new Key(new byte[] {1});
+  private static final Tag TAG = new Tag(5, NodeId.of("a"), 1);
+
+  private final HintWindow window = new HintWindow(new AtomicLong()::incrementAndGet);
+
+  @Test
+  void the_time_out_doubles_and_the_answer_to_the_first_copy_still_counts() {
+    long first = window.sent(KEY, TAG, 1 << 20, 0);
+    window.expire(900 * MILLI);
+    assertThat(window.hasRoom()).isFalse();
+    window.expire(1_100 * MILLI);
+    assertThat(window.hasRoom()).isTrue();
+
+    window.sent(KEY, TAG, 1 << 20, 1_100 * MILLI);
+    window.expire(3_000 * MILLI);
+    assertThat(window.isInFlight(KEY)).isTrue();
+    window.expire(3_200 * MILLI);
+    assertThat(window.isInFlight(KEY)).isFalse();
+
+    assertThat(window.acknowledged(first, 9_000 * MILLI)).isPresent();
+  }
+
+  @Test
+  void the_answer_to_an_older_version_does_not_acknowledge_a_newer_one() {
+    long older = window.sent(KEY, TAG, 10, 0);
+    window.releaseAll();
+    window.sent(KEY, new Tag(6, NodeId.of("a"), 1), 10, MILLI);
+
+    assertThat(window.acknowledged(older, 2 * MILLI)).isEmpty();
+    assertThat(window.isInFlight(KEY)).isTrue();
+  }
+}
