@@ -3,9 +3,7 @@ package io.quorate.replication.clock;
 import io.quorate.core.Clock;
 import io.quorate.core.NodeId;
 import io.quorate.replication.Tag;
-import java.util.Collections;
 import java.util.Map;
-import java.util.OptionalLong;
 import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -64,8 +62,8 @@ public final class TagClock implements Clock {
   private final TreeMap<Long, Long> even = new TreeMap<>();
   /** Odd ones. */
   private final TreeMap<Long, Long> odd = new TreeMap<>();
-  /** The lead of each other node's clock in milliseconds; negative if it is behind. */
-  private final Map<NodeId, Long> leads = new TreeMap<>();
+  /** The last measurement of each other node's clock. */
+  private final Map<NodeId, Lead> leads = new TreeMap<>();
 
   /** Added to this node's clock to correct it; 0 unless the clock is wrong. */
   private volatile long correctionMillis;
@@ -74,6 +72,13 @@ public final class TagClock implements Clock {
   private long fastestMillis;
 
   private long aheadCount;
+
+  /** The bounds of another clock's lead in milliseconds; negative if that clock is behind. */
+  private record Lead(long least, long most) {
+    boolean overlaps(Lead other) {
+      return least <= other.most && other.least <= most;
+    }
+  }
 
   /**
    * A clock.
@@ -128,24 +133,60 @@ public final class TagClock implements Clock {
     return leftMillis > 3 * ACCURACY_MILLIS ? 0 : Math.max(0, leftMillis);
   }
 
-  /** The clock of {@code peer} showed this time a moment ago; empty if it does not answer. */
-  public void heard(NodeId peer, OptionalLong itsWallMillis) {
-    if (itsWallMillis.isPresent()) {
-      leads.put(peer, itsWallMillis.getAsLong() - clock.wallMillis());
-    } else {
-      leads.remove(peer);
+  /**
+   * Records the time in an answer of {@code peer}. The peer read its clock at some moment of the
+   * round trip, so the answer bounds that clock only to within the round trip.
+   *
+   * @param roundTripNanos the monotonic time from the question until now
+   */
+  public void heard(NodeId peer, long itsWallMillis, long roundTripNanos) {
+    long least = itsWallMillis - clock.wallMillis();
+    Lead lead = new Lead(least, least + roundTripNanos / 1_000_000);
+    Lead before = leads.get(peer);
+    boolean isVague = lead.most - lead.least > MAX_LEAD_MILLIS;
+    if (!isVague || before == null || !before.overlaps(lead)) {
+      leads.put(peer, lead);
+      compareClocks();
     }
-    long least = leads.isEmpty() ? 0 : Collections.min(leads.values());
-    long most = leads.isEmpty() ? 0 : Collections.max(leads.values());
-    if (most < -MAX_LEAD_MILLIS) {
-      correct(most);
+  }
+
+  /** Discards the measurement of a peer that does not answer. */
+  public void notHeard(NodeId peer) {
+    leads.remove(peer);
+    compareClocks();
+  }
+
+  /**
+   * Returns whether a time that {@code peer} has just sent fits the last measurement of its clock;
+   * false if there is none.
+   */
+  public boolean isExpected(NodeId peer, long itsWallMillis) {
+    long least = itsWallMillis - clock.wallMillis();
+    Lead known = leads.get(peer);
+    return known != null
+        && known.overlaps(new Lead(least - ACCURACY_MILLIS, least + MAX_LEAD_MILLIS));
+  }
+
+  /** This clock is wrong only if it is wrong for every lead within the bounds. */
+  private void compareClocks() {
+    long lowest = Long.MAX_VALUE;
+    long highest = Long.MIN_VALUE;
+    long fastest = Long.MIN_VALUE;
+    for (Lead lead : leads.values()) {
+      lowest = Math.min(lowest, lead.least);
+      highest = Math.max(highest, lead.most);
+      fastest = Math.max(fastest, lead.least);
+    }
+    if (!leads.isEmpty() && highest < -MAX_LEAD_MILLIS) {
+      // After slow answers, the lower bounds would set the time back too far.
+      correct(Math.max(fastest, highest - MAX_LEAD_MILLIS));
     } else {
-      correct(least > MAX_LEAD_MILLIS && leads.size() > 1 ? least : 0);
+      correct(leads.size() > 1 && lowest > MAX_LEAD_MILLIS ? lowest : 0);
     }
     fastestMillis = correctionMillis;
-    for (long lead : leads.values()) {
-      if (lead - correctionMillis <= MAX_LEAD_MILLIS) {
-        fastestMillis = Math.max(fastestMillis, lead);
+    for (Lead lead : leads.values()) {
+      if (lead.least - correctionMillis <= MAX_LEAD_MILLIS) {
+        fastestMillis = Math.max(fastestMillis, lead.least);
       }
     }
   }

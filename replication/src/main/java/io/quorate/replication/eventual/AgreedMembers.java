@@ -19,10 +19,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
-import java.util.OptionalLong;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -66,6 +66,9 @@ final class AgreedMembers implements Handler, AutoCloseable {
 
   /** Members that support deletions of mergeable values. */
   private final TreeSet<NodeId> reading = new TreeSet<>();
+
+  /** Peers that were asked for their time since the last round, in reply to their own request. */
+  private final TreeSet<NodeId> askedBack = new TreeSet<>();
 
   private boolean closed;
 
@@ -128,15 +131,18 @@ final class AgreedMembers implements Handler, AutoCloseable {
     TreeSet<NodeId> audience = new TreeSet<>(newest.members);
     audience.addAll(departed);
     audience.remove(self);
-    for (NodeId peer : audience) {
-      ask(peer).whenCompleteAsync((answered, failure) -> heard(peer, failure), loop);
-    }
+    askedBack.clear();
+    audience.forEach(this::exchangeWith);
     loop.schedule(ROUND_NANOS, this::round);
+  }
+
+  private void exchangeWith(NodeId peer) {
+    ask(peer).whenCompleteAsync((answered, failure) -> heard(peer, failure), loop);
   }
 
   private void heard(NodeId peer, Throwable failure) {
     if (failure != null) {
-      clock.heard(peer, OptionalLong.empty());
+      clock.notHeard(peer);
       if (isUnknownService(failure)) {
         // The peer asks by itself once its store is open; release 0.1 only uses the members set by
         // users.
@@ -195,11 +201,16 @@ final class AgreedMembers implements Handler, AutoCloseable {
   /** Sends this node's list to {@code peer}, and adopts the answer if it is newer. */
   private CompletableFuture<Void> ask(NodeId peer) {
     Listing told = newest;
+    long askedNanos = clock.monotonicNanos();
     return endpoint
         .request(peer, told.encode(wallMillis.getAsLong()), ANSWER_TIMEOUT)
         .thenAcceptAsync(
             answer -> {
-              Listing its = read(peer, answer);
+              Listing its =
+                  read(
+                      peer,
+                      answer,
+                      millis -> clock.heard(peer, millis, clock.monotonicNanos() - askedNanos));
               if (told == newest) {
                 departed.remove(peer);
               }
@@ -208,14 +219,14 @@ final class AgreedMembers implements Handler, AutoCloseable {
             loop);
   }
 
-  private Listing read(NodeId peer, byte[] payload) {
+  private Listing read(NodeId peer, byte[] payload, LongConsumer onWallMillis) {
     ByteReader in = new ByteReader(payload);
     Listing its = Listing.decode(in);
     if (in.remaining() > 0) {
       if ((in.varint() & DELETIONS) != 0) {
         reading.add(peer);
       }
-      clock.heard(peer, OptionalLong.of(in.varint()));
+      onWallMillis.accept(in.varint());
     }
     return its;
   }
@@ -282,13 +293,20 @@ final class AgreedMembers implements Handler, AutoCloseable {
   public void onRequest(Request request) {
     Listing its;
     try {
-      its = read(request.from(), request.payload());
+      its = read(request.from(), request.payload(), millis -> checkTime(request.from(), millis));
     } catch (MalformedException | IllegalArgumentException e) {
       request.refuse(String.valueOf(e.getMessage()));
       return;
     }
     take(its);
     request.respond(newest.encode(wallMillis.getAsLong()));
+  }
+
+  /** The age of a request is unknown, so its time can only prompt a measurement. */
+  private void checkTime(NodeId peer, long itsWallMillis) {
+    if (!clock.isExpected(peer, itsWallMillis) && askedBack.add(peer)) {
+      exchangeWith(peer);
+    }
   }
 
   @Override

@@ -48,6 +48,29 @@ class TagClockTest {
   }
 
   @Test
+  void an_answer_that_took_30_seconds_does_not_make_the_clock_wrong() {
+    TagClock clock = clock("a", new Wall(1_030_000));
+
+    clock.heard(NodeId.of("b"), 1_000_000, 30_040_000_000L);
+    clock.heard(NodeId.of("c"), 1_000_000, 30_040_000_000L);
+
+    assertThat(clock.wallMillis()).isEqualTo(1_030_000);
+  }
+
+  @Test
+  void a_wrong_clock_is_corrected_and_a_slow_answer_does_not_spoil_the_correction() {
+    Wall wall = new Wall(1_000_000 + 60 * MINUTE);
+    TagClock clock = clock("a", wall);
+
+    clock.heard(NodeId.of("b"), 1_000_000, 1_000_000);
+    assertThat(clock.wallMillis()).isEqualTo(1_000_000);
+    wall.millis += 30_000;
+    clock.heard(NodeId.of("b"), 1_000_010, 30_000_000_000L);
+
+    assertThat(clock.wallMillis()).isEqualTo(1_030_000);
+  }
+
+  @Test
   void p1_control_without_having_seen_it_the_slow_clock_loses() {
     Tag first = clock("a", new Wall(1_005_000)).now();
 

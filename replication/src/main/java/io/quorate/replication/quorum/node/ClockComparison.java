@@ -8,10 +8,10 @@ import io.quorate.replication.quorum.core.PlacementTopology;
 import io.quorate.replication.quorum.core.QuorumMessage;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.BiConsumer;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
@@ -20,9 +20,6 @@ import java.util.function.Supplier;
  * the time of the replica. Owned by the event loop.
  */
 final class ClockComparison implements AutoCloseable {
-  /** The number of the reads; no operation has it. */
-  static final long OPERATION = 0;
-
   private static final long ROUND_NANOS = 5_000_000_000L;
 
   /** Limit for the number of replicas to compare with. */
@@ -34,22 +31,31 @@ final class ClockComparison implements AutoCloseable {
   private final EventLoop loop;
   private final Supplier<PlacementTopology> topology;
   private final BiConsumer<NodeId, QuorumMessage.Request> send;
+  private final LongSupplier operations;
 
   /** The replicas that have not answered in this round. */
   private final Set<NodeId> silent = new TreeSet<>();
 
   private List<NodeId> peers = List.of();
+
+  /** The operation number of this round's reads; 0 before the first round. */
+  private long operation;
+
+  private long askedNanos;
   private boolean closed;
 
+  /** Starts the rounds, each with an unused operation number from {@code operations}. */
   ClockComparison(
       TagClock clock,
       EventLoop loop,
       Supplier<PlacementTopology> topology,
-      BiConsumer<NodeId, QuorumMessage.Request> send) {
+      BiConsumer<NodeId, QuorumMessage.Request> send,
+      LongSupplier operations) {
     this.clock = clock;
     this.loop = loop;
     this.topology = topology;
     this.send = send;
+    this.operations = operations;
     loop.execute(this::round);
   }
 
@@ -59,12 +65,14 @@ final class ClockComparison implements AutoCloseable {
     }
     List<NodeId> next = following(topology.get().nodes(), clock.self());
     peers.stream().filter(peer -> !next.contains(peer)).forEach(silent::add);
-    silent.forEach(peer -> clock.heard(peer, OptionalLong.empty()));
+    silent.forEach(clock::notHeard);
     silent.clear();
     silent.addAll(next);
     peers = next;
+    operation = operations.getAsLong();
+    askedNanos = clock.monotonicNanos();
     QuorumMessage.Read read =
-        new QuorumMessage.Read(OPERATION, topology.get().epoch(), ANY_KEY, false, false);
+        new QuorumMessage.Read(operation, topology.get().epoch(), ANY_KEY, false, false);
     peers.forEach(peer -> send.accept(peer, read));
     loop.schedule(ROUND_NANOS, this::round);
   }
@@ -79,9 +87,14 @@ final class ClockComparison implements AutoCloseable {
     return List.copyOf(others.subList(0, Math.min(MAX_PEERS, others.size())));
   }
 
+  /** Returns whether {@code reply} answers a read of the present round. */
+  boolean awaits(QuorumMessage.Reply reply) {
+    return reply.operation() == operation;
+  }
+
   void answered(NodeId from, QuorumMessage.Reply reply) {
     if (reply instanceof QuorumMessage.Held held && silent.remove(from)) {
-      clock.heard(from, OptionalLong.of(held.wallMillis()));
+      clock.heard(from, held.wallMillis(), clock.monotonicNanos() - askedNanos);
     }
   }
 

@@ -102,7 +102,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
   /** Empty if the placement is fixed. */
   private final Optional<Placing> placing;
 
-  /** Even; above {@link ClockComparison#OPERATION}. */
+  /** Even and positive. */
   private long nextOperation = 2;
 
   private boolean ticking;
@@ -187,7 +187,8 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
                     environment, loop, table, repair, identity, its, options, this::replan));
     this.pages = new QuorumPages(environment, loop, name, this, table, options);
     this.silences = new Silences(environment.clock(), pages::ping);
-    this.comparison = new ClockComparison(clock, loop, this::topology, frames::request);
+    this.comparison =
+        new ClockComparison(clock, loop, this::topology, frames::request, this::newOperation);
     Metrics metrics = environment.metrics();
     metrics.describe("quorum_operations_in_flight", "Reads and writes started on this node.");
     metrics.gauge("quorum_operations_in_flight", admission::count, name.labels());
@@ -363,11 +364,16 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     submission.result.completeExceptionally(new RefusedException(reason));
   }
 
+  private long newOperation() {
+    long id = nextOperation;
+    nextOperation += 2;
+    return id;
+  }
+
   private void begin(Submission submission, Tag held) {
     long nowNanos = environment.clock().monotonicNanos();
     long expiryMillis = submission.ttlMillis == 0 ? 0 : clock.wallMillis() + submission.ttlMillis;
-    long id = nextOperation;
-    nextOperation += 2;
+    long id = newOperation();
     waiting.put(id, submission);
     coordinator.saw(submission.key, held);
     coordinator.start(
@@ -473,7 +479,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
         QuorumMessage.Reply reply = (QuorumMessage.Reply) message;
         if (Hints.isHint(reply.operation())) {
           hints.answered(from, reply);
-        } else if (reply.operation() == ClockComparison.OPERATION) {
+        } else if (comparison.awaits(reply)) {
           comparison.answered(from, reply);
         } else {
           coordinator.answered(from, reply, nowNanos);
