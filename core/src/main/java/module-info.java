@@ -14,6 +14,9 @@ module io.quorate.core {
       io.quorate.consensus,
       io.quorate.kafka,
       io.quorate.replication;
+  exports io.quorate.core.checksum to
+      io.quorate.consensus,
+      io.quorate.replication;
   exports io.quorate.core.codec;
   exports io.quorate.core.flow to
       io.quorate.consensus,

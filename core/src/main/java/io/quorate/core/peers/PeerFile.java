@@ -1,15 +1,13 @@
 package io.quorate.core.peers;
 
+import io.quorate.core.checksum.ChecksummedFile;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.storage.Storage;
-import io.quorate.core.storage.StorageFile;
 import io.quorate.core.transport.Address;
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
-import java.util.zip.CRC32C;
+import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -49,7 +47,7 @@ final class PeerFile {
     write(out, places);
     write(out, nodes);
     try {
-      storage.replace(PATH, out.int32(crc(out.toByteArray())).toByteArray());
+      ChecksummedFile.write(storage, PATH, out);
     } catch (RuntimeException e) {
       log.debug("addresses of other nodes not stored", e);
     }
@@ -63,31 +61,19 @@ final class PeerFile {
   /** The stored addresses of other nodes; none if they are damaged or of another cluster. */
   List<Address> read() {
     try {
-      if (!storage.exists(PATH)) {
+      Optional<ByteReader> content = ChecksummedFile.find(storage, PATH, MAX_BYTES);
+      if (content.isEmpty()) {
         return List.of();
       }
-      byte[] bytes = bytes();
-      ByteReader in = new ByteReader(bytes, 0, Math.max(0, bytes.length - Integer.BYTES));
+      ByteReader in = content.get();
       in.expectVersion(VERSION, "addresses of other nodes");
       List<Address> configured = addresses(in);
       List<Address> nodes = addresses(in);
       in.expectEnd();
-      int crc = ByteBuffer.wrap(bytes).getInt(bytes.length - Integer.BYTES);
-      if (crc != crc(Arrays.copyOf(bytes, bytes.length - Integer.BYTES))) {
-        throw in.malformed("another CRC32C than recorded");
-      }
       return configured.equals(places) ? nodes : List.of();
     } catch (RuntimeException e) {
       log.info("addresses of other nodes not read, they will be found again", e);
       return List.of();
-    }
-  }
-
-  private byte[] bytes() {
-    try (StorageFile file = storage.openToRead(PATH)) {
-      ByteBuffer content = ByteBuffer.allocate((int) Math.min(file.size(), MAX_BYTES));
-      file.read(0, content);
-      return content.array();
     }
   }
 
@@ -98,11 +84,5 @@ final class PeerFile {
       all.add(new Address(in.text(MAX_HOST_BYTES, "host"), in.varint(65_535, "port")));
     }
     return all;
-  }
-
-  private static int crc(byte[] bytes) {
-    CRC32C crc = new CRC32C();
-    crc.update(bytes);
-    return (int) crc.getValue();
   }
 }

@@ -2,6 +2,7 @@ package io.quorate.replication.clock;
 
 import io.quorate.core.Clock;
 import io.quorate.core.NodeId;
+import io.quorate.core.checksum.ChecksummedFile;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
@@ -9,12 +10,9 @@ import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.NoSpaceException;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
-import io.quorate.core.storage.StorageFile;
 import io.quorate.replication.Tag;
-import java.nio.ByteBuffer;
 import java.util.OptionalLong;
 import java.util.random.RandomGenerator;
-import java.util.zip.CRC32C;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -169,8 +167,7 @@ public final class Incarnation {
       }
     }
     if (isForced) {
-      ByteWriter out = new ByteWriter().int8(VERSION).int64(epoch);
-      storage.replace(path, out.int32(crc(out.array(), out.size())).toByteArray());
+      ChecksummedFile.write(storage, path, new ByteWriter().int8(VERSION).int64(epoch));
     } else {
       forgetActor();
     }
@@ -178,19 +175,14 @@ public final class Incarnation {
   }
 
   private OptionalLong readActor(String path) {
-    byte[] bytes = readFile(storage, path);
     try {
-      ByteReader in = new ByteReader(bytes);
+      ByteReader in = ChecksummedFile.read(storage, path, MAX_BYTES);
       in.expectVersion(VERSION, "actor");
-      long kept = in.int64();
-      if (in.int32() == crc(bytes, 1 + Long.BYTES)) {
-        return OptionalLong.of(kept);
-      }
-    } catch (MalformedException e) {
-      log.debug("ignored, not an actor file path={}", path, e);
+      return OptionalLong.of(in.int64());
+    } catch (CorruptionException | MalformedException e) {
+      log.warn("actor file damaged, this node takes a new actor id path={}", path, e);
+      return OptionalLong.empty();
     }
-    log.warn("actor file damaged, this node takes a new actor id path={}", path);
-    return OptionalLong.empty();
   }
 
   /** Changes of this node may be missing on the disk: the next start is another actor. */
@@ -242,15 +234,13 @@ public final class Incarnation {
   private void write() {
     ByteWriter out = new ByteWriter();
     out.int8(VERSION).text(self.value()).int64(epoch).int64(ceiling).bool(caughtUp);
-    out.int32(crc(out.array(), out.size()));
-    storage.replace(directory + "/" + FILE, out.toByteArray());
+    ChecksummedFile.write(storage, directory + "/" + FILE, out);
   }
 
   private static Incarnation read(
       Storage storage, String directory, NodeId self, RandomGenerator random, String path) {
-    byte[] bytes = readFile(storage, path);
     try {
-      ByteReader in = new ByteReader(bytes);
+      ByteReader in = ChecksummedFile.read(storage, path, MAX_BYTES);
       int version = in.uint8();
       if (version != VERSION) {
         throw new StorageException(
@@ -261,10 +251,6 @@ public final class Incarnation {
       long epoch = in.int64();
       long ceiling = in.int64();
       boolean caughtUp = in.bool();
-      int expected = crc(bytes, in.position());
-      if (in.int32() != expected) {
-        throw new CorruptionException(path, in.position() - 4L, "CRC32C does not match");
-      }
       if (!node.equals(self.value())) {
         throw new StorageException(
             path
@@ -278,22 +264,5 @@ public final class Incarnation {
     } catch (MalformedException e) {
       throw new CorruptionException(path, 0, e.getMessage());
     }
-  }
-
-  private static byte[] readFile(Storage storage, String path) {
-    try (StorageFile file = storage.open(path)) {
-      if (file.size() > MAX_BYTES) {
-        throw new CorruptionException(path, 0, "at most " + MAX_BYTES + " bytes, not " + file.size());
-      }
-      ByteBuffer buffer = ByteBuffer.allocate((int) file.size());
-      file.read(0, buffer);
-      return buffer.array();
-    }
-  }
-
-  private static int crc(byte[] bytes, int length) {
-    CRC32C crc = new CRC32C();
-    crc.update(bytes, 0, length);
-    return (int) crc.getValue();
   }
 }

@@ -1,15 +1,14 @@
 package io.quorate.replication.clock;
 
+import io.quorate.core.checksum.ChecksummedFile;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
-import io.quorate.core.storage.StorageFile;
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.random.RandomGenerator;
-import java.util.zip.CRC32C;
 
 /**
  * Detects that a directory is an old copy that was restored. Beside the data are a few empty files,
@@ -50,13 +49,8 @@ final class Witness {
     if (!storage.exists(path)) {
       return false;
     }
-    byte[] bytes;
-    try (StorageFile file = storage.openToRead(path)) {
-      bytes = new byte[(int) Math.min(MAX_BYTES, file.size())];
-      file.read(0, ByteBuffer.wrap(bytes));
-    }
     try {
-      ByteReader in = new ByteReader(bytes);
+      ByteReader in = ChecksummedFile.read(storage, path, MAX_BYTES);
       if (in.uint8() != VERSION) {
         return false;
       }
@@ -66,9 +60,8 @@ final class Witness {
           return true;
         }
       }
-      int expected = crc(bytes, in.position());
-      return in.int32() != expected;
-    } catch (MalformedException e) {
+      return false;
+    } catch (CorruptionException | MalformedException e) {
       // The record was not written here, so the directory is treated as a copy.
       return true;
     }
@@ -102,10 +95,9 @@ final class Witness {
       out.text(name).int64(storage.fileNumber(path).orElse(-1));
       out.int64(storage.modifiedMillis(path).orElse(-1));
     }
-    out.int32(crc(out.array(), out.size()));
     // The marks first: the record that names them must not exist without them.
     storage.syncDirectory(directory);
-    storage.replace(directory + "/" + FILE, out.toByteArray());
+    ChecksummedFile.write(storage, directory + "/" + FILE, out);
     old.forEach(name -> storage.delete(directory + "/" + name));
   }
 
@@ -126,11 +118,5 @@ final class Witness {
   private void create(String path) {
     storage.delete(path);
     storage.create(path).close();
-  }
-
-  private static int crc(byte[] bytes, int length) {
-    CRC32C crc = new CRC32C();
-    crc.update(bytes, 0, length);
-    return (int) crc.getValue();
   }
 }

@@ -1,12 +1,12 @@
 package io.quorate.replication.local;
 
+import io.quorate.core.checksum.ChecksummedFile;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.lsm.RunFile;
+import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
-import io.quorate.core.storage.StorageFile;
-import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
 
@@ -35,30 +35,16 @@ record SavedIndex(IndexFiles.Position position, Totals totals, List<RunFile> fil
     out.int32(position.segment()).int32(position.offset()).int64(position.sequence());
     out.varint(totals.keys()).varint(totals.liveBytes()).int64(totals.newestTime());
     RunFile.LIST.write(out, files);
-    return out.int32(RecordFormat.crc(out.array(), 0, out.size())).toByteArray();
+    return ChecksummedFile.encode(out);
   }
 
   /** Reads the file in {@code directory}; empty if it is missing, damaged or of a later release. */
   static Optional<SavedIndex> read(Storage storage, String directory) {
-    String path = directory + "/" + FILE;
-    if (!storage.exists(path)) {
-      return Optional.empty();
-    }
-    byte[] bytes;
-    try (StorageFile file = storage.openToRead(path)) {
-      if (file.size() < Integer.BYTES || file.size() > MAX_BYTES) {
-        return Optional.empty();
-      }
-      bytes = new byte[(int) file.size()];
-      file.read(0, ByteBuffer.wrap(bytes));
-    }
-    int body = bytes.length - Integer.BYTES;
-    if (new ByteReader(bytes, body, Integer.BYTES).int32() != RecordFormat.crc(bytes, 0, body)) {
-      return Optional.empty();
-    }
     try {
-      return parse(new ByteReader(bytes, 0, body));
-    } catch (MalformedException e) {
+      return ChecksummedFile.find(storage, directory + "/" + FILE, MAX_BYTES)
+          .flatMap(SavedIndex::parse);
+    } catch (CorruptionException | MalformedException e) {
+      // The log contains everything, and the index is rebuilt from it.
       return Optional.empty();
     }
   }

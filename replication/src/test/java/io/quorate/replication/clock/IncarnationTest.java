@@ -62,6 +62,35 @@ class IncarnationTest {
   }
 
   @Test
+  void the_bytes_of_the_identity_never_change() {
+    Incarnation.begin(storage, "store", NodeId.of("a"), CLOCK, new Random(1), 0x1234, NOW_MILLIS)
+        .markCaughtUp();
+
+    assertThat(hexOf("store/identity"))
+        .isEqualTo("01" + "0161" + "00000007a1205d8d" + "0000000000001234" + "01" + "e07186f7");
+  }
+
+  @Test
+  void a_witness_of_version_1_is_read_and_a_damaged_one_marks_a_copy() {
+    storage.createDirectories("store");
+    Witness witness = new Witness(storage, "store");
+    String withoutMarks = "0100" + "e2c3efa5";
+    String withMissingMark = "0101" + "066d61726b2d31" + "ff".repeat(16) + "acea1e3d";
+
+    storage.replace("store/witness", HexFormat.of().parseHex(withoutMarks));
+    assertThat(witness.seesCopy()).isFalse();
+    storage.replace("store/witness", HexFormat.of().parseHex(withMissingMark));
+    assertThat(witness.seesCopy()).isTrue();
+    storage.replace("store/witness", HexFormat.of().parseHex("0100" + "00000000"));
+    assertThat(witness.seesCopy()).isTrue();
+
+    witness.renew(7, new Random(1));
+    assertThat(hexOf("store/witness"))
+        .matches("0102" + "086d61726b2d372d30.{32}" + "086d61726b2d372d31.{32}" + ".{8}");
+    assertThat(witness.seesCopy()).isFalse();
+  }
+
+  @Test
   void a_disk_that_may_lack_changes_makes_another_actor() {
     long first = begin().actor(true);
 

@@ -1,16 +1,15 @@
 package io.quorate.core.pubsub.host;
 
+import io.quorate.core.checksum.ChecksummedFile;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
-import io.quorate.core.storage.StorageFile;
-import java.nio.ByteBuffer;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.zip.CRC32C;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -35,17 +34,16 @@ public record WallTimesFile(Storage storage, String path, Executor writer) {
     ByteWriter out = new ByteWriter();
     out.int8(VERSION).varint(observed.term()).varint(observed.offsets().size());
     observed.offsets().forEach((last, offset) -> out.int64(last).int64(offset));
-    out.int32(crc(out.array(), out.size()));
     try {
-      writer.execute(() -> replace(out.toByteArray()));
+      writer.execute(() -> replace(out));
     } catch (RejectedExecutionException e) {
       log.debug("environment closed, times of messages not stored file={}", path);
     }
   }
 
-  private void replace(byte[] bytes) {
+  private void replace(ByteWriter content) {
     try {
-      storage.replace(path, bytes);
+      ChecksummedFile.write(storage, path, content);
     } catch (StorageException e) {
       log.debug("times of messages not stored file={}", path, e);
     }
@@ -54,12 +52,9 @@ public record WallTimesFile(Storage storage, String path, Executor writer) {
   /** Reads the file; no offsets if it is missing or damaged. Blocks. */
   public WallTimes.Observed read() {
     try {
-      if (storage.exists(path)) {
-        try (StorageFile file = storage.openToRead(path)) {
-          ByteBuffer buffer = ByteBuffer.allocate((int) Math.min(MAX_BYTES, file.size()));
-          file.read(0, buffer);
-          return decode(buffer.array());
-        }
+      Optional<ByteReader> content = ChecksummedFile.find(storage, path, MAX_BYTES);
+      if (content.isPresent()) {
+        return decode(content.get());
       }
     } catch (StorageException | MalformedException e) {
       log.warn("old messages may get wrong timestamps file={} reason={}", path, e.getMessage());
@@ -67,23 +62,13 @@ public record WallTimesFile(Storage storage, String path, Executor writer) {
     return new WallTimes.Observed(0, new TreeMap<>());
   }
 
-  private static WallTimes.Observed decode(byte[] bytes) {
-    ByteReader in = new ByteReader(bytes);
+  private static WallTimes.Observed decode(ByteReader in) {
     in.expectVersion(VERSION, "times of messages");
     long term = in.varint();
     TreeMap<Long, Long> offsets = new TreeMap<>();
     for (int count = in.count(2 * Long.BYTES, "offsets"); count > 0; count--) {
       offsets.put(in.int64(), in.int64());
     }
-    if (crc(bytes, in.position()) != in.int32()) {
-      throw in.malformed("CRC32C does not match");
-    }
     return new WallTimes.Observed(term, offsets);
-  }
-
-  private static int crc(byte[] bytes, int length) {
-    CRC32C crc = new CRC32C();
-    crc.update(bytes, 0, length);
-    return (int) crc.getValue();
   }
 }

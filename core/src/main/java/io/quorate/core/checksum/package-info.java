@@ -1,0 +1,2 @@
+/** Small files that end with a checksum. */
+package io.quorate.core.checksum;
