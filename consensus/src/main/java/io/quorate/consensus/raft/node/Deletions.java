@@ -1,14 +1,11 @@
 package io.quorate.consensus.raft.node;
 
+import io.quorate.core.checksum.ChecksummedFile;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
-import io.quorate.core.storage.StorageFile;
-import java.nio.ByteBuffer;
-import java.util.Arrays;
-import java.util.zip.CRC32C;
 
 /**
  * Remembers the groups whose data was deleted on this node. Such a group has another directory id
@@ -46,35 +43,20 @@ final class Deletions {
   void add(String group, int random) {
     long before = storage.exists(path(group)) ? read(path(group)) : 0;
     int next = Math.max(1, random & Integer.MAX_VALUE);
-    byte[] content =
-        new ByteWriter(BYTES).int8(VERSION).int32(next == before ? next ^ 2 : next).toByteArray();
+    ByteWriter content =
+        new ByteWriter(BYTES).int8(VERSION).int32(next == before ? next ^ 2 : next);
     storage.createDirectories(DIRECTORY);
-    storage.replace(
-        path(group), new ByteWriter(BYTES).bytes(content).int32(crc(content)).toByteArray());
+    ChecksummedFile.write(storage, path(group), content);
   }
 
   private int read(String path) {
-    ByteBuffer bytes = ByteBuffer.allocate(BYTES);
-    try (StorageFile file = storage.openToRead(path)) {
-      file.read(0, bytes);
-    }
     try {
-      ByteReader in = new ByteReader(Arrays.copyOf(bytes.array(), bytes.position()));
-      int version = in.uint8();
-      int change = in.int32();
-      if (version != VERSION || in.int32() != crc(Arrays.copyOf(bytes.array(), 5))) {
-        throw new CorruptionException(path, 0, "not a record of a deletion");
-      }
-      return change;
+      ByteReader in = ChecksummedFile.read(storage, path, BYTES);
+      in.expectVersion(VERSION, "record of a deletion");
+      return in.int32();
     } catch (MalformedException e) {
       throw new CorruptionException(path, 0, e.getMessage());
     }
-  }
-
-  private static int crc(byte[] bytes) {
-    CRC32C crc = new CRC32C();
-    crc.update(bytes);
-    return (int) crc.getValue();
   }
 
   private static String path(String group) {
