@@ -188,12 +188,13 @@ final class CatchUp {
   }
 
   /**
-   * Returns whether {@code peer} may have what is here. One that serves does not get it from an old
-   * copy that was not yet compared with such a peer: deleted keys would come back.
+   * Returns whether {@code peer} may have the keys of {@code set}. A serving peer does not get them
+   * from an old copy that has not synced with a serving member of that set: deleted keys would come
+   * back.
    */
-  boolean mayGiveTo(NodeId peer) {
+  boolean mayGiveTo(NodeId peer, List<NodeId> set) {
     return !isOldCopy()
-        || !compared.isEmpty()
+        || count(compared, set) > 0
         || known.contains(peer) && !serving.contains(peer);
   }
 

@@ -33,6 +33,7 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
   private final RandomGenerator random;
   private final TagClock clock;
   private final Repair.DiskState diskState;
+  private final Generations generations;
   private long actor;
   private long ceiling;
   private boolean isCeilingKept;
@@ -43,14 +44,14 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
       EventLoop loop,
       Executor disk,
       Incarnation incarnation,
-      RandomGenerator random,
+      String directory,
       long actor,
       long maxDriftMillis) {
     this.environment = environment;
     this.loop = loop;
     this.disk = disk;
     this.incarnation = incarnation;
-    this.random = random;
+    this.random = environment.random(directory + "-actor");
     this.actor = actor;
     this.ceiling = incarnation.ceiling();
     this.diskState =
@@ -65,6 +66,9 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
             incarnation.floor(),
             maxDriftMillis);
     clock.raiseCeiling(ceiling);
+    this.generations =
+        new Generations(environment.storage(), directory, environment.self(), this::onDisk);
+    generations.load(diskState, incarnation.epoch());
   }
 
   /** Begins a new incarnation in the store's directory; the future completes on {@code loop}. */
@@ -93,7 +97,7 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
                   loop,
                   disk,
                   incarnation,
-                  environment.random(directory + "-actor"),
+                  directory,
                   actor,
                   maxDriftMillis);
             })
@@ -140,12 +144,21 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
   }
 
   @Override
+  public Generations generations() {
+    return generations;
+  }
+
+  @Override
   public CompletableFuture<Void> becomeOldCopy() {
+    return onDisk(incarnation::becomeOldCopy);
+  }
+
+  private CompletableFuture<Void> onDisk(Runnable task) {
     return new Disk(loop)
         .call(
             disk,
             () -> {
-              incarnation.becomeOldCopy();
+              task.run();
               return null;
             });
   }

@@ -57,6 +57,7 @@ public final class Repair implements AutoCloseable {
   private final CatchUp catchUp;
   private final Transfer transfer;
   private final FirstContact firstContact;
+  private final GenerationExchange generations;
   private final RepairExchange.Tools tools;
   private final Pace pace;
   private final boolean hadData;
@@ -101,6 +102,9 @@ public final class Repair implements AutoCloseable {
   public interface DiskRecord {
     /** The state when this start began. */
     DiskState diskState();
+
+    /** The generations of this directory and of the peers' directories. */
+    Generations generations();
 
     /** Records that the replica has caught up. */
     void markCaughtUp();
@@ -182,21 +186,41 @@ public final class Repair implements AutoCloseable {
                         its,
                         table,
                         this::standing,
+                        this::firstContactWith,
                         peer -> onNewerTopology.accept(peer),
                         loop));
     this.pace = new Pace(loop, options.bytesPerSecond());
     this.tools = new RepairExchange.Tools(table, this::take, endpoint, loop, leftOut);
     this.transfer =
         new Transfer(tools, catchUp, pace, result -> bytes.add(result.bytes()), this::received);
+    this.generations =
+        new GenerationExchange(
+            environment.transport(),
+            options.service(),
+            loop,
+            disk.generations(),
+            hadData,
+            transfer::standing);
     this.firstContact =
         new FirstContact(
             wasCaughtUp && hadData && sharesAllKeys() ? others() : List.of(),
             table.newestTimeAtStart(),
             transfer::standing,
+            generations::knowsLaterDirectory,
             this::foundOldCopy);
     consider();
     plan();
-    loop.execute(firstContact::askAll);
+    loop.execute(this::contactPeers);
+  }
+
+  /** Makes the first contact with the replicas that share keys with this one. */
+  private void contactPeers() {
+    if (!closed) {
+      Set<NodeId> peers = new TreeSet<>();
+      table.topology().sourcesWith(self).forEach(peers::addAll);
+      peers.remove(self);
+      firstContact.ask(peers);
+    }
   }
 
   /** Returns whether every replica holds every key. */
@@ -221,15 +245,19 @@ public final class Repair implements AutoCloseable {
     tellOfOldCopy();
     disk.forgetActor();
     disk.becomeOldCopy()
+        .exceptionally(
+            failure -> {
+              log.warn("state of the disk not recorded node={}", self, failure);
+              return null;
+            })
+        .thenCompose(recorded -> generations.renew())
         .whenComplete(
-            (kept, failure) -> {
-              if (failure != null) {
-                log.warn("state of the disk not recorded node={}", self, failure);
-              }
+            (renewed, failure) -> {
               if (!closed) {
                 firstContact.end();
                 becomeOldCopy();
                 topologyChanged();
+                loop.execute(this::contactPeers);
               }
             });
   }
@@ -391,6 +419,7 @@ public final class Repair implements AutoCloseable {
       wasCaughtUp = true;
       log.info("replica has caught up node={} service={}", self, options.service());
       disk.markCaughtUp();
+      loop.execute(this::contactPeers);
     }
   }
 
@@ -596,5 +625,6 @@ public final class Repair implements AutoCloseable {
     purge.close();
     endpoint.close();
     roots.ifPresent(Roots::close);
+    generations.close();
   }
 }

@@ -14,10 +14,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.IntSupplier;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /** Answers a peer that compares itself with this replica. Runs on the table's event loop. */
@@ -29,7 +29,7 @@ final class RepairServer implements Handler {
   private final Arrival arrival;
   private final Supplier<RepairMessage.Standing> standing;
   private final Function<NodeId, CompletableFuture<Void>> firstContact;
-  private final Predicate<NodeId> mayGive;
+  private final BiPredicate<NodeId, List<NodeId>> mayGive;
   private final Consumer<NodeId> onNewerTopology;
   private final EventLoop loop;
   private final LeftOut leftOut;
@@ -40,7 +40,7 @@ final class RepairServer implements Handler {
       Arrival arrival,
       Supplier<RepairMessage.Standing> standing,
       Function<NodeId, CompletableFuture<Void>> firstContact,
-      Predicate<NodeId> mayGive,
+      BiPredicate<NodeId, List<NodeId>> mayGive,
       Consumer<NodeId> onNewerTopology,
       EventLoop loop,
       LeftOut leftOut,
@@ -85,7 +85,8 @@ final class RepairServer implements Handler {
               (known, failure) -> {
                 if (failure != null) {
                   request.refuse(String.valueOf(Failures.cause(failure).getMessage()));
-                } else if (ask instanceof RepairMessage.Root || mayGive.test(request.from())) {
+                } else if (ask instanceof RepairMessage.Root
+                    || mayGive.test(request.from(), ask.scope().set())) {
                   serve(request, ask);
                 } else {
                   request.refuse("the disk is an old copy that has not synced yet");

@@ -3,6 +3,7 @@ package io.quorate.replication.replica;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
@@ -17,6 +18,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
@@ -28,6 +30,7 @@ final class Roots implements Handler, AutoCloseable {
 
   private final CellTable table;
   private final Supplier<RepairMessage.Standing> standing;
+  private final Function<NodeId, CompletableFuture<Void>> firstContact;
   private final Consumer<NodeId> onNewerTopology;
   private final EventLoop loop;
   private final Endpoint endpoint;
@@ -45,10 +48,12 @@ final class Roots implements Handler, AutoCloseable {
       String service,
       CellTable table,
       Supplier<RepairMessage.Standing> standing,
+      Function<NodeId, CompletableFuture<Void>> firstContact,
       Consumer<NodeId> onNewerTopology,
       EventLoop loop) {
     this.table = table;
     this.standing = standing;
+    this.firstContact = firstContact;
     this.onNewerTopology = onNewerTopology;
     this.loop = loop;
     this.endpoint = transport.open(service, loop, this);
@@ -74,13 +79,29 @@ final class Roots implements Handler, AutoCloseable {
         onNewerTopology.accept(request.from());
       }
     } else {
-      List<RepairMessage.SetRoot> roots = new ArrayList<>();
-      table
-          .sharedWith(request.from())
-          .forEach((set, tree) -> roots.add(new RepairMessage.SetRoot(set, tree.root())));
-      request.respond(
-          RepairMessage.CODEC.encode(new RepairMessage.SharedRoots(standing.get(), roots)));
+      // Equal roots let the peer drop tombstones, so it must know this directory first.
+      firstContact
+          .apply(request.from())
+          .whenComplete(
+              (known, failure) -> {
+                if (failure != null) {
+                  request.refuse(String.valueOf(Failures.cause(failure).getMessage()));
+                } else if (table.topology().epoch() != epoch) {
+                  request.refuse("the placement has changed since epoch " + epoch);
+                } else {
+                  respond(request);
+                }
+              });
     }
+  }
+
+  private void respond(Request request) {
+    List<RepairMessage.SetRoot> roots = new ArrayList<>();
+    table
+        .sharedWith(request.from())
+        .forEach((set, tree) -> roots.add(new RepairMessage.SetRoot(set, tree.root())));
+    request.respond(
+        RepairMessage.CODEC.encode(new RepairMessage.SharedRoots(standing.get(), roots)));
   }
 
   /** Asks {@code peer}; completes on the loop, and fails if the peer does not know this service. */
