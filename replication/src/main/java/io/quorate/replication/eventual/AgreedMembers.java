@@ -13,6 +13,7 @@ import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.Tag;
+import io.quorate.replication.calls.Requests;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.clock.TagClock;
 import java.time.Duration;
@@ -49,7 +50,7 @@ final class AgreedMembers implements Handler, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(AgreedMembers.class);
   private static final int VERSION = 1;
   private static final int DELETIONS = 1;
-  private static final Duration ANSWER_TIMEOUT = Duration.ofSeconds(2);
+  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(2);
   private static final long ROUND_NANOS = 5_000_000_000L;
 
   private final EventLoop loop;
@@ -57,6 +58,7 @@ final class AgreedMembers implements Handler, AutoCloseable {
   private final TagClock clock;
   private final LongSupplier wallMillis;
   private final Endpoint endpoint;
+  private final Requests requests;
   private final Function<List<NodeId>, CompletableFuture<Void>> goOver;
   private final Supplier<CompletableFuture<Void>> leave;
   private Listing newest;
@@ -117,6 +119,7 @@ final class AgreedMembers implements Handler, AutoCloseable {
     this.leave = leave;
     this.newest = new Listing(Tag.NONE, members);
     this.endpoint = name.open(environment.transport(), kind + "-members", loop, this);
+    this.requests = new Requests(endpoint, clock, MIN_TIMEOUT);
     round();
   }
 
@@ -202,8 +205,8 @@ final class AgreedMembers implements Handler, AutoCloseable {
   private CompletableFuture<Void> ask(NodeId peer) {
     Listing told = newest;
     long askedNanos = clock.monotonicNanos();
-    return endpoint
-        .request(peer, told.encode(wallMillis.getAsLong()), ANSWER_TIMEOUT)
+    return requests
+        .send(peer, told.encode(wallMillis.getAsLong()))
         .thenAcceptAsync(
             answer -> {
               Listing its =

@@ -1,5 +1,6 @@
 package io.quorate.replication.replica;
 
+import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Failures;
@@ -10,7 +11,7 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
-import io.quorate.core.transport.Transport;
+import io.quorate.replication.calls.Requests;
 import java.time.Duration;
 import java.util.Set;
 import java.util.TreeSet;
@@ -30,13 +31,14 @@ import java.util.function.Function;
  */
 final class GenerationExchange implements Handler, AutoCloseable {
   private static final int VERSION = 1;
-  private static final Duration PATIENCE = Duration.ofSeconds(2);
+  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(2);
 
   private final Generations generations;
   private final boolean hadData;
   private final Function<NodeId, CompletableFuture<?>> probe;
   private final EventLoop loop;
   private final Endpoint endpoint;
+  private final Requests requests;
 
   /** Peers that know this directory as the latest, or that run a release without generations. */
   private final Set<NodeId> settled = new TreeSet<>();
@@ -52,7 +54,7 @@ final class GenerationExchange implements Handler, AutoCloseable {
    * @param probe succeeds, on the loop, if a peer has opened the store
    */
   GenerationExchange(
-      Transport transport,
+      Environment environment,
       String repairService,
       EventLoop loop,
       Generations generations,
@@ -62,7 +64,8 @@ final class GenerationExchange implements Handler, AutoCloseable {
     this.hadData = hadData;
     this.probe = probe;
     this.loop = loop;
-    this.endpoint = transport.open("dir-" + repairService, loop, this);
+    this.endpoint = environment.transport().open("dir-" + repairService, loop, this);
+    this.requests = new Requests(endpoint, environment.clock(), MIN_TIMEOUT);
   }
 
   /**
@@ -101,8 +104,8 @@ final class GenerationExchange implements Handler, AutoCloseable {
   private CompletableFuture<Boolean> ask(NodeId peer) {
     long stated = generations.own();
     byte[] question = new ByteWriter().int8(VERSION).int64(stated).toByteArray();
-    return endpoint
-        .request(peer, question, PATIENCE)
+    return requests
+        .send(peer, question)
         .whenCompleteAsync((answer, failure) -> {}, loop)
         .thenCompose(answer -> answered(peer, stated, new ByteReader(answer)));
   }

@@ -1,6 +1,8 @@
 package io.quorate.replication.replica;
 
 import io.quorate.core.EventLoop;
+import java.util.ArrayDeque;
+import java.util.Deque;
 
 /** Spends bytes no faster than at a rate. Belongs to the loop. */
 final class Pace {
@@ -10,6 +12,11 @@ final class Pace {
   private final EventLoop loop;
   private final long bytesPerSecond;
   private long owedNanos;
+
+  /** The waits of concurrent transfers, which follow each other. Only the first has a timer. */
+  private final Deque<Wait> waits = new ArrayDeque<>();
+
+  private record Wait(long nanos, Runnable then) {}
 
   Pace(EventLoop loop, long bytesPerSecond) {
     this.loop = loop;
@@ -31,8 +38,18 @@ final class Pace {
       then.run();
       return;
     }
-    long waitNanos = owedNanos;
+    waits.add(new Wait(owedNanos, then));
     owedNanos = 0;
-    loop.schedule(waitNanos, then);
+    if (waits.size() == 1) {
+      loop.schedule(waits.element().nanos, this::endWait);
+    }
+  }
+
+  private void endWait() {
+    Wait ended = waits.remove();
+    if (!waits.isEmpty()) {
+      loop.schedule(waits.element().nanos, this::endWait);
+    }
+    ended.then.run();
   }
 }

@@ -182,7 +182,7 @@ public final class Repair implements AutoCloseable {
             .map(
                 its ->
                     new Roots(
-                        environment.transport(),
+                        environment,
                         its,
                         table,
                         this::standing,
@@ -190,17 +190,13 @@ public final class Repair implements AutoCloseable {
                         peer -> onNewerTopology.accept(peer),
                         loop));
     this.pace = new Pace(loop, options.bytesPerSecond());
-    this.tools = new RepairExchange.Tools(table, this::take, endpoint, loop, leftOut);
+    Pipeline.Link link = Pipeline.Link.over(endpoint, environment.clock(), loop);
+    this.tools = new RepairExchange.Tools(table, this::take, endpoint, link, leftOut);
     this.transfer =
         new Transfer(tools, catchUp, pace, result -> bytes.add(result.bytes()), this::received);
     this.generations =
         new GenerationExchange(
-            environment.transport(),
-            options.service(),
-            loop,
-            disk.generations(),
-            hadData,
-            transfer::standing);
+            environment, options.service(), loop, disk.generations(), hadData, transfer::standing);
     this.firstContact =
         new FirstContact(
             wasCaughtUp && hadData && sharesAllKeys() ? others() : List.of(),

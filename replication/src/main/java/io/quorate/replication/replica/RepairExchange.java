@@ -11,7 +11,6 @@ import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.local.Stored;
 import io.quorate.replication.merkle.MerkleTree;
-import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -27,11 +26,12 @@ import java.util.function.ToLongFunction;
 /**
  * One comparison with one peer: down the two trees where they differ, then key by key, newer
  * versions to whichever side lacks them. Once it has succeeded each side holds, durably, what the
- * other held when it began. Costs a few hundred bytes for each difference. Runs on the table's
- * event loop.
+ * other held when it began. Costs a few hundred bytes for each difference.
+ *
+ * <p>The differing leaves are compared in batches. Batches share no keys, so several run at once
+ * over a long round trip. Runs on the table's event loop.
  */
 final class RepairExchange {
-  private static final Duration TIMEOUT = Duration.ofSeconds(5);
   private static final int NODES_PER_REQUEST = 256;
   private static final int LEAVES_PER_REQUEST = 64;
   private static final int KEYS_PER_REQUEST = 256;
@@ -46,12 +46,17 @@ final class RepairExchange {
   private final RepairMessage.Scope scope;
   private final List<NodeId> set;
   private final Pace pace;
+  private final Pipeline pipeline;
   private final LeftOut leftOut;
   private final boolean isOldCopy;
   private final CompletableFuture<Result> result = new CompletableFuture<>();
   private final Deque<Integer> leaves = new ArrayDeque<>();
   private RepairMessage.Standing standing;
   private int leavesPerRequest = LEAVES_PER_REQUEST;
+
+  /** The batches of leaves that have begun and not ended. */
+  private int batches;
+
   private int missing;
   private int received;
   private int sent;
@@ -82,7 +87,7 @@ final class RepairExchange {
 
   /** The components that all exchanges of one replica share. */
   record Tools(
-      CellTable table, Arrival arrival, Endpoint endpoint, EventLoop loop, LeftOut leftOut) {}
+      CellTable table, Arrival arrival, Endpoint endpoint, Pipeline.Link link, LeftOut leftOut) {}
 
   /**
    * An exchange about what {@code set} shares.
@@ -94,11 +99,12 @@ final class RepairExchange {
     this.table = tools.table;
     this.arrival = tools.arrival;
     this.endpoint = tools.endpoint;
-    this.loop = tools.loop;
+    this.loop = tools.link.loop();
     this.leftOut = tools.leftOut;
     this.peer = peer;
     this.set = set;
     this.pace = pace;
+    this.pipeline = new Pipeline(tools.link, peer);
     this.isOldCopy = isOldCopy;
     this.scope = new RepairMessage.Scope(table.topology().epoch(), set);
   }
@@ -157,11 +163,22 @@ final class RepairExchange {
   }
 
   private void nextLeaves() {
-    if (leaves.isEmpty()) {
+    if (leaves.isEmpty() && batches == 0) {
       finish();
       return;
     }
-    List<Integer> batch = take(leaves, leavesPerRequest);
+    while (!leaves.isEmpty() && batches < pipeline.batches() && !result.isDone()) {
+      batches++;
+      beginBatch(take(leaves, leavesPerRequest));
+    }
+  }
+
+  private void endBatch() {
+    batches--;
+    nextLeaves();
+  }
+
+  private void beginBatch(List<Integer> batch) {
     ask(
         new RepairMessage.Leaves(scope, batch),
         RepairMessage.Versions.class,
@@ -172,9 +189,9 @@ final class RepairExchange {
             return;
           }
           // With very many keys, or long ones, the answer may be more than a message carries.
-          leavesPerRequest = Math.max(1, batch.size() / 4);
+          leavesPerRequest = Math.min(leavesPerRequest, Math.max(1, batch.size() / 4));
           leaves.addAll(batch);
-          nextLeaves();
+          endBatch();
         });
   }
 
@@ -188,7 +205,7 @@ final class RepairExchange {
                 fail(Failures.cause(failure));
               } else if (isOutdated()) {
                 fail(outdated());
-              } else {
+              } else if (!result.isDone()) {
                 compare(ours, theirs);
               }
             });
@@ -303,7 +320,7 @@ final class RepairExchange {
 
   private void push(Deque<Key> offered, List<RepairMessage.Held> batch, int batchBytes) {
     if (offered.isEmpty() && batch.isEmpty()) {
-      nextLeaves();
+      endBatch();
     } else if (offered.isEmpty() || batchBytes > PUSH_BYTES || batch.size() == KEYS_PER_REQUEST) {
       sent += batch.size();
       ask(
@@ -353,16 +370,14 @@ final class RepairExchange {
 
   private <T extends RepairMessage> void ask(
       RepairMessage question, Class<T> expected, Then<T> then, Then<Throwable> otherwise) {
-    byte[] payload = RepairMessage.CODEC.encode(question);
-    bytes += payload.length;
-    CompletableFuture<byte[]> asked;
-    try {
-      asked = endpoint.request(peer, payload, TIMEOUT);
-    } catch (RuntimeException e) {
-      otherwise.accept(e);
+    if (result.isDone()) {
       return;
     }
-    asked.whenCompleteAsync(
+    byte[] payload = RepairMessage.CODEC.encode(question);
+    bytes += payload.length;
+    pipeline
+        .request(question, payload)
+        .whenComplete(
             (answer, failure) -> {
               if (failure != null) {
                 otherwise.accept(failure);
@@ -370,11 +385,13 @@ final class RepairExchange {
               }
               bytes += answer.length;
               pace.spend(payload.length + answer.length, () -> take(answer, expected, then));
-            },
-            loop);
+            });
   }
 
   private <T extends RepairMessage> void take(byte[] answer, Class<T> expected, Then<T> then) {
+    if (result.isDone()) {
+      return;
+    }
     if (isOutdated()) {
       fail(outdated());
       return;
@@ -400,6 +417,7 @@ final class RepairExchange {
   }
 
   private void fail(Throwable failure) {
+    pipeline.dropWaiting();
     result.completeExceptionally(failure);
   }
 

@@ -1,5 +1,6 @@
 package io.quorate.replication.replica;
 
+import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
@@ -8,7 +9,7 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
-import io.quorate.core.transport.Transport;
+import io.quorate.replication.calls.Requests;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -26,7 +27,7 @@ import java.util.function.Supplier;
  * this service: they are asked about one tree after the other. Runs on the table's event loop.
  */
 final class Roots implements Handler, AutoCloseable {
-  private static final Duration PATIENCE = Duration.ofSeconds(5);
+  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(5);
 
   private final CellTable table;
   private final Supplier<RepairMessage.Standing> standing;
@@ -34,6 +35,7 @@ final class Roots implements Handler, AutoCloseable {
   private final Consumer<NodeId> onNewerTopology;
   private final EventLoop loop;
   private final Endpoint endpoint;
+  private final Requests requests;
 
   /**
    * The answer of a peer.
@@ -44,7 +46,7 @@ final class Roots implements Handler, AutoCloseable {
   record Comparison(RepairMessage.Standing standing, List<List<NodeId>> differing) {}
 
   Roots(
-      Transport transport,
+      Environment environment,
       String service,
       CellTable table,
       Supplier<RepairMessage.Standing> standing,
@@ -56,7 +58,8 @@ final class Roots implements Handler, AutoCloseable {
     this.firstContact = firstContact;
     this.onNewerTopology = onNewerTopology;
     this.loop = loop;
-    this.endpoint = transport.open(service, loop, this);
+    this.endpoint = environment.transport().open(service, loop, this);
+    this.requests = new Requests(endpoint, environment.clock(), MIN_TIMEOUT);
   }
 
   @Override
@@ -108,8 +111,8 @@ final class Roots implements Handler, AutoCloseable {
   CompletableFuture<Comparison> compare(NodeId peer) {
     long epoch = table.topology().epoch();
     RepairMessage question = new RepairMessage.Groups(new RepairMessage.Scope(epoch, List.of()));
-    return endpoint
-        .request(peer, RepairMessage.CODEC.encode(question), PATIENCE)
+    return requests
+        .send(peer, RepairMessage.CODEC.encode(question))
         .thenApplyAsync(
             bytes -> {
               if (RepairMessage.CODEC.decode(bytes) instanceof RepairMessage.SharedRoots its

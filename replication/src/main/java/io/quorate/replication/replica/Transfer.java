@@ -4,7 +4,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
-import io.quorate.core.transport.Endpoint;
+import io.quorate.replication.calls.Requests;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
@@ -22,12 +23,12 @@ import java.util.function.Consumer;
  * what is still missing. Belongs to the table's event loop.
  */
 final class Transfer {
-  private static final Duration PATIENCE = Duration.ofSeconds(2);
+  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(2);
 
   private final RepairExchange.Tools tools;
   private final CellTable table;
   private final CatchUp catchUp;
-  private final Endpoint endpoint;
+  private final Requests requests;
   private final EventLoop loop;
   private final Pace pace;
   private final Consumer<RepairExchange.Result> exchanged;
@@ -42,6 +43,9 @@ final class Transfer {
   /** Peers that have not told what they are like, and why. */
   private final Map<NodeId, String> silent = new TreeMap<>();
 
+  /** Peers to which {@link #next} has sent a question that is still open. */
+  private final Set<NodeId> asking = new TreeSet<>();
+
   Transfer(
       RepairExchange.Tools tools,
       CatchUp catchUp,
@@ -50,8 +54,8 @@ final class Transfer {
       Runnable onCompared) {
     this.tools = tools;
     this.table = tools.table();
-    this.endpoint = tools.endpoint();
-    this.loop = tools.loop();
+    this.requests = new Requests(tools.endpoint(), tools.link().clock(), MIN_TIMEOUT);
+    this.loop = tools.link().loop();
     this.catchUp = catchUp;
     this.pace = pace;
     this.exchanged = exchanged;
@@ -77,10 +81,11 @@ final class Transfer {
   void next() {
     Set<NodeId> peers = catchUp.peers();
     for (NodeId peer : peers) {
-      if (!catchUp.hasHeard(peer)) {
+      if (!catchUp.hasHeard(peer) && asking.add(peer)) {
         hear(peer)
             .whenComplete(
                 (shared, failure) -> {
+                  asking.remove(peer);
                   if (failure == null) {
                     silent.remove(peer);
                   } else {
@@ -111,8 +116,8 @@ final class Transfer {
 
   /** Returns whether {@code peer} answers, and under which topology; on the loop. */
   CompletableFuture<Repair.Contact> contact(NodeId peer) {
-    return endpoint
-        .request(peer, question(table.topology().epoch()), PATIENCE)
+    return requests
+        .send(peer, question(table.topology().epoch()))
         .handleAsync(
             (answer, failure) -> {
               if (failure != null) {
@@ -127,8 +132,8 @@ final class Transfer {
 
   /** The degree to which {@code peer} can be relied on; on the loop. */
   CompletableFuture<RepairMessage.Standing> standing(NodeId peer) {
-    return endpoint
-        .request(peer, question(table.topology().epoch()), PATIENCE)
+    return requests
+        .send(peer, question(table.topology().epoch()))
         .thenApplyAsync(
             answer -> {
               if (RepairMessage.CODEC.decode(answer) instanceof RepairMessage.Shared shared) {
@@ -147,8 +152,8 @@ final class Transfer {
   private CompletableFuture<RepairMessage.Shared> hear(NodeId peer) {
     long epoch = table.topology().epoch();
     CompletableFuture<RepairMessage.Shared> heard = new CompletableFuture<>();
-    endpoint
-        .request(peer, question(epoch), PATIENCE)
+    requests
+        .send(peer, question(epoch))
         .whenCompleteAsync(
             (answer, failure) -> {
               if (failure != null) {

@@ -41,7 +41,6 @@ import java.util.Map;
  *     robustly in message-passing systems</a>
  */
 public final class CoordinatorCore {
-  private static final long RESEND_NANOS = 100_000_000;
   private static final long LINGER_NANOS = 2_000_000_000;
 
   /** Actions that the driver must take. */
@@ -169,6 +168,9 @@ public final class CoordinatorCore {
       return;
     }
     peers.answered(from, nowNanos - operation.sentNanos);
+    if (operation.awaits(reply)) {
+      peers.measured(from, nowNanos - operation.sentNanos);
+    }
     try {
       answered(operation, operation.plan.indexOf(from), reply, nowNanos);
     } catch (RuntimeException e) {
@@ -463,9 +465,9 @@ public final class CoordinatorCore {
     }
   }
 
-  /** Less and less often, so that asking again does not add to what makes the answers late. */
-  private static boolean mayResend(Operation operation, long waitedNanos) {
-    if (waitedNanos <= RESEND_NANOS << Math.min(operation.resends, Operation.MAX_DOUBLINGS)) {
+  /** Waits for the replicas' round trips, and longer after each resend. */
+  private boolean mayResend(Operation operation, long waitedNanos) {
+    if (waitedNanos <= operation.resendNanos(peers)) {
       return false;
     }
     operation.resends++;

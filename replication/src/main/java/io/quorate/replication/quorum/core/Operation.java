@@ -164,6 +164,24 @@ public final class Operation {
     refused &= ~(1L << replica);
   }
 
+  /** Returns whether {@code reply} answers the requests of the present phase. */
+  boolean awaits(QuorumMessage.Reply reply) {
+    return phase == Phase.ASK
+        ? reply instanceof QuorumMessage.Held
+        : reply instanceof QuorumMessage.Stored;
+  }
+
+  /**
+   * The wait before the next resend. Round trips extend it to at most a third of the operation's
+   * time-out, so that a few late answers in the past cannot prevent a resend.
+   */
+  long resendNanos(Peers peers) {
+    long awaited = phase == Phase.ASK ? asked & ~answered : plan.all() & ~(holders | refused);
+    long nanos =
+        Math.min(peers.timeoutNanos(plan.replicas(), awaited), (deadlineNanos - startNanos) / 3);
+    return Math.max(nanos, Peers.MIN_RESEND_NANOS << Math.min(resends, MAX_DOUBLINGS));
+  }
+
   /** The replica holds {@link #cell}. */
   void holds(int replica) {
     holders |= 1L << replica;

@@ -1,6 +1,7 @@
 package io.quorate.replication.quorum.core;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.flow.RoundTrip;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -10,6 +11,9 @@ import java.util.Map;
  * those take longer than usual. Belongs to one thread.
  */
 final class Peers {
+  /** The shortest wait before a request is sent again. */
+  static final long MIN_RESEND_NANOS = 100_000_000;
+
   private static final int WINDOW = 256;
   private static final double QUANTILE = 0.99;
   private static final long MIN_PATIENCE_NANOS = 2_000_000;
@@ -24,6 +28,7 @@ final class Peers {
 
   /** The moving average of one replica's response times. */
   private static final class Mean {
+    final RoundTrip roundTrip = new RoundTrip(MIN_RESEND_NANOS);
     double nanos;
 
     Mean(long firstNanos) {
@@ -50,6 +55,25 @@ final class Peers {
               MIN_PATIENCE_NANOS,
               Math.min(MAX_PATIENCE_NANOS, 2 * sorted[(int) (QUANTILE * WINDOW)]));
     }
+  }
+
+  /** Records an answer to the last request that was sent to {@code peer}. */
+  void measured(NodeId peer, long nanos) {
+    if (!peer.equals(self)) {
+      meanOf(peer, nanos).roundTrip.answered(nanos);
+    }
+  }
+
+  /** The time in which all measured {@code replicas} at the positions {@code among} answer. */
+  long timeoutNanos(List<NodeId> replicas, long among) {
+    long nanos = MIN_RESEND_NANOS;
+    for (long left = among; left != 0; left &= left - 1) {
+      Mean mean = means.get(replicas.get(Long.numberOfTrailingZeros(left)));
+      if (mean != null && mean.roundTrip.smoothedNanos() > 0) {
+        nanos = Math.max(nanos, mean.roundTrip.timeoutNanos());
+      }
+    }
+    return nanos;
   }
 
   /** The replica has let somebody wait: others come first until it answers quickly again. */

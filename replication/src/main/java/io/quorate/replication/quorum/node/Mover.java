@@ -10,6 +10,7 @@ import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.calls.Calls;
+import io.quorate.replication.calls.Requests;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.merkle.MerkleTree;
 import io.quorate.replication.quorum.MoveOptions;
@@ -40,7 +41,7 @@ import org.slf4j.LoggerFactory;
 final class Mover implements Handler, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger("io.quorate.replication.quorum.Mover");
   private static final String SERVICE = "quorum-moves";
-  private static final Duration PATIENCE = Duration.ofSeconds(1);
+  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(1);
   private static final int MAX_PROBLEM = 500;
 
   private final Environment environment;
@@ -54,6 +55,7 @@ final class Mover implements Handler, AutoCloseable {
   private final Runnable readAgain;
   private final MoveOptions options;
   private final Endpoint endpoint;
+  private final Requests requests;
   private final MoveCore core;
   private final List<Consumer<MoveProgress>> listeners = new ArrayList<>();
   private boolean polling;
@@ -84,6 +86,7 @@ final class Mover implements Handler, AutoCloseable {
         new MoveCore(self, QuorumSizes.of(options), Calls.nanosOf(this.options.dropDelay()));
     this.endpoint =
         new StoreName(options.name()).open(environment.transport(), SERVICE, loop, this);
+    this.requests = new Requests(endpoint, environment.clock(), MIN_TIMEOUT);
     plan();
   }
 
@@ -186,14 +189,13 @@ final class Mover implements Handler, AutoCloseable {
             });
   }
 
-  /** The progress of {@code node}; fails if it does not answer within a second. */
+  /** The progress of {@code node}; fails if it does not answer in time. */
   CompletableFuture<MoveMessage.Report> ask(NodeId node) {
     if (node.equals(self)) {
       return CompletableFuture.completedFuture(report());
     }
-    return endpoint
-        .request(
-            node, MoveMessage.CODEC.encode(new MoveMessage.Ask(table.topology().epoch())), PATIENCE)
+    return requests
+        .send(node, MoveMessage.CODEC.encode(new MoveMessage.Ask(table.topology().epoch())))
         .thenApply(
             bytes -> {
               if (MoveMessage.CODEC.decode(bytes) instanceof MoveMessage.Report report) {

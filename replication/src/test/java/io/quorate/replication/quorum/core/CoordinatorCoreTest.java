@@ -227,6 +227,19 @@ class CoordinatorCoreTest implements CoordinatorCore.Effects {
   }
 
   @Test
+  void a_write_is_not_repeated_within_the_round_trip_of_its_replicas() {
+    start(Operation.Kind.PUT, Consistency.QUORUM);
+    held(A, cell(5));
+    core.answered(
+        B, new QuorumMessage.Held(2, cell(5), true, 0, 1_000, true, false, false), 300 * MILLI);
+
+    core.tick(650 * MILLI);
+    assertThat(writesTo()).containsExactly(A, B, C);
+    core.tick(1_000 * MILLI);
+    assertThat(writesTo()).containsExactly(A, B, C, A, B, C);
+  }
+
+  @Test
   void a_full_disk_on_a_quorum_refuses_a_write_before_anything_is_sent() {
     start(Operation.Kind.PUT, Consistency.LINEARIZABLE);
     for (NodeId node : List.of(A, B)) {
