@@ -7,9 +7,9 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.InFlight;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.Scope;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 
@@ -26,7 +26,7 @@ public final class Calls {
   private static final long DRAIN_NANOS = 1_000_000_000;
 
   private final Environment environment;
-  private final EventLoop loop;
+  private final Scope scope;
   private final String store;
   private final Admission admission;
   private final InFlight<Pending> pending;
@@ -73,7 +73,7 @@ public final class Calls {
    */
   public Calls(Environment environment, EventLoop loop, String store, int most) {
     this.environment = environment;
-    this.loop = loop;
+    this.scope = new Scope(loop, environment.clock(), store);
     this.store = store;
     this.admission = new Admission(environment, most);
     this.pending =
@@ -99,11 +99,9 @@ public final class Calls {
     }
     Result<T> result = new Result<>();
     CompletableFuture<T> reply = Reply.of(environment, result);
-    try {
-      result.whenComplete((value, failure) -> admission.leave(failure == null, bytes));
-      loop.execute(() -> run(timeoutNanos, work, result));
-    } catch (RejectedExecutionException e) {
-      result.completeExceptionally(new RefusedException(store + " is closed", e));
+    result.whenComplete((value, failure) -> admission.leave(failure == null, bytes));
+    if (!scope.offer(() -> run(timeoutNanos, work, result))) {
+      result.completeExceptionally(new RefusedException(store + " is closed"));
     }
     return reply;
   }
@@ -135,7 +133,7 @@ public final class Calls {
 
   private void track(Result<?> result, long timeoutNanos, String late) {
     Pending its = new Pending(result, late);
-    its.expireAt(environment.clock().monotonicNanos() + timeoutNanos);
+    its.expireAt(scope.nowNanos() + timeoutNanos);
     pending.add(its);
     result.whenComplete((value, failure) -> forget(its));
   }
@@ -163,7 +161,7 @@ public final class Calls {
   public <T> CompletableFuture<T> aside(Duration timeout, String what, Disk.Work<T> code) {
     Result<T> result = new Result<>();
     track(result, nanosOf(timeout), what + " has not returned in time");
-    pipe(new Disk(loop).call(environment.callbackExecutor(), code), result);
+    pipe(scope.<T>blocking(environment.callbackExecutor(), code::run), result);
     return result;
   }
 
@@ -191,7 +189,7 @@ public final class Calls {
       if (pending.isEmpty()) {
         drained.complete(null);
       } else {
-        loop.schedule(DRAIN_NANOS, () -> failAll(store + " was closed", null));
+        scope.schedule(DRAIN_NANOS, () -> failAll(store + " was closed", null));
       }
     }
     return drained;

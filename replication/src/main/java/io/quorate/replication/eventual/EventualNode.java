@@ -8,6 +8,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
 import io.quorate.replication.Tag;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.Endings;
@@ -35,7 +36,6 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
@@ -50,7 +50,7 @@ final class EventualNode {
   private static final int MAX_OPERATIONS = 1 << 16;
 
   private final Environment environment;
-  private final EventLoop loop;
+  private final Scope scope;
   private final Identity identity;
   private final CellTable table;
   private final Calls calls;
@@ -81,7 +81,7 @@ final class EventualNode {
       EventualOptions options,
       String kind) {
     this.environment = environment;
-    this.loop = loop;
+    this.scope = new Scope(loop, environment.clock(), "the store");
     this.identity = identity;
     this.table = table;
     this.others = others(table.topology().nodes());
@@ -264,7 +264,7 @@ final class EventualNode {
     CompletableFuture<Void> before =
         isBack ? identity.becomeOldCopy() : CompletableFuture.completedFuture(null);
     return before
-        .thenCompose(kept -> table.prepare(next, loop))
+        .thenCompose(kept -> table.prepare(next, scope))
         .thenRun(
             () -> {
               table.adopt();
@@ -317,7 +317,7 @@ final class EventualNode {
     if (leftMillis == 0) {
       action.run();
     } else {
-      loop.schedule(TimeUnit.MILLISECONDS.toNanos(leftMillis), action);
+      scope.schedule(TimeUnit.MILLISECONDS.toNanos(leftMillis), action);
     }
   }
 
@@ -340,7 +340,7 @@ final class EventualNode {
 
   /** All that this member holds; {@code reader} changes each page from what is stored. */
   Scan scan(Consumer<Page> reader) {
-    TablePages pages = new TablePages(table, loop);
+    TablePages pages = new TablePages(table, scope);
     return new Scan(
         calls,
         clock(),
@@ -404,15 +404,14 @@ final class EventualNode {
   CompletableFuture<Void> shutdown() {
     CompletableFuture<Void> done = new CompletableFuture<>();
     Endings.of(environment).begun(done);
-    try {
-      loop.execute(
-          () -> {
-            if (ended == null) {
-              ended = calls.close().thenCompose(drained -> end());
-            }
-            ended.whenComplete((v, failure) -> done.complete(null));
-          });
-    } catch (RejectedExecutionException e) {
+    Runnable begin =
+        () -> {
+          if (ended == null) {
+            ended = calls.close().thenCompose(drained -> end());
+          }
+          ended.whenComplete((v, failure) -> done.complete(null));
+        };
+    if (!scope.offer(begin)) {
       // The environment has closed, and ended this store with it.
       done.complete(null);
     }

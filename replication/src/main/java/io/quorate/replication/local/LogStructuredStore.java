@@ -5,8 +5,8 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.MemoryShares;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
-import io.quorate.core.callback.Aside;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
@@ -114,10 +114,10 @@ final class LogStructuredStore implements LocalStore {
 
   static CompletableFuture<LocalStore> open(
       Environment environment, EventLoop loop, LocalOptions options) {
-    return Aside.call(
-        environment.blockingExecutor(Text.nameOfPath(options.directory()) + "-log"),
-        loop,
-        () -> recover(environment, loop, options));
+    return new Scope(loop, environment.clock(), "the store")
+        .blocking(
+            environment.blockingExecutor(Text.nameOfPath(options.directory()) + "-log"),
+            () -> recover(environment, loop, options));
   }
 
   private static LocalStore recover(

@@ -3,9 +3,9 @@ package io.quorate.replication.replica;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Text;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.Tag;
-import io.quorate.replication.calls.Disk;
 import io.quorate.replication.clock.Incarnation;
 import io.quorate.replication.clock.TagClock;
 import io.quorate.replication.local.LocalOptions;
@@ -27,7 +27,7 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
   private static final long CHECK_NANOS = 1_000_000_000L;
 
   private final Environment environment;
-  private final EventLoop loop;
+  private final Scope scope;
   private final Executor disk;
   private final Incarnation incarnation;
   private final RandomGenerator random;
@@ -37,18 +37,17 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
   private long actor;
   private long ceiling;
   private boolean isCeilingKept;
-  private boolean closed;
 
   private Identity(
       Environment environment,
-      EventLoop loop,
+      Scope scope,
       Executor disk,
       Incarnation incarnation,
       String directory,
       long actor,
       long maxDriftMillis) {
     this.environment = environment;
-    this.loop = loop;
+    this.scope = scope;
     this.disk = disk;
     this.incarnation = incarnation;
     this.random = environment.random(directory + "-actor");
@@ -77,8 +76,9 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
     String directory = options.directory();
     boolean isForced = options.durability() == LocalOptions.Durability.FORCED;
     Executor disk = environment.blockingExecutor(Text.nameOfPath(directory) + "-identity");
-    return new Disk(loop)
-        .call(
+    Scope scope = new Scope(loop, environment.clock(), "the identity of the replica");
+    return scope
+        .<Identity>blocking(
             disk,
             () -> {
               long aheadMillis = environment.clock().wallMillis() + AHEAD_MILLIS;
@@ -94,7 +94,7 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
               long actor = incarnation.actor(isForced);
               return new Identity(
                   environment,
-                  loop,
+                  scope,
                   disk,
                   incarnation,
                   directory,
@@ -103,7 +103,7 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
             })
         .thenApply(
             identity -> {
-              identity.watch();
+              scope.every(CHECK_NANOS, identity::raise);
               return identity;
             });
   }
@@ -154,13 +154,12 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
   }
 
   private CompletableFuture<Void> onDisk(Runnable task) {
-    return new Disk(loop)
-        .call(
-            disk,
-            () -> {
-              task.run();
-              return null;
-            });
+    return scope.blocking(
+        disk,
+        () -> {
+          task.run();
+          return null;
+        });
   }
 
   @Override
@@ -172,17 +171,6 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
           } catch (StorageException e) {
             // The next start will catch up again, which is safe.
             log.warn("sync state not recorded, the replica will sync again after a restart", e);
-          }
-        });
-  }
-
-  private void watch() {
-    loop.schedule(
-        CHECK_NANOS,
-        () -> {
-          if (!closed) {
-            raise();
-            watch();
           }
         });
   }
@@ -199,10 +187,10 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
           try {
             incarnation.raise(next);
           } catch (StorageException e) {
-            loop.execute(() -> keepCeiling(e));
+            scope.execute(() -> keepCeiling(e));
             return;
           }
-          loop.execute(
+          scope.execute(
               () -> {
                 isCeilingKept = false;
                 ceiling = Math.max(ceiling, next);
@@ -221,6 +209,6 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
 
   @Override
   public void close() {
-    closed = true;
+    scope.close();
   }
 }

@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -34,12 +35,11 @@ public final class InitialSync {
   private static final int ATTEMPTS = 5;
 
   private final Environment environment;
-  private final EventLoop loop;
+  private final Scope scope;
   private final Repair repair;
   private final Map<NodeId, Peer> peers = new TreeMap<>();
   private final List<Waiter> waiting = new ArrayList<>();
   private boolean synced;
-  private boolean closed;
 
   /** A caller that has waited since {@code sinceNanos}. */
   private record Waiter(CompletableFuture<Void> ready, long sinceNanos) {}
@@ -76,9 +76,9 @@ public final class InitialSync {
   /** Starts the comparisons. */
   public InitialSync(Environment environment, EventLoop loop, Repair repair) {
     this.environment = environment;
-    this.loop = loop;
+    this.scope = new Scope(loop, environment.clock(), "the initial sync");
     this.repair = repair;
-    loop.execute(this::round);
+    scope.execute(this::round);
   }
 
   /**
@@ -91,7 +91,7 @@ public final class InitialSync {
   }
 
   private long nowNanos() {
-    return environment.clock().monotonicNanos();
+    return scope.nowNanos();
   }
 
   /** Resets the state of all members after the list of members has changed. */
@@ -106,7 +106,7 @@ public final class InitialSync {
   }
 
   private void round() {
-    if (closed || synced) {
+    if (scope.isClosed() || synced) {
       return;
     }
     List<NodeId> missing = missing();
@@ -114,7 +114,7 @@ public final class InitialSync {
       synced = true;
     } else {
       missing.forEach(this::ask);
-      loop.schedule(RETRY_NANOS, this::round);
+      scope.later(RETRY_NANOS, this::round);
     }
     tell();
   }
@@ -145,7 +145,7 @@ public final class InitialSync {
                 peer.problem = String.valueOf(Failures.cause(failure).getMessage());
               } else if (done) {
                 peer.synced = true;
-                loop.execute(this::tellIfSynced);
+                scope.execute(this::tellIfSynced);
               }
             });
   }
@@ -205,6 +205,6 @@ public final class InitialSync {
 
   /** Stops the comparisons. */
   public void close() {
-    closed = true;
+    scope.close();
   }
 }

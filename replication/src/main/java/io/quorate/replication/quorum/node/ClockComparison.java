@@ -1,7 +1,7 @@
 package io.quorate.replication.quorum.node;
 
-import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.Scope;
 import io.quorate.replication.clock.TagClock;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.quorum.core.PlacementTopology;
@@ -19,7 +19,7 @@ import java.util.function.Supplier;
  * when keys expire nor which write is newer. Asks with ordinary reads, since their answers contain
  * the time of the replica. Owned by the event loop.
  */
-final class ClockComparison implements AutoCloseable {
+final class ClockComparison {
   private static final long ROUND_NANOS = 5_000_000_000L;
 
   /** Limit for the number of replicas to compare with. */
@@ -28,7 +28,7 @@ final class ClockComparison implements AutoCloseable {
   private static final Key ANY_KEY = new Key(new byte[1]);
 
   private final TagClock clock;
-  private final EventLoop loop;
+  private final Scope scope;
   private final Supplier<PlacementTopology> topology;
   private final BiConsumer<NodeId, QuorumMessage.Request> send;
   private final LongSupplier operations;
@@ -42,25 +42,25 @@ final class ClockComparison implements AutoCloseable {
   private long operation;
 
   private long askedNanos;
-  private boolean closed;
 
   /** Starts the rounds, each with an unused operation number from {@code operations}. */
   ClockComparison(
       TagClock clock,
-      EventLoop loop,
+      Scope scope,
       Supplier<PlacementTopology> topology,
       BiConsumer<NodeId, QuorumMessage.Request> send,
       LongSupplier operations) {
     this.clock = clock;
-    this.loop = loop;
+    this.scope = scope;
     this.topology = topology;
     this.send = send;
     this.operations = operations;
-    loop.execute(this::round);
+    scope.execute(this::round);
+    scope.every(ROUND_NANOS, this::round);
   }
 
   private void round() {
-    if (closed) {
+    if (scope.isClosed()) {
       return;
     }
     List<NodeId> next = following(topology.get().nodes(), clock.self());
@@ -74,7 +74,6 @@ final class ClockComparison implements AutoCloseable {
     QuorumMessage.Read read =
         new QuorumMessage.Read(operation, topology.get().epoch(), ANY_KEY, false, false);
     peers.forEach(peer -> send.accept(peer, read));
-    loop.schedule(ROUND_NANOS, this::round);
   }
 
   /**
@@ -96,10 +95,5 @@ final class ClockComparison implements AutoCloseable {
     if (reply instanceof QuorumMessage.Held held && silent.remove(from)) {
       clock.heard(from, held.wallMillis(), clock.monotonicNanos() - askedNanos);
     }
-  }
-
-  @Override
-  public void close() {
-    closed = true;
   }
 }

@@ -3,11 +3,11 @@ package io.quorate.replication.quorum.node;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
-import io.quorate.core.callback.Failures;
-import io.quorate.replication.calls.Disk;
+import io.quorate.core.callback.Scope;
 import io.quorate.replication.quorum.PlacementRegister;
 import io.quorate.replication.quorum.PlacementState;
 import java.util.Optional;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
@@ -24,12 +24,12 @@ final class ContainedRegister implements PlacementRegister {
   private static final long LIMIT_NANOS = 10_000_000_000L;
 
   private final Environment environment;
-  private final EventLoop loop;
+  private final Scope scope;
   private final PlacementRegister users;
 
   ContainedRegister(Environment environment, EventLoop loop, PlacementRegister users) {
     this.environment = environment;
-    this.loop = loop;
+    this.scope = new Scope(loop, environment.clock(), "the placement register");
     this.users = users;
   }
 
@@ -43,33 +43,31 @@ final class ContainedRegister implements PlacementRegister {
     return call("compareAndSet", () -> users.compareAndSet(next));
   }
 
-  private <T> CompletableFuture<T> call(String what, Disk.Work<CompletableFuture<T>> code) {
+  private <T> CompletableFuture<T> call(String what, Callable<CompletableFuture<T>> code) {
     CompletableFuture<T> result = new CompletableFuture<>();
     EventLoop.Timer limit =
-        loop.schedule(
+        scope.schedule(
             LIMIT_NANOS,
             () ->
                 result.completeExceptionally(
                     new IndeterminateException(
                         "the placement register has not answered " + what + " in 10 s")));
-    new Disk(loop)
-        .call(environment.callbackExecutor(), code)
-        .thenCompose(its -> its)
-        .whenComplete(
-            (value, failure) ->
-                Disk.on(
-                    loop,
-                    () -> {
-                      limit.cancel();
-                      if (failure != null) {
-                        result.completeExceptionally(Failures.cause(failure));
-                      } else if (value == null) {
-                        result.completeExceptionally(
-                            new NullPointerException("the register's " + what + " returned null"));
-                      } else {
-                        result.complete(value);
-                      }
-                    }));
+    CompletableFuture<CompletableFuture<T>> called =
+        scope.blocking(environment.callbackExecutor(), code);
+    CompletableFuture<T> answer = called.thenCompose(its -> its);
+    scope.then(
+        answer,
+        (value, failure) -> {
+          limit.cancel();
+          if (failure != null) {
+            result.completeExceptionally(failure);
+          } else if (value == null) {
+            result.completeExceptionally(
+                new NullPointerException("the register's " + what + " returned null"));
+          } else {
+            result.complete(value);
+          }
+        });
     return result;
   }
 
@@ -77,7 +75,7 @@ final class ContainedRegister implements PlacementRegister {
   @Override
   public Watch watch(Consumer<PlacementState> listener) {
     CompletableFuture<Watch> watch =
-        new Disk(loop).call(environment.callbackExecutor(), () -> users.watch(listener));
+        scope.blocking(environment.callbackExecutor(), () -> users.watch(listener));
     watch.whenComplete(
         (its, failure) -> {
           if (failure != null) {

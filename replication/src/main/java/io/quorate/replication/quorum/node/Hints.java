@@ -54,7 +54,7 @@ final class Hints {
     }
   }
 
-  /** Starts the delivery; {@link #shutdown} closes {@code scope}. */
+  /** Delivers hints until {@code scope} closes. */
   Hints(HintLog hintLog, QuorumNode node, Scope scope) {
     this.hintLog = hintLog;
     this.node = node;
@@ -180,7 +180,6 @@ final class Hints {
   }
 
   CompletableFuture<Void> shutdown() {
-    scope.close();
     return hintLog.shutdown();
   }
 }

@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
@@ -44,8 +45,7 @@ final class Mover implements Handler, AutoCloseable {
   private static final Duration MIN_TIMEOUT = Duration.ofSeconds(1);
   private static final int MAX_PROBLEM = 500;
 
-  private final Environment environment;
-  private final EventLoop loop;
+  private final Scope scope;
   private final NodeId self;
   private final CellTable table;
   private final Repair repair;
@@ -60,7 +60,6 @@ final class Mover implements Handler, AutoCloseable {
   private final List<Consumer<MoveProgress>> listeners = new ArrayList<>();
   private boolean polling;
   private boolean settling;
-  private boolean closed;
 
   Mover(
       Environment environment,
@@ -72,8 +71,7 @@ final class Mover implements Handler, AutoCloseable {
       Consumer<NodeId> onNewerPlacement,
       Runnable readAgain,
       QuorumOptions options) {
-    this.environment = environment;
-    this.loop = loop;
+    this.scope = new Scope(loop, environment.clock(), "the move of keys");
     this.self = environment.self();
     this.table = table;
     this.repair = repair;
@@ -87,7 +85,7 @@ final class Mover implements Handler, AutoCloseable {
     this.endpoint =
         new StoreName(options.name()).open(environment.transport(), SERVICE, loop, this);
     this.requests = new Requests(endpoint, environment.clock(), MIN_TIMEOUT);
-    plan();
+    scope.every(Calls.nanosOf(this.options.pollInterval()), this::pollIfDue);
   }
 
   private PlacementTopology topology() {
@@ -144,17 +142,10 @@ final class Mover implements Handler, AutoCloseable {
         its.set(), its.keys(), its.keysInAll(), its.bytes(), its.bytesInAll());
   }
 
-  private void plan() {
-    loop.schedule(
-        Calls.nanosOf(options.pollInterval()),
-        () -> {
-          if (!closed) {
-            if (!listeners.isEmpty() || core.isTurn(topology(), table.strayCount())) {
-              poll();
-            }
-            plan();
-          }
-        });
+  private void pollIfDue() {
+    if (!listeners.isEmpty() || core.isTurn(topology(), table.strayCount())) {
+      poll();
+    }
   }
 
   /** Asks the nodes that matter how far they are, and acts by what they say. */
@@ -173,17 +164,17 @@ final class Mover implements Handler, AutoCloseable {
                     if (failure == null) {
                       core.answered(node, report);
                     } else {
-                      core.silent(node, environment.clock().monotonicNanos());
+                      core.silent(node, scope.nowNanos());
                     }
                     return null;
                   },
-                  loop));
+                  scope));
     }
     CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
         .whenComplete(
             (v, failure) -> {
               polling = false;
-              if (!closed && topology == topology()) {
+              if (!scope.isClosed() && topology == topology()) {
                 act(topology);
               }
             });
@@ -209,7 +200,7 @@ final class Mover implements Handler, AutoCloseable {
     MoveProgress progress = core.progress(topology, table.strayOwners());
     List.copyOf(listeners).forEach(listener -> listener.accept(progress));
     int movedAway = table.strayCount();
-    switch (core.next(topology, progress, movedAway, environment.clock().monotonicNanos())) {
+    switch (core.next(topology, progress, movedAway, scope.nowNanos())) {
       case SETTLE -> settle(topology.state(), progress.waitingFor());
       case FORGET -> {
         log.info("deleting keys that have moved away count={}", movedAway);
@@ -250,11 +241,11 @@ final class Mover implements Handler, AutoCloseable {
                 found.accept(settled);
               }
             },
-            loop);
+            scope);
   }
 
   private void drop(PlacementTopology topology, int fromLeaf) {
-    if (closed || fromLeaf >= MerkleTree.LEAVES || topology != topology()) {
+    if (scope.isClosed() || fromLeaf >= MerkleTree.LEAVES || topology != topology()) {
       return;
     }
     table
@@ -262,7 +253,7 @@ final class Mover implements Handler, AutoCloseable {
         .whenComplete(
             (next, failure) -> {
               if (failure == null) {
-                loop.execute(() -> drop(topology, next));
+                scope.execute(() -> drop(topology, next));
               } else {
                 log.warn("moved keys not deleted yet", failure);
               }
@@ -271,7 +262,7 @@ final class Mover implements Handler, AutoCloseable {
 
   @Override
   public void close() {
-    closed = true;
+    scope.close();
     endpoint.close();
   }
 }

@@ -5,9 +5,10 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Repetition;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.calls.Calls;
-import io.quorate.replication.calls.Disk;
 import io.quorate.replication.calls.Endings;
 import io.quorate.replication.local.LocalOptions;
 import io.quorate.replication.local.LocalStore;
@@ -37,14 +38,14 @@ final class Opening {
   private final EventLoop loop;
   private final PlacementFile file;
   private final Executor disk;
-  private final Disk blocking;
+  private final Scope scope;
   private final String directory;
 
   Opening(Environment environment, QuorumOptions options) {
     this.environment = environment;
     this.options = options;
     this.loop = environment.eventLoop("quorum");
-    this.blocking = new Disk(loop);
+    this.scope = new Scope(loop, environment.clock(), "the store");
     this.directory = options.local().directory();
     this.file = new PlacementFile(environment.storage(), directory);
     this.disk = environment.blockingExecutor(Text.nameOfPath(directory) + "-placement");
@@ -69,13 +70,12 @@ final class Opening {
   /** Opens a node that follows the placement in a register. */
   CompletableFuture<QuorumNode> following(PlacementRegister users) {
     PlacementRegister register = new ContainedRegister(environment, loop, users);
-    long deadlineNanos = environment.clock().monotonicNanos() + PATIENCE_NANOS;
     return kept()
         .thenCompose(
             kept ->
                 kept.isPresent()
                     ? opened(new PlacementTopology(kept.get()), false, Optional.of(register))
-                    : agreed(register, deadlineNanos)
+                    : agreed(register)
                         .thenCompose(
                             state ->
                                 opened(new PlacementTopology(state), true, Optional.of(register))));
@@ -127,7 +127,7 @@ final class Opening {
         .thenRun(cells::adopt)
         .thenCompose(
             v ->
-                blocking.call(
+                scope.<Void>blocking(
                     disk,
                     () -> {
                       file.write(topology.state());
@@ -164,34 +164,22 @@ final class Opening {
   }
 
   private CompletableFuture<Optional<PlacementState>> kept() {
-    return blocking.call(disk, file::read);
+    return scope.blocking(disk, file::read);
   }
 
   /** Waits up to a minute for a placement. */
-  private CompletableFuture<PlacementState> agreed(PlacementRegister register, long deadlineNanos) {
-    CompletableFuture<PlacementState> agreed = new CompletableFuture<>();
-    look(register, deadlineNanos, agreed);
-    return agreed;
+  private CompletableFuture<PlacementState> agreed(PlacementRegister register) {
+    return scope.repeat(
+        () -> register.read().handle(Opening::required),
+        Repetition.pausing(RETRY_NANOS, RETRY_NANOS).within(PATIENCE_NANOS));
   }
 
-  private void look(
-      PlacementRegister register, long deadlineNanos, CompletableFuture<PlacementState> agreed) {
-    register
-        .read()
-        .whenComplete(
-            (state, failure) -> {
-              if (failure == null && state.isPresent()) {
-                agreed.complete(state.get());
-              } else if (environment.clock().monotonicNanos() - deadlineNanos > 0) {
-                String reason =
-                    failure == null
-                        ? NOT_FORMED
-                        : "it cannot be read: " + Failures.cause(failure).getMessage();
-                agreed.completeExceptionally(
-                    new RefusedException("no placement found within a minute: " + reason, failure));
-              } else {
-                loop.schedule(RETRY_NANOS, () -> look(register, deadlineNanos, agreed));
-              }
-            });
+  private static PlacementState required(Optional<PlacementState> state, Throwable failure) {
+    if (failure == null && state.isPresent()) {
+      return state.get();
+    }
+    String reason =
+        failure == null ? NOT_FORMED : "it cannot be read: " + Failures.cause(failure).getMessage();
+    throw new RefusedException("no placement found within a minute: " + reason, failure);
   }
 }

@@ -1,13 +1,11 @@
 package io.quorate.replication.quorum.node;
 
-import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.replication.calls.Disk;
+import io.quorate.core.callback.Scope;
 import io.quorate.replication.quorum.PlacementRegister;
 import io.quorate.replication.quorum.PlacementState;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,7 +30,7 @@ final class PlacementFollower implements AutoCloseable {
   /** After one look at the register the next waits so long, however many ask for it. */
   private static final long REST_NANOS = 20_000_000L;
 
-  private final EventLoop loop;
+  private final Scope scope;
   private final PlacementRegister register;
   private final PlacementExchange exchange;
   private final PlacementFile file;
@@ -43,7 +41,6 @@ final class PlacementFollower implements AutoCloseable {
   private boolean going;
   private boolean looking;
   private boolean retrying;
-  private boolean closed;
 
   /** The steps by which the node switches to another placement state. */
   interface Steps {
@@ -58,46 +55,26 @@ final class PlacementFollower implements AutoCloseable {
   }
 
   PlacementFollower(
-      EventLoop loop,
+      Scope scope,
       PlacementRegister register,
       PlacementExchange exchange,
       PlacementFile file,
       Executor disk,
       Steps steps) {
-    this.loop = loop;
+    this.scope = scope;
     this.register = register;
     this.exchange = exchange;
     this.file = file;
     this.disk = disk;
     this.steps = steps;
-    this.watch = register.watch(state -> onLoop(() -> offer(state)));
+    this.watch = register.watch(state -> scope.execute(() -> offer(state)));
     look();
-    plan();
-  }
-
-  private void onLoop(Runnable task) {
-    try {
-      loop.execute(task);
-    } catch (RejectedExecutionException e) {
-      // The environment has closed, and the node with it: there is nobody left to go by it.
-      log.debug("placement received after close", e);
-    }
-  }
-
-  private void plan() {
-    loop.schedule(
-        LOOK_NANOS,
-        () -> {
-          if (!closed) {
-            look();
-            plan();
-          }
-        });
+    scope.every(LOOK_NANOS, this::look);
   }
 
   /** Looks at the register, unless that is being done. */
   void look() {
-    if (!looking && !closed) {
+    if (!looking && !scope.isClosed()) {
       looking = true;
       read();
     }
@@ -105,7 +82,7 @@ final class PlacementFollower implements AutoCloseable {
 
   /** Gets the newer state of {@code peer}, or that of the register if the peer does not answer. */
   void look(NodeId peer) {
-    if (looking || closed) {
+    if (looking || scope.isClosed()) {
       return;
     }
     looking = true;
@@ -116,33 +93,30 @@ final class PlacementFollower implements AutoCloseable {
               if (failure == null && state.isPresent()) {
                 looked();
                 offer(state.get());
-              } else if (!closed) {
+              } else if (!scope.isClosed()) {
                 read();
               }
             });
   }
 
   private void read() {
-    register
-        .read()
-        .whenComplete(
-            (state, failure) ->
-                onLoop(
-                    () -> {
-                      looked();
-                      if (failure == null) {
-                        state.ifPresent(this::offer);
-                      } else {
-                        log.debug("the placement cannot be read", failure);
-                        lookAgain();
-                      }
-                    }));
+    scope.then(
+        register.read(),
+        (state, failure) -> {
+          looked();
+          if (failure == null) {
+            state.ifPresent(this::offer);
+          } else {
+            log.debug("the placement cannot be read", failure);
+            lookAgain();
+          }
+        });
   }
 
   private void lookAgain() {
     if (!retrying) {
       retrying = true;
-      loop.schedule(
+      scope.later(
           FAILURE_NANOS,
           () -> {
             retrying = false;
@@ -152,7 +126,7 @@ final class PlacementFollower implements AutoCloseable {
   }
 
   private void looked() {
-    loop.schedule(REST_NANOS, () -> looking = false);
+    scope.later(REST_NANOS, () -> looking = false);
   }
 
   /** There is this state. */
@@ -164,7 +138,7 @@ final class PlacementFollower implements AutoCloseable {
   }
 
   private void go() {
-    if (going || closed || newest == null || newest.epoch() <= steps.epoch()) {
+    if (going || scope.isClosed() || newest == null || newest.epoch() <= steps.epoch()) {
       return;
     }
     going = true;
@@ -175,7 +149,7 @@ final class PlacementFollower implements AutoCloseable {
         .whenComplete(
             (v, failure) -> {
               going = false;
-              if (closed) {
+              if (scope.isClosed()) {
                 return;
               }
               if (failure == null) {
@@ -183,24 +157,23 @@ final class PlacementFollower implements AutoCloseable {
                 go();
               } else {
                 log.warn("placement rejected epoch={}", next.epoch(), failure);
-                loop.schedule(RETRY_NANOS, this::go);
+                scope.later(RETRY_NANOS, this::go);
               }
             });
   }
 
   private CompletableFuture<Void> write(PlacementState state) {
-    return new Disk(loop)
-        .call(
-            disk,
-            () -> {
-              file.write(state);
-              return null;
-            });
+    return scope.blocking(
+        disk,
+        () -> {
+          file.write(state);
+          return null;
+        });
   }
 
   @Override
   public void close() {
-    closed = true;
+    scope.close();
     watch.close();
     exchange.close();
   }

@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
+import io.quorate.core.callback.Scope;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.quorum.PlacementRegister;
 import io.quorate.replication.quorum.PlacementState;
@@ -85,7 +86,7 @@ final class Placing implements PlacementFollower.Steps, AutoCloseable {
     repair.onNewerTopology(this::look);
     this.follower =
         new PlacementFollower(
-            loop,
+            new Scope(loop, environment.clock(), "the placement"),
             register,
             new PlacementExchange(
                 environment.transport(), new StoreName(options.name()), loop, this::state),

@@ -48,7 +48,6 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -69,7 +68,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
   private static final long DRAIN_NANOS = 1_000_000_000;
 
   private final Environment environment;
-  private final EventLoop loop;
+  private final Scope scope;
   private final NodeId self;
   private final QuorumOptions options;
   private final TagClock clock;
@@ -144,7 +143,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
       HintLog hintLog,
       Optional<PlacementRegister> register) {
     this.environment = environment;
-    this.loop = loop;
+    this.scope = new Scope(loop, environment.clock(), "the store");
     this.submissions = new Wakeup(loop, this::drain);
     this.self = environment.self();
     this.options = options;
@@ -164,7 +163,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
             identity.epoch(),
             new LeftOut(environment.metrics(), name.service(Frames.SERVICE)),
             this);
-    this.hints = new Hints(hintLog, this, new Scope(loop, environment.clock(), "hint delivery"));
+    this.hints = new Hints(hintLog, this, scope);
     this.repair =
         new Repair(
             environment,
@@ -188,7 +187,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     this.pages = new QuorumPages(environment, loop, name, this, table, options);
     this.silences = new Silences(environment.clock(), pages::ping);
     this.comparison =
-        new ClockComparison(clock, loop, this::topology, frames::request, this::newOperation);
+        new ClockComparison(clock, scope, this::topology, frames::request, this::newOperation);
     Metrics metrics = environment.metrics();
     metrics.describe("quorum_operations_in_flight", "Reads and writes started on this node.");
     metrics.gauge("quorum_operations_in_flight", admission::count, name.labels());
@@ -228,7 +227,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
   private void replan() {
     topology().state().nodes().forEach(environment.transport()::reserveConnection);
     hints.placementChanged();
-    coordinator.replan(topology().epoch(), environment.clock().monotonicNanos());
+    coordinator.replan(topology().epoch(), scope.nowNanos());
     settle();
   }
 
@@ -273,7 +272,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
   }
 
   EventLoop loop() {
-    return loop;
+    return scope;
   }
 
   /** Returns whether this node's replica does its part; one that is to hold no keys has none. */
@@ -371,7 +370,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
   }
 
   private void begin(Submission submission, Tag held) {
-    long nowNanos = environment.clock().monotonicNanos();
+    long nowNanos = scope.nowNanos();
     long expiryMillis = submission.ttlMillis == 0 ? 0 : clock.wallMillis() + submission.ttlMillis;
     long id = newOperation();
     waiting.put(id, submission);
@@ -396,7 +395,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     }
     handlingOwn = true;
     try {
-      long nowNanos = environment.clock().monotonicNanos();
+      long nowNanos = scope.nowNanos();
       for (QuorumMessage.Reply own = ownAnswers.poll(); own != null; own = ownAnswers.poll()) {
         coordinator.answered(self, own, nowNanos);
       }
@@ -405,13 +404,13 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     }
     if (!ticking && !coordinator.isIdle() && !ended) {
       ticking = true;
-      loop.schedule(TICK_NANOS, this::tick);
+      scope.schedule(TICK_NANOS, this::tick);
     }
   }
 
   private void tick() {
     ticking = false;
-    coordinator.tick(environment.clock().monotonicNanos());
+    coordinator.tick(scope.nowNanos());
     settle();
   }
 
@@ -432,7 +431,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     ownAnswers.add(reply);
     if (!handlingOwn && ownAnswers.size() == 1) {
       // The disk may answer at any time; let whoever is at work now finish first.
-      loop.execute(this::settle);
+      scope.execute(this::settle);
     }
   }
 
@@ -442,7 +441,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     admission.leave(outcome instanceof CoordinatorCore.Outcome.Done, submission.bytes());
     submission.result.complete(outcome);
     if (shutdown != null && !ended) {
-      loop.execute(this::endIfIdle);
+      scope.execute(this::endIfIdle);
     }
   }
 
@@ -468,7 +467,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     if (!frame.problem().isEmpty()) {
       log.warn("malformed message from={} problem={}", from, frame.problem());
     }
-    long nowNanos = environment.clock().monotonicNanos();
+    long nowNanos = scope.nowNanos();
     prefetch(
         frame.messages(), each -> each instanceof QuorumMessage.Request asked ? asked.key() : null);
     for (QuorumMessage message : frame.messages()) {
@@ -523,13 +522,12 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     closed = true;
     CompletableFuture<Void> done = new CompletableFuture<>();
     Endings.of(environment).begun(done);
-    try {
-      loop.execute(
-          () -> {
-            beginShutdown();
-            shutdown.whenComplete((v, e) -> done.complete(null));
-          });
-    } catch (RejectedExecutionException e) {
+    Runnable begin =
+        () -> {
+          beginShutdown();
+          shutdown.whenComplete((v, e) -> done.complete(null));
+        };
+    if (!scope.offer(begin)) {
       // The environment has closed, and ended this store with it.
       refuseSubmitted();
       done.complete(null);
@@ -542,7 +540,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
       shutdown = new CompletableFuture<>();
       drain();
       placing.ifPresent(Placing::close);
-      loop.schedule(DRAIN_NANOS, this::end);
+      scope.schedule(DRAIN_NANOS, this::end);
       endIfIdle();
     }
   }
@@ -558,13 +556,13 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
       return;
     }
     ended = true;
+    scope.close();
     coordinator.close();
     calls.close();
     calls.failAll("the store was closed", null);
     environmentEnd.close();
     identity.close();
     repair.close();
-    comparison.close();
     pages.close();
     frames.close();
     Metrics metrics = environment.metrics();
