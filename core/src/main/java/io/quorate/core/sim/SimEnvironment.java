@@ -115,14 +115,12 @@ final class SimEnvironment implements Environment {
   @Override
   public EventLoop eventLoop(String name) {
     Text.requireName("loop name", name);
-    requireAlive();
     return loops.computeIfAbsent(name, key -> new SimLoop(this));
   }
 
   @Override
   public Executor blockingExecutor(String name) {
     Text.requireName("executor name", name);
-    requireAlive();
     return workers.computeIfAbsent(name, key -> new SimWorker(this));
   }
 
