@@ -5,11 +5,11 @@ import io.quorate.consensus.replica.Handover;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Kept;
 import io.quorate.core.Environment;
-import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.Waits;
 import java.time.Duration;
 import java.time.Instant;
@@ -20,7 +20,6 @@ import java.time.ZoneId;
 import java.time.ZonedDateTime;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.slf4j.Logger;
@@ -50,7 +49,7 @@ final class DailyJob implements Registration {
   private static final String OVERRUNS = "daily_job_overruns_total";
 
   private final Environment environment;
-  private final EventLoop loop;
+  private final Scope scope;
   private final DailyHistory history;
   private final Function<Duration, CompletableFuture<Optional<Kept>>> lock;
   private final String name;
@@ -82,8 +81,6 @@ final class DailyJob implements Registration {
   /** The number of runs that have started on this process. */
   private long runs;
 
-  private volatile boolean closed;
-
   DailyJob(
       ConsistentStore<String, String> store,
       Function<Duration, CompletableFuture<Optional<Kept>>> lock,
@@ -92,7 +89,12 @@ final class DailyJob implements Registration {
       ZoneId zone,
       Consumer<? super DailyRun> job) {
     this.environment = store.environment();
-    this.loop = environment.eventLoop("store");
+    this.scope =
+        new Scope(
+            environment.eventLoop("store"),
+            environment.clock(),
+            "daily job " + name,
+            this::abandon);
     this.history = new DailyHistory(store, name, zone);
     this.lock = lock;
     this.name = name;
@@ -108,7 +110,7 @@ final class DailyJob implements Registration {
   }
 
   DailyJob begin() {
-    onLoop(this::look);
+    scope.execute(this::look);
     return this;
   }
 
@@ -130,9 +132,9 @@ final class DailyJob implements Registration {
    * or after {@link #CLOSE_PATIENCE}.
    */
   CompletableFuture<Void> stop() {
-    closed = true;
+    scope.close();
     CompletableFuture<Void> ended = stopped.copy();
-    onLoop(
+    scope.execute(
         () -> {
           if (running == null) {
             stopped.complete(null);
@@ -183,7 +185,7 @@ final class DailyJob implements Registration {
   }
 
   private void look() {
-    if (closed) {
+    if (scope.isClosed()) {
       return;
     }
     ZonedDateTime now = now();
@@ -195,20 +197,17 @@ final class DailyJob implements Registration {
       lookIn(untilNext.compareTo(LONGEST_PAUSE) < 0 ? untilNext : LONGEST_PAUSE);
       return;
     }
-    history
-        .last(due)
-        .whenComplete(
-            (last, error) ->
-                onLoop(
-                    () -> {
-                      if (error != null) {
-                        failed(error);
-                      } else if (needsRun(last, due)) {
-                        take(due);
-                      } else {
-                        settle(last, due);
-                      }
-                    }));
+    scope.then(
+        history.last(due),
+        (last, error) -> {
+          if (error != null) {
+            failed(error);
+          } else if (needsRun(last, due)) {
+            take(due);
+          } else {
+            settle(last, due);
+          }
+        });
   }
 
   /**
@@ -237,40 +236,35 @@ final class DailyJob implements Registration {
       return;
     }
     // A new job starts with its next run.
-    history.begin(joined).whenComplete((put, error) -> onLoop(() -> next(error)));
+    scope.then(history.begin(joined), (put, error) -> next(error));
   }
 
   private void take(LocalDateTime due) {
-    lock.apply(Duration.ZERO)
-        .whenComplete(
-            (held, error) ->
-                onLoop(
-                    () -> {
-                      if (error != null) {
-                        failed(error);
-                      } else if (held.isEmpty()) {
-                        lookIn(RETRY);
-                      } else {
-                        confirm(due, held.get());
-                      }
-                    }));
+    scope.then(
+        lock.apply(Duration.ZERO),
+        (held, error) -> {
+          if (error != null) {
+            failed(error);
+          } else if (held.isEmpty()) {
+            lookIn(RETRY);
+          } else {
+            confirm(due, held.get());
+          }
+        });
   }
 
   /** Checks again: another process may have completed the run before this one got the lock. */
   private void confirm(LocalDateTime due, Kept held) {
-    history
-        .last(due)
-        .whenComplete(
-            (last, error) ->
-                onLoop(
-                    () -> {
-                      if (error != null || closed || !needsRun(last, due)) {
-                        held.close();
-                        next(error);
-                      } else {
-                        run(due, held);
-                      }
-                    }));
+    scope.then(
+        history.last(due),
+        (last, error) -> {
+          if (error != null || scope.isClosed() || !needsRun(last, due)) {
+            held.close();
+            next(error);
+          } else {
+            run(due, held);
+          }
+        });
   }
 
   private void run(LocalDateTime due, Kept held) {
@@ -288,11 +282,11 @@ final class DailyJob implements Registration {
     try {
       job.accept(run);
       completed.increment();
-      onLoop(() -> end(due));
+      scope.execute(() -> end(due));
     } catch (Throwable e) {
       log.error("daily job failed job={} due={}", name, run.due(), e);
       failures.increment();
-      onLoop(() -> endAfterFailure(due));
+      scope.execute(() -> endAfterFailure(due));
     } finally {
       insideRun.remove();
     }
@@ -300,7 +294,7 @@ final class DailyJob implements Registration {
 
   /** A failed run has ended, unless the shutdown may have broken it by closing its resources. */
   private void endAfterFailure(LocalDateTime due) {
-    if (closed) {
+    if (scope.isClosed()) {
       log.info("daily job failed while closing, the run will be repeated job={} due={}", name, due);
       release();
     } else {
@@ -327,7 +321,7 @@ final class DailyJob implements Registration {
     running = held;
     // The job may still run when the node closes: another process must wait before it repeats it.
     Handover.leaveAtClose(held);
-    held.lost().whenComplete((lost, error) -> onLoop(() -> retake(held)));
+    scope.then(held.lost(), (lost, error) -> retake(held));
   }
 
   /**
@@ -337,39 +331,34 @@ final class DailyJob implements Registration {
     if (running != lost) {
       return;
     }
-    lock.apply(RETAKE)
-        .whenComplete(
-            (held, error) ->
-                onLoop(
-                    () -> {
-                      if (error != null || held.isEmpty()) {
-                        if (error == null || !Ends.isFinal(error)) {
-                          later(RETAKE_PAUSE, () -> retake(lost));
-                        }
-                      } else if (running == lost) {
-                        hold(held.get());
-                      } else {
-                        held.get().close();
-                      }
-                    }));
+    scope.then(
+        lock.apply(RETAKE),
+        (held, error) -> {
+          if (error != null || held.isEmpty()) {
+            if (error == null || !Ends.isFinal(error)) {
+              later(RETAKE_PAUSE, () -> retake(lost));
+            }
+          } else if (running == lost) {
+            hold(held.get());
+          } else {
+            held.get().close();
+          }
+        });
   }
 
   /** Records the end of the run, and keeps the lock until all processes can know. */
   private void end(LocalDateTime due) {
     settled = due;
-    history
-        .record(due)
-        .whenComplete(
-            (version, error) ->
-                onLoop(
-                    () -> {
-                      if (error != null && !Ends.isFinal(error)) {
-                        later(RETRY, () -> end(due));
-                      } else {
-                        release();
-                        next(error);
-                      }
-                    }));
+    scope.then(
+        history.record(due),
+        (version, error) -> {
+          if (error != null && !Ends.isFinal(error)) {
+            later(RETRY, () -> end(due));
+          } else {
+            release();
+            next(error);
+          }
+        });
   }
 
   /** Releases the lock. A closing job waits for that, so that a repetition can start at once. */
@@ -377,8 +366,9 @@ final class DailyJob implements Registration {
     Kept held = running;
     running = null;
     held.close();
-    if (closed) {
-      Handover.limit(loop, Handover.of(held)).whenComplete((done, error) -> stopped.complete(null));
+    if (scope.isClosed()) {
+      Handover.limit(scope, Handover.of(held))
+          .whenComplete((done, error) -> stopped.complete(null));
     }
   }
 
@@ -408,20 +398,6 @@ final class DailyJob implements Registration {
   }
 
   private void later(Duration pause, Runnable task) {
-    try {
-      loop.schedule(Math.max(1_000_000, pause.toNanos()), task);
-    } catch (RejectedExecutionException e) {
-      closed = true;
-      abandon();
-    }
-  }
-
-  private void onLoop(Runnable task) {
-    try {
-      loop.execute(task);
-    } catch (RejectedExecutionException e) {
-      log.debug("environment closed, daily job stopped job={}", name);
-      abandon();
-    }
+    scope.schedule(Math.max(1_000_000, pause.toNanos()), task);
   }
 }

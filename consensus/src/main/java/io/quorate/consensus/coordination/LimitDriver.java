@@ -15,13 +15,12 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.Scope;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -48,7 +47,7 @@ final class LimitDriver {
   private record Waiting(long permits, Reply<Boolean> granted, BooleanSupplier closed) {}
 
   private final Environment environment;
-  private final EventLoop loop;
+  private final Scope scope;
   private final ConsistentStore<String, Long> store;
   private final String process;
   private final long periodNanos;
@@ -67,7 +66,6 @@ final class LimitDriver {
   /** The permits of the first waiting caller, which {@link #tryAcquire} must leave. */
   private volatile long awaited;
 
-  private volatile boolean closed;
   private volatile Registration needs = () -> {};
 
   private Phase phase = Phase.RESTING;
@@ -84,12 +82,12 @@ final class LimitDriver {
 
   LimitDriver(ConsistentStore<String, Long> store, String process, long permits, long periodNanos) {
     this.environment = store.environment();
-    this.loop = environment.eventLoop("store");
+    this.scope = new Scope(environment.eventLoop("store"), environment.clock(), "the limit");
     this.store = store;
     this.process = process;
     this.periodNanos = periodNanos;
     this.limit = permits;
-    this.advancedNanos = nowNanos();
+    this.advancedNanos = scope.nowNanos();
     this.keys = new LimitKeys(process, periodNanos);
     this.core = new LimitCore(permits, periodNanos, advancedNanos);
     this.reservation = core.reservation();
@@ -97,14 +95,15 @@ final class LimitDriver {
   }
 
   LimitDriver begin() {
-    onLoop(this::startRound);
-    needs = store.watch(WatchOptions.prefix(LimitKeys.NEED), event -> onLoop(this::needChanged));
+    scope.execute(this::startRound);
+    needs =
+        store.watch(WatchOptions.prefix(LimitKeys.NEED), event -> scope.execute(this::needChanged));
     return this;
   }
 
   /** Makes {@code permits} the number that this process names. */
   void name(long permits) {
-    onLoop(
+    scope.execute(
         () -> {
           core.name(permits);
           limit = permits;
@@ -113,7 +112,7 @@ final class LimitDriver {
   }
 
   boolean tryAcquire(long permits) {
-    if (permits > limit || closed) {
+    if (permits > limit || scope.isClosed()) {
       return false;
     }
     demand.asked(permits);
@@ -121,7 +120,7 @@ final class LimitDriver {
       return true;
     }
     if (demand.refused(permits)) {
-      onLoop(this::requestRound);
+      scope.execute(this::requestRound);
     }
     return false;
   }
@@ -131,9 +130,9 @@ final class LimitDriver {
       long permits, long patienceNanos, BooleanSupplier callerClosed) {
     Waiting caller = new Waiting(permits, new Reply<>(environment), callerClosed);
     demand.asked(permits);
-    onLoop(
+    scope.execute(
         () -> {
-          waiting.put(caller, later(patienceNanos, () -> expire(caller)));
+          waiting.put(caller, scope.schedule(patienceNanos, () -> expire(caller)));
           serve();
           if (!waiting.isEmpty()) {
             requestRound();
@@ -144,7 +143,7 @@ final class LimitDriver {
 
   /** Refuses the waiting callers whose {@link SharedLimit} has been closed. */
   void refuseClosedCallers() {
-    onLoop(
+    scope.execute(
         () ->
             waiting.keySet().stream()
                 .filter(caller -> caller.closed().getAsBoolean())
@@ -157,9 +156,9 @@ final class LimitDriver {
       return false;
     }
     if (reservation.claimRefill()) {
-      onLoop(this::requestRound);
+      scope.execute(this::requestRound);
     }
-    return reservation.validNanos(nowNanos()) > 0;
+    return reservation.validNanos(scope.nowNanos()) > 0;
   }
 
   /** Grants permits to waiting callers in their order. */
@@ -169,7 +168,7 @@ final class LimitDriver {
       Map.Entry<Waiting, EventLoop.Timer> entry = callers.next();
       Waiting next = entry.getKey();
       boolean hopeless =
-          closed
+          scope.isClosed()
               || next.granted().isDone()
               || next.closed().getAsBoolean()
               || next.permits() > limit;
@@ -222,24 +221,26 @@ final class LimitDriver {
   }
 
   private void scheduleRound() {
-    if (phase == Phase.RESTING && !closed) {
+    if (phase == Phase.RESTING && !scope.isClosed()) {
       long afterNanos = requested ? core.pauseNanos() : core.intervalNanos();
       nextRound.cancel();
-      nextRound = later(Math.max(0, afterNanos - (nowNanos() - roundNanos)), this::startRound);
+      nextRound =
+          scope.schedule(
+              Math.max(0, afterNanos - (scope.nowNanos() - roundNanos)), this::startRound);
     }
   }
 
   private void startRound() {
-    if (phase != Phase.RESTING || closed) {
+    if (phase != Phase.RESTING || scope.isClosed()) {
       return;
     }
     phase = Phase.RESERVING;
     requested = false;
-    roundNanos = nowNanos();
-    then(
+    roundNanos = scope.nowNanos();
+    scope.then(
         advanceLogTime().thenCompose(advanced -> read()),
         (use, error) -> {
-          if (error != null || closed) {
+          if (error != null || scope.isClosed()) {
             endRound(Outcome.REFUSED, error);
           } else {
             reserve(use);
@@ -271,13 +272,13 @@ final class LimitDriver {
   private void reserve(LimitUse use) {
     serve();
     double total = waiting.keySet().stream().mapToDouble(Waiting::permits).sum();
-    Optional<Update> update = core.plan(use, new Waiters((long) total, awaited), nowNanos());
+    Optional<Update> update = core.plan(use, new Waiters((long) total, awaited), scope.nowNanos());
     limit = core.limit();
     if (update.isEmpty()) {
       endRound(Outcome.DONE, null);
       return;
     }
-    then(
+    scope.then(
         keys.reserve(store.transaction(), use, update.get()).commit(),
         (result, error) -> {
           if (error == null) {
@@ -290,11 +291,11 @@ final class LimitDriver {
   }
 
   private void endRound(Outcome outcome, Throwable error) {
-    core.ended(outcome, nowNanos() - roundNanos);
+    core.ended(outcome, scope.nowNanos() - roundNanos);
     report(error);
     serve();
     phase = Phase.RESTING;
-    if (closed) {
+    if (scope.isClosed()) {
       release();
       return;
     }
@@ -306,7 +307,7 @@ final class LimitDriver {
 
   private void report(Throwable error) {
     if (error != null && Ends.isFinal(error)) {
-      closed = true;
+      scope.close();
     } else if (error != null && !(Failures.cause(error) instanceof OperationException)) {
       log.error("permits cannot be reserved process={}", process, error);
     } else if (error != null && !failing) {
@@ -320,13 +321,13 @@ final class LimitDriver {
   }
 
   boolean isClosed() {
-    return closed;
+    return scope.isClosed();
   }
 
   /** Refuses all callers; completes when the unused permits are free, or after half a second. */
   CompletableFuture<Void> end() {
-    closed = true;
-    onLoop(
+    scope.close();
+    scope.execute(
         () -> {
           serve();
           // A round in progress changes the number of permits to return, and releases them itself.
@@ -334,7 +335,7 @@ final class LimitDriver {
             release();
           }
         });
-    return Handover.limit(loop, released);
+    return Handover.limit(scope, released);
   }
 
   private void release() {
@@ -342,14 +343,14 @@ final class LimitDriver {
     nextRound.cancel();
     needs.close();
     long used = reservation.clear();
-    then(
+    scope.then(
         keys.release(store.transaction(), core.announced(), used).commit(),
         (result, error) -> mergeIf(error == null && used > 0, error));
   }
 
   private void mergeIf(boolean necessary, Throwable failure) {
     if (necessary) {
-      then(
+      scope.then(
           read().thenCompose(use -> keys.merge(store.transaction(), use).commit()),
           (result, error) -> mergeIf(error == null && !result.held(), error));
       return;
@@ -358,31 +359,5 @@ final class LimitDriver {
       log.debug("reservation not released, will expire process={}", process, failure);
     }
     released.complete(null);
-  }
-
-  private <T> void then(CompletableFuture<T> future, BiConsumer<T, Throwable> next) {
-    future.whenComplete((value, error) -> onLoop(() -> next.accept(value, error)));
-  }
-
-  private EventLoop.Timer later(long delayNanos, Runnable task) {
-    try {
-      return loop.schedule(delayNanos, task);
-    } catch (RejectedExecutionException e) {
-      closed = true;
-      return () -> {};
-    }
-  }
-
-  private void onLoop(Runnable task) {
-    try {
-      loop.execute(task);
-    } catch (RejectedExecutionException e) {
-      // The environment is closed, and has failed the futures of all callers.
-      closed = true;
-    }
-  }
-
-  private long nowNanos() {
-    return environment.clock().monotonicNanos();
   }
 }

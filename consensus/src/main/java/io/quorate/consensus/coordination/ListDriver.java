@@ -16,10 +16,10 @@ import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.Transaction;
 import io.quorate.core.Environment;
-import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -30,7 +30,6 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.IntUnaryOperator;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -62,7 +61,7 @@ final class ListDriver {
   private final ConsistentStore<String, Listing> store;
   private final RaftNode<?, ?, ?> group;
   private final Environment environment;
-  private final EventLoop loop;
+  private final Scope scope;
   private final RunningNodes running;
 
   /** The least number of voters, given the number of listed nodes. */
@@ -77,7 +76,6 @@ final class ListDriver {
   /** The change in progress; null if there is none. Also read by other threads. */
   private volatile Change change;
 
-  private volatile boolean closed;
   private boolean reading;
   private int roundsSinceVoters;
   private int attemptsWhileStopped;
@@ -86,12 +84,12 @@ final class ListDriver {
   ListDriver(
       ConsistentStore<String, Listing> store,
       RaftNode<?, ?, ?> group,
-      EventLoop loop,
+      Scope scope,
       IntUnaryOperator minVoters) {
     this.store = store;
     this.group = group;
     this.environment = store.environment();
-    this.loop = loop;
+    this.scope = scope;
     this.running = new RunningNodes(environment, group.group());
     this.minVoters = minVoters;
     components.put(OWN, new GroupMembers(group, () -> voters, running));
@@ -112,21 +110,12 @@ final class ListDriver {
     }
   }
 
-  /** Any thread: starts no further step. */
-  void close() {
-    closed = true;
-  }
-
   private void roundLater() {
-    try {
-      loop.schedule(ROUND_NANOS, this::round);
-    } catch (RejectedExecutionException e) {
-      log.debug("the environment is closed", e);
-    }
+    scope.schedule(ROUND_NANOS, this::round);
   }
 
   private void round() {
-    if (closed) {
+    if (scope.isClosed()) {
       return;
     }
     roundLater();
@@ -140,7 +129,7 @@ final class ListDriver {
                   look(stored);
                 }
               },
-              loop);
+              scope);
     }
   }
 
@@ -245,12 +234,12 @@ final class ListDriver {
               }
               logRetry(failure);
             },
-            loop);
+            scope);
   }
 
   /** The next round repeats a step that has failed; {@code failure} is null after a success. */
   private void logRetry(Throwable failure) {
-    if (failure != null && !closed) {
+    if (failure != null && !scope.isClosed()) {
       log.debug("change of the node list not applied, will retry", Failures.cause(failure));
     }
   }
@@ -322,7 +311,7 @@ final class ListDriver {
                 nodes = Collections.unmodifiableSortedSet(next);
                 return changeOrHandOver();
               },
-              loop);
+              scope);
     }
 
     private boolean hasNewNodes() {
@@ -382,7 +371,7 @@ final class ListDriver {
                 boolean same =
                     now.version(LIST) == stored.version(LIST)
                         && now.version(FOLLOWED) == stored.version(FOLLOWED);
-                if (!same || closed || change != this || !leads()) {
+                if (!same || scope.isClosed() || change != this || !leads()) {
                   throw new RefusedException("the list or the leader has changed");
                 }
               });

@@ -10,13 +10,14 @@ import io.quorate.consensus.replica.Ends;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.consensus.time.Spans;
-import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
 import java.time.Duration;
 import java.util.Collection;
@@ -26,9 +27,9 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import java.util.function.IntUnaryOperator;
 import java.util.function.Supplier;
@@ -80,15 +81,13 @@ public final class NodeList implements AutoCloseable {
 
   private final ConsistentStore<String, Listing> store;
   private final String groupName;
-  private final EventLoop loop;
+  private final Scope scope;
   private final RunningNodes running;
 
   /** The group of the list; empty if this process is outside it, and then so is the driver. */
   private final Optional<RaftNode<?, ?, ?>> group;
 
   private final Optional<ListDriver> driver;
-
-  private volatile boolean closed;
 
   NodeList(
       ConsistentStore<String, Listing> store,
@@ -98,9 +97,13 @@ public final class NodeList implements AutoCloseable {
     this.store = store;
     this.groupName = groupName;
     this.group = group;
-    this.loop = store.environment().eventLoop("node-list");
+    this.scope =
+        new Scope(
+            store.environment().eventLoop("node-list"),
+            store.environment().clock(),
+            "the list of nodes");
     this.running = new RunningNodes(store.environment(), groupName);
-    this.driver = group.map(own -> new ListDriver(store, own, loop, minVoters));
+    this.driver = group.map(own -> new ListDriver(store, own, scope, minVoters));
   }
 
   /**
@@ -161,7 +164,7 @@ public final class NodeList implements AutoCloseable {
   public CompletableFuture<SortedSet<NodeId>> current() {
     return Reply.of(
         store.environment(),
-        listing(nowNanos() + FIRST_LIST.toNanos()).thenApply(found -> found.value().nodes()));
+        listing(scope.nowNanos() + FIRST_LIST.toNanos()).thenApply(found -> found.value().nodes()));
   }
 
   /**
@@ -280,7 +283,7 @@ public final class NodeList implements AutoCloseable {
       this.edit = edit;
       this.joining = edit.joining;
       this.patience = patience;
-      this.deadlineNanos = nowNanos() + Spans.countable(patience).toNanos();
+      this.deadlineNanos = scope.nowNanos() + Spans.countable(patience).toNanos();
     }
 
     CompletableFuture<Void> run() {
@@ -301,27 +304,15 @@ public final class NodeList implements AutoCloseable {
 
     /** Repeats {@code step} after failures, until the deadline. */
     private <T> CompletableFuture<T> repeat(Supplier<CompletableFuture<T>> step) {
-      CompletableFuture<T> result = new CompletableFuture<>();
-      attempt(step, result);
-      return result;
-    }
-
-    private <T> void attempt(Supplier<CompletableFuture<T>> step, CompletableFuture<T> result) {
-      if (reply.isDone()) {
-        // The caller has cancelled the call.
-        return;
-      }
-      step.get()
-          .whenComplete(
-              (value, failure) -> {
-                if (failure == null) {
-                  result.complete(value);
-                } else if (closed || Ends.isHopeless(failure) || nowNanos() - deadlineNanos > 0) {
-                  result.completeExceptionally(failure);
-                } else {
-                  later(() -> attempt(step, result));
-                }
-              });
+      return scope.repeat(
+          // The reply is done if the caller has cancelled the call.
+          () ->
+              reply.isDone()
+                  ? CompletableFuture.failedFuture(new CancellationException())
+                  : step.get(),
+          Repetition.pausing(POLL_NANOS, POLL_NANOS)
+              .within(deadlineNanos - scope.nowNanos())
+              .after(failure -> !reply.isDone() && !Ends.isHopeless(failure)));
     }
 
     /** Waits until a new node runs, so that a wrong name changes nothing. */
@@ -419,7 +410,7 @@ public final class NodeList implements AutoCloseable {
       }
       throw new IndeterminateException(
           "the components do not use the new nodes"
-              + (nowNanos() - deadlineNanos > 0 ? " within " + patience : " yet")
+              + (scope.nowNanos() - deadlineNanos > 0 ? " within " + patience : " yet")
               + ", and continue to change: "
               + cause.getMessage(),
           cause);
@@ -439,8 +430,8 @@ public final class NodeList implements AutoCloseable {
     current()
         .whenComplete(
             (found, failure) -> {
-              if (failure != null && !closed && !Ends.isFinal(failure)) {
-                later(this::requestList);
+              if (failure != null && !scope.isClosed() && !Ends.isFinal(failure)) {
+                scope.later(POLL_NANOS, this::requestList);
               }
             });
   }
@@ -454,7 +445,7 @@ public final class NodeList implements AutoCloseable {
               if (found.isPresent()) {
                 return CompletableFuture.completedFuture(found.get());
               }
-              if (nowNanos() - deadlineNanos > 0) {
+              if (scope.nowNanos() - deadlineNanos > 0) {
                 throw new RefusedException("the leader did not create the node list in time");
               }
               return store
@@ -466,27 +457,13 @@ public final class NodeList implements AutoCloseable {
 
   private CompletableFuture<Void> pause() {
     CompletableFuture<Void> pause = new CompletableFuture<>();
-    later(() -> pause.complete(null));
+    scope.schedule(POLL_NANOS, () -> pause.complete(null));
     return pause;
-  }
-
-  private void later(Runnable task) {
-    try {
-      loop.schedule(POLL_NANOS, task);
-    } catch (RejectedExecutionException e) {
-      // The environment fails the replies of all callers.
-      log.debug("the environment is closed", e);
-    }
-  }
-
-  private long nowNanos() {
-    return store.environment().clock().monotonicNanos();
   }
 
   /** Stops changing components on this process. */
   @Override
   public void close() {
-    closed = true;
-    driver.ifPresent(ListDriver::close);
+    scope.close();
   }
 }
