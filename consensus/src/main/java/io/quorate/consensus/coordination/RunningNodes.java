@@ -1,10 +1,9 @@
 package io.quorate.consensus.coordination;
 
 import io.quorate.consensus.raft.node.ClientService;
-import io.quorate.consensus.raft.node.NodeHost;
+import io.quorate.consensus.raft.node.NodeQueries;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Iterator;
@@ -13,21 +12,17 @@ import java.util.concurrent.CompletableFuture;
 
 /** Finds the nodes that run and have opened the group of a list. Thread-safe. */
 final class RunningNodes {
-  private static final Duration TIMEOUT = Duration.ofSeconds(2);
-
-  private final Environment environment;
+  private final NodeQueries queries;
   private final long groupId;
 
   RunningNodes(Environment environment, String group) {
-    this.environment = environment;
-    this.groupId = NodeHost.idOf(group);
+    this.queries = new NodeQueries(environment);
+    this.groupId = ClientService.idOf(group);
   }
 
   /** Fails with the reason if {@code node} does not run. */
   CompletableFuture<?> ask(NodeId node) {
-    return ClientService.of(environment)
-        .endpoint()
-        .request(node, ClientService.header(ClientService.HOSTS, groupId).toByteArray(), TIMEOUT);
+    return queries.roster(groupId, node);
   }
 
   /** The first {@code count} running nodes of {@code candidates}, or fewer if there are no more. */

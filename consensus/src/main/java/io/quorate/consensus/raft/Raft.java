@@ -2,6 +2,7 @@ package io.quorate.consensus.raft;
 
 import io.quorate.consensus.raft.core.CoreOptions;
 import io.quorate.consensus.raft.core.Electorate;
+import io.quorate.consensus.raft.node.ClientService;
 import io.quorate.consensus.raft.node.Group;
 import io.quorate.consensus.raft.node.NodeHost;
 import io.quorate.core.Environment;
@@ -176,7 +177,7 @@ public final class Raft implements AutoCloseable {
       Group<C, R> group =
           new Group<>(
               name,
-              NodeHost.idOf(name),
+              ClientService.idOf(name),
               Electorate.of(members),
               priority,
               Objects.requireNonNull(machine, "machine"),

@@ -1,7 +1,6 @@
 package io.quorate.consensus.sharded;
 
 import io.quorate.consensus.raft.node.ClientService;
-import io.quorate.consensus.raft.node.NodeHost;
 import io.quorate.consensus.raft.node.NodeQueries;
 import io.quorate.consensus.raft.node.Roster;
 import io.quorate.core.Environment;
@@ -254,7 +253,7 @@ final class ShardMembers {
   }
 
   private long idOf(int shard) {
-    return NodeHost.idOf(ShardHost.group(name, shard));
+    return ClientService.idOf(ShardHost.group(name, shard));
   }
 
   private boolean hasAnsweredSince(NodeId node, long nanos) {

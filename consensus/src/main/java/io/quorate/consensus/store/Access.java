@@ -59,26 +59,11 @@ interface Access extends AutoCloseable {
   /** The index up to which changes are immediately known here; 0 if unknown. */
   long appliedIndex();
 
-  /** The values that this process keeps in the store. */
-  KeptValues kept();
-
   /** Declines a turn that was granted to the caller. */
   void decline(Turn turn);
 
   @Override
   void close();
-
-  /**
-   * The keys of {@code [from, to)}, at most {@code limit}.
-   *
-   * @param to null for no end
-   * @param onePage whether to stop at about {@link Question#MAX_PAGE_BYTES}
-   */
-  record Range(byte[] from, byte[] to, int limit, boolean onePage) {
-    Range(byte[] from, byte[] to, int limit) {
-      this(from, to, limit, false);
-    }
-  }
 
   /** The records of a range at one moment. */
   record Stretch(long index, List<Found> found) {}
@@ -101,9 +86,6 @@ interface Access extends AutoCloseable {
       records.close();
     }
   }
-
-  /** A key and its record. */
-  record Found(byte[] key, Record record) {}
 
   /** Receives changes for a watcher. One call at a time, on a thread that may block. */
   interface PageReader {

@@ -38,7 +38,7 @@ final class Asking {
 
   private static CompletableFuture<Long> present(Access access) {
     return access.scan(
-        new Access.Range(StoreMachine.lowest(), null, 1), Read.LINEARIZABLE, Access.Stretch::index);
+        new Range(StoreMachine.lowest(), null, 1), Read.LINEARIZABLE, Access.Stretch::index);
   }
 
   private static <T> CompletableFuture<T> repeated(

@@ -88,7 +88,7 @@ final class Backup {
     now.records()
         .visit(
             prefix,
-            ViewAccess.endOf(prefix),
+            Range.endOf(prefix),
             (key, record) -> {
               block.block(Arrays.copyOfRange(key, prefix.length, key.length));
               block.block(record.value());

@@ -4,8 +4,8 @@ import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.raft.node.ClientService;
 import io.quorate.consensus.raft.node.MemberRouter;
-import io.quorate.consensus.raft.node.NodeHost;
 import io.quorate.consensus.replica.Claim;
 import io.quorate.consensus.replica.Decoding;
 import io.quorate.consensus.replica.OwnKeys;
@@ -46,14 +46,19 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
   private static final int PAGE_ITEMS = 1_000;
 
   private final Access access;
+
+  /** The values that this process keeps; a view shares those of its store. */
+  private final KeptValues kept;
+
   private final Codec<K> keys;
   private final Codec<V> values;
 
   /** The latest query of {@link #ready}; null before the first. */
   private volatile CompletableFuture<Long> answering;
 
-  ConsistentStore(Access access, Codec<K> keys, Codec<V> values) {
+  ConsistentStore(Access access, KeptValues kept, Codec<K> keys, Codec<V> values) {
     this.access = access;
+    this.kept = kept;
     this.keys = keys;
     this.values = values;
   }
@@ -91,9 +96,10 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
             : new StoreMachine(WATCH_BYTES, executor);
     var node =
         raft.group(name).members(members).open(machine, StoreCommand.CODEC, StoreResult.CODEC);
-    StoreMember member = new StoreMember(NodeHost.idOf(name), node, machine).begin();
+    StoreMember member = new StoreMember(ClientService.idOf(name), node, machine).begin();
     return new ConsistentStore<>(
         new LocalAccess(node, machine, member, Decoding.of(keys, values) != Decoding.CALLBACK),
+        new KeptValues(raft.environment(), raft.options().maxCommandBytes()),
         keys,
         values);
   }
@@ -127,7 +133,11 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
       Codec<V> values,
       RaftOptions options) {
     MemberRouter router = new MemberRouter(environment, name, members, options);
-    return new ConsistentStore<>(new RemoteAccess(router, Decoding.of(keys, values)), keys, values);
+    return new ConsistentStore<>(
+        new RemoteAccess(router, Decoding.of(keys, values)),
+        new KeptValues(environment, options.maxCommandBytes()),
+        keys,
+        values);
   }
 
   /**
@@ -229,7 +239,7 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
   /** The items whose keys begin with the bytes of {@code prefix}, at most {@code limit}. */
   public CompletableFuture<Scan<K, V>> scanPrefix(K prefix, int limit, Read mode) {
     byte[] from = encode(prefix);
-    return scan(from, ViewAccess.endOf(from), limit, mode);
+    return scan(from, Range.endOf(from), limit, mode);
   }
 
   /** All items, at most {@code limit}. */
@@ -245,7 +255,7 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
   public CompletableFuture<Scan<K, V>> scanAfter(K key, Read mode) {
     byte[] last = encode(key);
     byte[] from = Arrays.copyOf(last, last.length + 1);
-    return access.scan(new Access.Range(from, null, PAGE_ITEMS, true), mode, this::scan);
+    return access.scan(new Range(from, null, PAGE_ITEMS, true), mode, this::scan);
   }
 
   /** Begins a transaction: compare, then or else. */
@@ -264,6 +274,7 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
     return new ConsistentStore<>(
         new ViewAccess(
             access, encode(prefix), Decoding.of(viewKeys, viewValues) == Decoding.CALLBACK),
+        kept,
         Objects.requireNonNull(viewKeys, "viewKeys"),
         Objects.requireNonNull(viewValues, "viewValues"));
   }
@@ -359,14 +370,14 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
   public CompletableFuture<Kept> keep(K key, V value, Duration ttl) {
     Change change = kept(key, value, ttl);
     CompletableFuture<Kept> written =
-        Keeping.write(access, List.of(), List.of(change))
+        Keeping.write(access, kept, List.of(), List.of(change))
             .thenApply(attempt -> attempt.taken().orElseThrow());
     Claim<Kept> claim = new Claim<>(environment());
     written.whenComplete(
-        (kept, error) -> {
+        (taken, error) -> {
           if (error != null) {
             claim.settle(null, error);
-          } else if (!claim.offer(kept, kept)) {
+          } else if (!claim.offer(taken, taken)) {
             claim.settle(null, new RefusedException("no caller was waiting for the value"));
           }
         });
@@ -396,7 +407,7 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
 
   private CompletableFuture<Taking.Attempt<Kept>> keepIfAbsent(Change change) {
     Condition absent = new Condition(change.key(), Condition.Kind.ABSENT, 0);
-    return Keeping.write(access, List.of(absent), List.of(change));
+    return Keeping.write(access, kept, List.of(absent), List.of(change));
   }
 
   /**
@@ -432,7 +443,7 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
           "ttl must be at least " + MIN_KEPT_MILLIS + " ms, was " + ttl);
     }
     Change change = put(key, value, millis);
-    access.kept().requireRenewable(change);
+    kept.requireRenewable(change);
     return change;
   }
 
@@ -452,7 +463,13 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
 
   @Override
   public void close() {
-    access.close();
+    if (!(access instanceof ViewAccess)) {
+      kept.close(access::close);
+    }
+  }
+
+  KeptValues keptValues() {
+    return kept;
   }
 
   Access access() {
@@ -516,12 +533,12 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
     if (limit < 1) {
       throw new IllegalArgumentException("limit must be at least 1, was " + limit);
     }
-    return access.scan(new Access.Range(from, to, limit), mode, this::scan);
+    return access.scan(new Range(from, to, limit), mode, this::scan);
   }
 
   private Scan<K, V> scan(Access.Stretch stretch) {
     List<Scan.Item<K, V>> items = new ArrayList<>(stretch.found().size());
-    for (Access.Found found : stretch.found()) {
+    for (Found found : stretch.found()) {
       Record record = found.record();
       K key = keys.decode(found.key());
       items.add(new Scan.Item<>(key, valueOf(key, record.value()), record.version()));

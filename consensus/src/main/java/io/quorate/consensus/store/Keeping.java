@@ -42,6 +42,7 @@ final class Keeping implements Kept, Releasable {
   private static final int MAX_KEY_BYTES = 4 << 10;
 
   private final Access access;
+  private final KeptValues owner;
   private final EventLoop loop;
 
   /** The written changes, which each renewal repeats; all have the same time to live. */
@@ -72,8 +73,15 @@ final class Keeping implements Kept, Releasable {
   private volatile boolean ended;
   private volatile boolean leftAtClose;
 
-  private Keeping(Access access, List<Change> changes, long version, long logId, long givenNanos) {
+  private Keeping(
+      Access access,
+      KeptValues owner,
+      List<Change> changes,
+      long version,
+      long logId,
+      long givenNanos) {
     this.access = access;
+    this.owner = owner;
     this.loop = access.environment().eventLoop(StoreService.LOOP);
     this.changes = changes;
     this.ttlNanos = TimeUnit.MILLISECONDS.toNanos(changes.get(0).ttlMillis());
@@ -89,16 +97,16 @@ final class Keeping implements Kept, Releasable {
    * would not delete them.
    */
   static CompletableFuture<Taking.Attempt<Kept>> write(
-      Access access, List<Condition> conditions, List<Change> changes) {
+      Access access, KeptValues owner, List<Condition> conditions, List<Change> changes) {
     return access
         .logId()
         .thenCompose(
-            logId -> write(access, new StoreCommand(conditions, changes, List.of(), logId)));
+            logId -> write(access, owner, new StoreCommand(conditions, changes, List.of(), logId)));
   }
 
   private static CompletableFuture<Taking.Attempt<Kept>> write(
-      Access access, StoreCommand command) {
-    if (access.kept().isEnded()) {
+      Access access, KeptValues owner, StoreCommand command) {
+    if (owner.isEnded()) {
       return CompletableFuture.failedFuture(new RaftStoppedException("store is closed", null));
     }
     long givenNanos = access.environment().clock().monotonicNanos();
@@ -107,11 +115,16 @@ final class Keeping implements Kept, Releasable {
         .thenCompose(
             result -> {
               if (!result.held()) {
-                return notWritten(access, command, result.version());
+                return notWritten(access, owner, command, result.version());
               }
               Keeping kept =
                   new Keeping(
-                      access, command.changes(), result.version(), command.logId(), givenNanos);
+                      access,
+                      owner,
+                      command.changes(),
+                      result.version(),
+                      command.logId(),
+                      givenNanos);
               kept.begin(givenNanos);
               if (!command.conditions().isEmpty() && kept.isTooLate(givenNanos)) {
                 kept.close();
@@ -124,7 +137,7 @@ final class Keeping implements Kept, Releasable {
 
   /** Repeats {@code command} if it has failed only because it named another log. */
   private static CompletableFuture<Taking.Attempt<Kept>> notWritten(
-      Access access, StoreCommand command, long index) {
+      Access access, KeptValues owner, StoreCommand command, long index) {
     return access
         .logId()
         .thenCompose(
@@ -134,6 +147,7 @@ final class Keeping implements Kept, Releasable {
                         new Taking.Attempt<>(Optional.empty(), index))
                     : write(
                         access,
+                        owner,
                         new StoreCommand(
                             command.conditions(), command.changes(), List.of(), logId)));
   }
@@ -144,7 +158,7 @@ final class Keeping implements Kept, Releasable {
   }
 
   private void begin(long givenNanos) {
-    access.kept().add(this);
+    owner.add(this);
     onLoop(
         () -> {
           renewLater(givenNanos);
@@ -309,7 +323,7 @@ final class Keeping implements Kept, Releasable {
 
   private void settleReleased() {
     if (ended && pending == 0) {
-      access.kept().remove(this);
+      owner.remove(this);
       released.complete(null);
     }
   }

@@ -19,7 +19,7 @@ final class Listing {
   private static final int MAX_RESTARTS = 4;
 
   private final GroupClient<StoreCommand, StoreResult> client;
-  private final Access.Range range;
+  private final Range range;
 
   /** The common prefix of both ends, which covers the keys of the range and perhaps others. */
   private final KeyFilter around;
@@ -40,7 +40,7 @@ final class Listing {
   private int restarts;
   private ScanSize size;
 
-  Listing(GroupClient<StoreCommand, StoreResult> client, Access.Range range) {
+  Listing(GroupClient<StoreCommand, StoreResult> client, Range range) {
     this.client = client;
     this.range = range;
     this.around = commonPrefix(range);
@@ -49,7 +49,7 @@ final class Listing {
     this.size = new ScanSize(client.router().environment());
   }
 
-  private static KeyFilter commonPrefix(Access.Range range) {
+  private static KeyFilter commonPrefix(Range range) {
     if (range.to() == null) {
       return KeyFilter.ALL;
     }
@@ -62,7 +62,7 @@ final class Listing {
   CompletableFuture<Access.Stretch> read(Read mode) {
     int limit = Math.min(pageLimit, range.limit() - records.size());
     return client
-        .ask(Question.range(new Access.Range(next, range.to(), limit)), mode)
+        .ask(Question.range(new Range(next, range.to(), limit)), mode)
         .thenCompose(answer -> add(Question.readPage(answer.bytes()), limit, mode));
   }
 
@@ -87,7 +87,7 @@ final class Listing {
   /** Adds a page from the same moment as the previous records. */
   private CompletableFuture<Access.Stretch> addCurrent(Question.Page page, int limit) {
     index = page.index();
-    for (Access.Found found : page.found()) {
+    for (Found found : page.found()) {
       size.add(found.key(), found.record());
       records.put(found.key(), found.record());
     }
@@ -101,8 +101,8 @@ final class Listing {
   }
 
   private Access.Stretch result() {
-    List<Access.Found> found = new ArrayList<>(records.size());
-    records.forEach((key, record) -> found.add(new Access.Found(key, record)));
+    List<Found> found = new ArrayList<>(records.size());
+    records.forEach((key, record) -> found.add(new Found(key, record)));
     return new Access.Stretch(index, found.subList(0, Math.min(found.size(), range.limit())));
   }
 

@@ -19,7 +19,6 @@ final class LocalAccess implements Access {
   private final StoreMachine machine;
   private final StoreMember member;
   private final boolean quick;
-  private final KeptValues kept;
 
   /**
    * @param quick whether the codecs of the store neither block nor throw: then values are decoded
@@ -34,7 +33,6 @@ final class LocalAccess implements Access {
     this.machine = machine;
     this.member = member;
     this.quick = quick;
-    this.kept = new KeptValues(environment(), machine.replica().maxCommandBytes());
   }
 
   @Override
@@ -127,22 +125,15 @@ final class LocalAccess implements Access {
   }
 
   @Override
-  public KeptValues kept() {
-    return kept;
-  }
-
-  @Override
   public long appliedIndex() {
     return node.status().appliedIndex();
   }
 
   @Override
   public void close() {
-    kept.close(
-        () -> {
-          member.close();
-          node.close();
-        });
+
+    member.close();
+    node.close();
   }
 
   /** Visits a range, as {@link Records#visit} does. */

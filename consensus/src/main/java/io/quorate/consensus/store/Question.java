@@ -56,7 +56,7 @@ final class Question {
    * @param isWhole whether the page ended at the limit or the end of the range, rather than because
    *     of its size
    */
-  record Page(long index, boolean isWhole, List<Access.Found> found) {
+  record Page(long index, boolean isWhole, List<Found> found) {
     /** Returns whether the member sends no part of a page that is too large. */
     boolean isRefused() {
       return !isWhole && found.isEmpty();
@@ -71,7 +71,7 @@ final class Question {
     return begin(RECORD).block(key).toByteArray();
   }
 
-  static byte[] range(Access.Range range) {
+  static byte[] range(Range range) {
     ByteWriter out = begin(RANGE).varint(range.limit()).block(range.from());
     out.bool(range.to() != null);
     return (range.to() == null ? out : out.block(range.to())).toByteArray();
@@ -81,9 +81,9 @@ final class Question {
     return changes(begin(CHANGES), fromIndex, filter);
   }
 
-  /** The same query for {@link StoreService}, which answers when there are changes. */
-  static byte[] watch(long group, long knownLog, long fromIndex, KeyFilter filter) {
-    ByteWriter out = StoreService.header(StoreService.CHANGES, group).varint(knownLog + 1);
+  /** The same query behind {@code header}, for the service that waits for changes. */
+  static byte[] watch(ByteWriter header, long knownLog, long fromIndex, KeyFilter filter) {
+    ByteWriter out = header.varint(knownLog + 1);
     return changes(out, fromIndex, filter);
   }
 
@@ -161,9 +161,9 @@ final class Question {
     boolean whole = in.bool();
     long index = in.varint();
     int count = !whole && in.remaining() == 0 ? 0 : in.count(4, "records");
-    List<Access.Found> found = new ArrayList<>(count);
+    List<Found> found = new ArrayList<>(count);
     for (int i = 0; i < count; i++) {
-      found.add(new Access.Found(in.block(), Record.CODEC.read(in)));
+      found.add(new Found(in.block(), Record.CODEC.read(in)));
     }
     return new Page(index, whole, found);
   }

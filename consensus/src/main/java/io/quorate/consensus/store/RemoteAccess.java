@@ -22,13 +22,11 @@ final class RemoteAccess implements Access {
   private final GroupClient<StoreCommand, StoreResult> client;
   private final Hosts hosts;
   private final Decoding decoding;
-  private final KeptValues kept;
 
   RemoteAccess(MemberRouter router, Decoding decoding) {
     this.client = new GroupClient<>(router, StoreCommand.CODEC, StoreResult.CODEC);
     this.hosts = new Hosts(router.environment(), router.groupId(), router::members);
     this.decoding = decoding;
-    this.kept = new KeptValues(environment(), router.options().maxCommandBytes());
   }
 
   @Override
@@ -111,7 +109,8 @@ final class RemoteAccess implements Access {
     NodeId host = hosts.host();
     CompletableFuture<Turn.Answer> answer = new CompletableFuture<>();
     CompletableFuture<byte[]> request =
-        hosts.request(turn.request(StoreService.TURN, hosts.group()), Turn.TIMEOUT);
+        hosts.request(
+            turn.request(StoreService.header(StoreService.TURN, hosts.group())), Turn.TIMEOUT);
     request.whenComplete(
         (bytes, error) -> {
           Turn.Answer told = Turn.answer(bytes, error);
@@ -132,7 +131,9 @@ final class RemoteAccess implements Access {
 
   @Override
   public void decline(Turn turn) {
-    hosts.request(turn.request(StoreService.DECLINED, hosts.group()), StoreService.AT_ONCE);
+    hosts.request(
+        turn.request(StoreService.header(StoreService.DECLINED, hosts.group())),
+        StoreService.AT_ONCE);
   }
 
   @Override
@@ -162,21 +163,14 @@ final class RemoteAccess implements Access {
   }
 
   @Override
-  public KeptValues kept() {
-    return kept;
-  }
-
-  @Override
   public long appliedIndex() {
     return 0;
   }
 
   @Override
   public void close() {
-    kept.close(
-        () -> {
-          client.close();
-          hosts.close();
-        });
+
+    client.close();
+    hosts.close();
   }
 }

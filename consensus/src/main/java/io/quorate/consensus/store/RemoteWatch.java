@@ -11,6 +11,7 @@ import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -90,10 +91,10 @@ final class RemoteWatch implements Registration {
     boolean crowded = hosts.isCrowded();
     // Until the first answer names the log, a new log would not be noticed.
     boolean atOnce = crowded || logId < 0;
+    ByteWriter header = StoreService.header(StoreService.CHANGES, hosts.group());
     CompletableFuture<byte[]> asked =
         hosts.watch(
-            Question.watch(hosts.group(), logId, next, filter),
-            atOnce ? StoreService.AT_ONCE : TIMEOUT);
+            Question.watch(header, logId, next, filter), atOnce ? StoreService.AT_ONCE : TIMEOUT);
     query = asked;
     if (closed) {
       asked.cancel(false);

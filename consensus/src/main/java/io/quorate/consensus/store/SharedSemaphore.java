@@ -29,6 +29,7 @@ public final class SharedSemaphore {
 
   private final ConsistentStore<Long, String> store;
   private final Access access;
+  private final KeptValues keptValues;
   private final int permits;
   private final String owner;
   private final long ttlMillis;
@@ -37,6 +38,7 @@ public final class SharedSemaphore {
       ConsistentStore<Long, String> store, int permits, String owner, long ttlMillis) {
     this.store = store;
     this.access = store.access();
+    this.keptValues = store.keptValues();
     this.permits = permits;
     this.owner = owner;
     this.ttlMillis = ttlMillis;
@@ -89,8 +91,7 @@ public final class SharedSemaphore {
   /** Chooses again, up to {@code retries} times, if another caller has taken a chosen permit. */
   private CompletableFuture<Taking.Attempt<Kept>> attempt(Turn turn, int retries) {
     // Includes permits of processes that still use a higher number.
-    Access.Range all =
-        new Access.Range(store.encode(0L), store.encode((long) MAX_PERMITS), MAX_PERMITS);
+    Range all = new Range(store.encode(0L), store.encode((long) MAX_PERMITS), MAX_PERMITS);
     return access
         .scan(all, Read.LINEARIZABLE, taken -> taken)
         .thenCompose(
@@ -105,7 +106,7 @@ public final class SharedSemaphore {
                                     : CompletableFuture.completedFuture(outcome)));
   }
 
-  private List<byte[]> free(List<Access.Found> taken) {
+  private List<byte[]> free(List<Found> taken) {
     Set<Long> numbers = new HashSet<>();
     taken.forEach(found -> numbers.add(store.decode(found.key())));
     List<byte[]> free = new ArrayList<>();
@@ -132,7 +133,7 @@ public final class SharedSemaphore {
         keys.stream().map(key -> new Condition(key, Condition.Kind.ABSENT, 0)).toList();
     byte[] value = store.encodeValue(owner);
     List<Change> changes = keys.stream().map(key -> new Change(key, value, ttlMillis)).toList();
-    return Keeping.write(access, absent, changes);
+    return Keeping.write(access, keptValues, absent, changes);
   }
 
   private static CompletableFuture<Taking.Attempt<Kept>> notTaken(long index) {

@@ -269,7 +269,7 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
   private void reportKeys(byte[] prefix) {
     records.visit(
         prefix,
-        ViewAccess.endOf(prefix),
+        Range.endOf(prefix),
         (key, record) -> {
           keys.written(key, record.value(), record.version());
           return true;

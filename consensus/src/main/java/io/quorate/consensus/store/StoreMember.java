@@ -200,7 +200,12 @@ final class StoreMember {
 
   private void passOn(NodeId leader, Turn turn, Lines.Caller caller) {
     CompletableFuture<byte[]> answer =
-        service.endpoint().request(leader, turn.request(StoreService.PASSED_ON, id), Turn.TIMEOUT);
+        service
+            .endpoint()
+            .request(
+                leader,
+                turn.request(StoreService.header(StoreService.PASSED_ON, id)),
+                Turn.TIMEOUT);
     passedOn.put(answer, leader);
     if (turn.size() > 1) {
       cancelWhenGone(answer, caller);
@@ -260,7 +265,7 @@ final class StoreMember {
   }
 
   private void declineAt(NodeId leader, Turn turn) {
-    byte[] request = turn.request(StoreService.DECLINED_PASSED_ON, id);
+    byte[] request = turn.request(StoreService.header(StoreService.DECLINED_PASSED_ON, id));
     service.endpoint().request(leader, request, Turn.TIMEOUT);
   }
 

@@ -46,8 +46,7 @@ record Turn(
   }
 
   /** Encodes a request to the store with the id {@code group}. */
-  byte[] request(int kind, long group) {
-    ByteWriter out = StoreService.header(kind, group);
+  byte[] request(ByteWriter out) {
     out.bool(resource.whole()).block(resource.bytes()).varint(capacity).varint(size);
     return out.int64(id).varint(waitedNanos).bool(patient).toByteArray();
   }

@@ -41,20 +41,6 @@ final class ViewAccess implements Access {
     return turn.of(full(turn.resource()));
   }
 
-  /** The first key after all that begin with {@code prefix}; null if there is none. */
-  static byte[] endOf(byte[] prefix) {
-    int last = prefix.length - 1;
-    while (last >= 0 && prefix[last] == -1) {
-      last--;
-    }
-    if (last < 0) {
-      return null;
-    }
-    byte[] end = Arrays.copyOf(prefix, last + 1);
-    end[last]++;
-    return end;
-  }
-
   @Override
   public Environment environment() {
     return store.environment();
@@ -103,7 +89,7 @@ final class ViewAccess implements Access {
 
   @Override
   public <T> CompletableFuture<T> scan(Range range, Read mode, Function<Stretch, T> answer) {
-    byte[] to = range.to() == null ? endOf(prefix) : full(range.to());
+    byte[] to = range.to() == null ? Range.endOf(prefix) : full(range.to());
     return store.scan(
         new Range(full(range.from()), to, range.limit(), range.onePage()),
         mode,
@@ -157,11 +143,6 @@ final class ViewAccess implements Access {
   @Override
   public CompletableFuture<Long> logId() {
     return store.logId();
-  }
-
-  @Override
-  public KeptValues kept() {
-    return store.kept();
   }
 
   @Override

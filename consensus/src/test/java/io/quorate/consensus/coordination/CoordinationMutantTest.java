@@ -51,15 +51,15 @@ class CoordinationMutantTest {
             mutant(
                 "permits are taken without a condition",
                 "store.SharedSemaphore",
-                "Keeping.write(access, absent, changes)",
-                "Keeping.write(access, List.of(), changes)"),
+                "Keeping.write(access, keptValues, absent, changes)",
+                "Keeping.write(access, keptValues, List.of(), changes)"),
             "no_more_permits_are_held_than_there_are_and_every_process_gets_some_after_the_storm",
             "parts held"),
         new Bug(
             mutant(
                 "a scan continues behind the end of its view",
                 "store.ViewAccess",
-                "range.to() == null ? endOf(prefix)",
+                "range.to() == null ? Range.endOf(prefix)",
                 "range.to() == null ? null"),
             "stores_of_one_group_see_only_their_own_keys",
             "keys of other stores"),

@@ -69,8 +69,8 @@ class StoreCampaignTest {
             new Mutant(
                 "a watcher does not say to which log its position belongs",
                 "io.quorate.consensus.store.RemoteWatch",
-                "Question.watch(hosts.group(), logId, next, filter)",
-                "Question.watch(hosts.group(), -1, next, filter)"));
+                "Question.watch(header, logId, next, filter)",
+                "Question.watch(header, -1, next, filter)"));
     return mutants;
   }
 

@@ -65,7 +65,10 @@ class StoreItemTest {
       int[] reads = new int[1];
       ConsistentStore<String, String> store =
           new ConsistentStore<>(
-              access(environment, () -> reads[0]++ < 3), Codec.STRING, Codec.STRING);
+              access(environment, () -> reads[0]++ < 3),
+              new KeptValues(environment, 1 << 20),
+              Codec.STRING,
+              Codec.STRING);
       List<String> told = new ArrayList<>();
 
       store.item("key").watch(told::add);

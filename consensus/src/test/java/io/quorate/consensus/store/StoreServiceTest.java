@@ -17,7 +17,7 @@ class StoreServiceTest {
   @Test
   void a_turn_has_these_bytes() {
     Turn turn = new Turn(KEY, 3, 2, 0x0102030405060708L, 300, true);
-    byte[] request = turn.request(StoreService.PASSED_ON, 9);
+    byte[] request = turn.request(StoreService.header(StoreService.PASSED_ON, 9));
 
     assertThat(hex(request))
         .isEqualTo(
@@ -25,7 +25,7 @@ class StoreServiceTest {
     ByteReader in = new ByteReader(request);
     in.skip(10);
     Turn read = Turn.read(in);
-    assertThat(read.request(StoreService.PASSED_ON, 9)).isEqualTo(request);
+    assertThat(read.request(StoreService.header(StoreService.PASSED_ON, 9))).isEqualTo(request);
     assertThat(Turn.Answer.values())
         .containsExactly(Turn.Answer.GO, Turn.Answer.TAKEN, Turn.Answer.AGAIN, Turn.Answer.COMPETE);
   }
@@ -45,9 +45,10 @@ class StoreServiceTest {
 
   @Test
   void a_question_for_changes_has_these_bytes() {
-    assertThat(hex(Question.watch(9, -1, 300, KEY)))
+    assertThat(hex(Question.watch(StoreService.header(StoreService.CHANGES, 9), -1, 300, KEY)))
         .isEqualTo("01050000000000000009" + "00" + "ac02" + "01046c6f636b");
-    assertThat(hex(Question.watch(9, 4, 1, KeyFilter.ALL)))
+    assertThat(
+            hex(Question.watch(StoreService.header(StoreService.CHANGES, 9), 4, 1, KeyFilter.ALL)))
         .isEqualTo("01050000000000000009" + "05" + "01" + "0000");
   }
 
@@ -64,8 +65,8 @@ class StoreServiceTest {
                 new Change(bytes("b"), new byte[Question.MAX_PAGE_BYTES], 0)),
             List.of()));
 
-    byte[] all = Question.range(new Access.Range(new byte[0], null, 9));
-    byte[] first = Question.range(new Access.Range(new byte[0], null, 1));
+    byte[] all = Question.range(new Range(new byte[0], null, 9));
+    byte[] first = Question.range(new Range(new byte[0], null, 1));
 
     assertThat(hex(machine.answer(first))).isEqualTo("01" + "01" + "01" + "0161" + "0176" + "0100");
     assertThat(hex(machine.answer(all))).isEqualTo("00" + "01" + "01" + "0161" + "0176" + "0100");

@@ -6,7 +6,9 @@ import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
+import io.quorate.core.OperationException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.Failures;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
@@ -42,6 +44,9 @@ import java.util.function.Consumer;
  * of version 1 and kind 4, and the client asks again. So clients need not poll for changes.
  */
 public final class ClientService {
+  /** The name of the loop that owns all groups and clients. */
+  public static final String LOOP = "raft";
+
   static final String SERVICE = "raft-clients";
   public static final int COMMANDS = 1;
   public static final int QUESTION = 2;
@@ -65,7 +70,7 @@ public final class ClientService {
   private final List<Follower> followers = new CopyOnWriteArrayList<>();
 
   /** Null while this node is in no group. */
-  private volatile NodeHost host;
+  private volatile Server server;
 
   private ClientService(Environment environment, EventLoop loop) {
     this.self = environment.self();
@@ -92,13 +97,26 @@ public final class ClientService {
   /** Returns the service of {@code environment}; opens it if necessary. */
   public static ClientService of(Environment environment) {
     return environment.shared(
-        ClientService.class,
-        () -> new ClientService(environment, environment.eventLoop(NodeHost.LOOP)));
+        ClientService.class, () -> new ClientService(environment, environment.eventLoop(LOOP)));
   }
 
   /** The endpoint for requests to members; answers arrive on the loop of {@link Raft}. */
   public Endpoint endpoint() {
     return endpoint;
+  }
+
+  /** The id of a group in messages: the FNV-1a hash of its name, without the sign. */
+  public static long idOf(String name) {
+    long hash = 0xcbf29ce484222325L;
+    for (int i = 0; i < name.length(); i++) {
+      hash = (hash ^ name.charAt(i)) * 0x100000001b3L;
+    }
+    return hash & Long.MAX_VALUE;
+  }
+
+  /** Converts the failure of a request to another node into an {@link OperationException}. */
+  public static OperationException operationFailure(Throwable error) {
+    return Failures.ofOperation("the request failed", error);
   }
 
   /** Starts a request of {@code kind} to the group {@code id}. */
@@ -142,15 +160,26 @@ public final class ClientService {
     return since != null && clock.monotonicNanos() - since < SILENT_NANOS;
   }
 
-  /** Makes {@code raft} answer requests. */
-  void serve(NodeHost raft) {
-    host = raft;
+  /** Answers the requests to the groups of this node. */
+  interface Server {
+    boolean hasGroup(long group);
+
+    /** The digest of the roster of a group that this node has opened. */
+    int rosterDigest(long group);
+
+    /** Answers a request to a group that this node has opened. */
+    void serve(Request request, int kind, long group, ByteReader in);
   }
 
-  /** Stops {@code raft} from answering requests. */
-  void end(NodeHost raft) {
-    if (host == raft) {
-      host = null;
+  /** Makes {@code groups} answer requests. */
+  void serve(Server groups) {
+    server = groups;
+  }
+
+  /** Stops {@code groups} from answering requests. */
+  void end(Server groups) {
+    if (server == groups) {
+      server = null;
     }
   }
 
@@ -168,12 +197,8 @@ public final class ClientService {
     }
   }
 
-  private static byte[] roster(RaftDriver<?, ?> driver) {
-    return Roster.encode(driver.board().status());
-  }
-
   private void requested(Request request) {
-    NodeHost raft = host;
+    Server groups = server;
     try {
       ByteReader in = new ByteReader(request.payload());
       int version = in.uint8();
@@ -187,32 +212,14 @@ public final class ClientService {
         request.respond(new ByteWriter().text(zone).toByteArray());
         return;
       }
-      RaftDriver<?, ?> driver = raft == null ? null : raft.driver(group);
-      if (driver != null
-          && version == VERSION_WITH_DIGEST
-          && in.int32() != driver.board().rosterDigest()) {
+      if (groups == null || !groups.hasGroup(group)) {
+        request.refuse("no such group here");
+        return;
+      }
+      if (version == VERSION_WITH_DIGEST && in.int32() != groups.rosterDigest(group)) {
         announce(request.from(), group);
       }
-      if (driver == null) {
-        request.refuse("no such group here");
-      } else if (kind == COMMANDS) {
-        driver.relay().passOn(request, in);
-      } else if (kind == QUESTION) {
-        Questions.answer(driver, request, in);
-      } else if (kind == MEMBERS) {
-        MemberRequest.answer(driver, request, in);
-      } else if (kind == HOSTS) {
-        driver.askedForMembers(request.from());
-        request.respond(roster(driver));
-      } else if (kind == SUCCESSOR) {
-        driver.whyNotLead().ifPresentOrElse(request::refuse, () -> request.respond(roster(driver)));
-      } else if (kind == FILE) {
-        driver.snapshots().sendPart(request, in);
-      } else if (kind == FULL) {
-        driver.fullDisks().reported(request);
-      } else {
-        request.refuse("nothing here answers requests of kind " + kind);
-      }
+      groups.serve(request, kind, group, in);
     } catch (MalformedException e) {
       request.refuse(e.getMessage());
     }

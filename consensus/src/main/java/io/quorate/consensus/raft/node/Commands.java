@@ -32,6 +32,8 @@ import org.slf4j.LoggerFactory;
  * {@link Accident}.
  */
 public final class Commands<C, R> {
+  static final String FAILED_COMMANDS = "raft_failed_commands";
+
   private static final Logger log = LoggerFactory.getLogger(Commands.class);
   private static final int MAX_TRACES = 100;
 
@@ -179,7 +181,7 @@ public final class Commands<C, R> {
   }
 
   private Sessions.Failure failed(long index, RuntimeException cause) {
-    metrics.counter(RaftMeters.FAILED_COMMANDS, "group", group).increment();
+    metrics.counter(FAILED_COMMANDS, "group", group).increment();
     boolean first = traced.size() < MAX_TRACES && traced.add(place(cause));
     log.warn(
         "command failed and is skipped on every node group={} index={} reason={}",

@@ -95,7 +95,7 @@ final class Download {
   Download(NodeHost host, String group, Supplier<Optional<NodeId>> leader, List<Part> parts) {
     this.host = host;
     this.scope = host.scope();
-    this.groupId = NodeHost.idOf(group);
+    this.groupId = ClientService.idOf(group);
     this.leader = leader;
     this.parts = parts;
     this.maxBytes =

@@ -42,7 +42,8 @@ final class FullDisks {
       informed = Optional.of(leader);
       nextReportNanos = driver.nowNanos() + PERIOD.toNanos();
       byte[] report =
-          ClientService.header(ClientService.FULL, NodeHost.idOf(driver.group())).toByteArray();
+          ClientService.header(ClientService.FULL, ClientService.idOf(driver.group()))
+              .toByteArray();
       // Leaders of earlier releases refuse it, and a lost report is repeated.
       ClientService.of(driver.environment())
           .endpoint()

@@ -32,17 +32,15 @@ public record Group<C, R>(
   }
 
   /** The executor that applies commands. */
-  Executor executor(NodeHost host) {
-    return machine instanceof OwnMachine<C, R> own
-        ? own.executor().orElseGet(host::applyLoop)
-        : host.environment().callbackExecutor();
+  Executor executor(Executor applyLoop, Executor callbacks) {
+    return machine instanceof OwnMachine<C, R> own ? own.executor().orElse(applyLoop) : callbacks;
   }
 
   /** Tells the state machine that it is no longer used. */
-  void end(NodeHost host) {
+  void end(Executor applyLoop) {
     if (machine instanceof OwnMachine<C, R> own) {
       try {
-        executor(host).execute(own::ended);
+        own.executor().orElse(applyLoop).execute(own::ended);
       } catch (RejectedExecutionException e) {
         // The environment has closed, and with it all files.
         return;

@@ -65,7 +65,7 @@ public final class GroupClient<C, R> {
   private GroupClient(
       MemberRouter router, Codec<C> commands, Codec<R> results, boolean own, Executor decoder) {
     Environment environment = router.environment();
-    this.loop = environment.eventLoop(NodeHost.LOOP);
+    this.loop = environment.eventLoop(ClientService.LOOP);
     this.router = router;
     this.options = router.options();
     this.scope = router.scope();
@@ -285,7 +285,7 @@ public final class GroupClient<C, R> {
               (answer, error) -> {
                 if (error != null) {
                   router.failed(host, error);
-                  OperationException cause = NodeHost.operationFailure(error);
+                  OperationException cause = ClientService.operationFailure(error);
                   completions.forEach(completion -> completion.failed(cause));
                 } else {
                   router.answered(host, true);

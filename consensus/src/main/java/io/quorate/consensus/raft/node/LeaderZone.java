@@ -75,7 +75,7 @@ final class LeaderZone {
     }
     NodeId successor = candidates.get(Math.floorMod(turn++, candidates.size()));
     scope.then(
-        queries.canSucceed(NodeHost.idOf(group.group()), successor),
+        queries.canSucceed(ClientService.idOf(group.group()), successor),
         (able, never) -> {
           if (able) {
             group

@@ -1,6 +1,5 @@
 package io.quorate.consensus.raft.node;
 
-import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
@@ -20,7 +19,8 @@ public final class LogOpening {
   private static final Logger log = LoggerFactory.getLogger(LogOpening.class);
 
   private final Environment environment;
-  private final RaftOptions options;
+  private final WalOptions walOptions;
+  private final boolean repair;
   private final EventLoop loop;
   private final Executor blocking;
   private final Home home;
@@ -36,9 +36,10 @@ public final class LogOpening {
 
   private record Found(String directory, SortedSet<String> fetching) {}
 
-  LogOpening(Environment environment, RaftOptions options, EventLoop loop, Executor blocking) {
+  LogOpening(Environment environment, WalOptions walOptions, boolean repair, EventLoop loop, Executor blocking) {
     this.environment = environment;
-    this.options = options;
+    this.walOptions = walOptions;
+    this.repair = repair;
     this.loop = loop;
     this.blocking = blocking;
     this.home = new Home(environment.storage());
@@ -50,7 +51,7 @@ public final class LogOpening {
 
   /** Completes on the loop, unless that is closed by then; fails with what is in the way. */
   CompletableFuture<Opened> run() {
-    return open(options.repair());
+    return open(repair);
   }
 
   private CompletableFuture<Opened> open(boolean repair) {
@@ -78,7 +79,6 @@ public final class LogOpening {
   }
 
   private CompletableFuture<Opened> openLog(Found found) {
-    WalOptions walOptions = Settings.wal(options, "raft of node " + environment.self());
     return WriteAheadLog.open(environment, found.directory(), loop, walOptions)
         .thenApplyAsync(opened -> new Opened(opened, birth(opened), found.fetching()), blocking)
         .thenApplyAsync(opened -> opened, loop);

@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
  */
 final class MachineKind {
   private static final Logger log = LoggerFactory.getLogger(MachineKind.class);
-  static final String PREFIX = "machine-";
+  static final String PREFIX = SnapshotFiles.KIND_PREFIX;
 
   /** The kind of all state machines of users. */
   private static final String CUSTOM = "custom";

@@ -5,7 +5,6 @@ import io.quorate.consensus.raft.core.MemberView;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.transport.Request;
 import java.util.Collection;
 import java.util.Optional;
 import java.util.SortedSet;
@@ -56,7 +55,7 @@ public record MemberRequest(Optional<Change> change) {
     }
   }
 
-  private static MemberRequest read(ByteReader in) {
+  static MemberRequest read(ByteReader in) {
     Optional<Change> change = Optional.empty();
     if (in.bool()) {
       long expectedIndex = in.varint();
@@ -67,25 +66,7 @@ public record MemberRequest(Optional<Change> change) {
     return new MemberRequest(change);
   }
 
-  static void answer(RaftDriver<?, ?> driver, Request request, ByteReader in) {
-    MemberRequest asked;
-    try {
-      asked = read(in);
-    } catch (IllegalArgumentException e) {
-      request.refuse(e.getMessage());
-      return;
-    }
-    driver
-        .relay()
-        .members(
-            asked,
-            answer ->
-                answer.ifPresentOrElse(
-                    known -> request.respond(bytes(known)),
-                    () -> request.refuse("not the leader")));
-  }
-
-  private static byte[] bytes(Answer answer) {
+  static byte[] bytes(Answer answer) {
     int result =
         switch (answer.result) {
           case DONE -> DONE;

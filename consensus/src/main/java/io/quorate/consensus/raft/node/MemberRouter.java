@@ -94,9 +94,10 @@ public final class MemberRouter {
     this.environment = environment;
     this.options = Objects.requireNonNull(options, "options");
     this.group = Text.requireName("group", group);
-    this.groupId = NodeHost.idOf(group);
+    this.groupId = ClientService.idOf(group);
     this.scope =
-        new Scope(environment.eventLoop(NodeHost.LOOP), environment.clock(), "client of " + group);
+        new Scope(
+            environment.eventLoop(ClientService.LOOP), environment.clock(), "client of " + group);
     this.service = ClientService.of(environment);
     this.first = List.copyOf(members);
     this.members = first;
@@ -299,7 +300,7 @@ public final class MemberRouter {
 
   /** Continues with the next member, if {@code host} is still the present one. */
   void failed(NodeId host, Throwable error) {
-    failure = NodeHost.operationFailure(error).getMessage();
+    failure = ClientService.operationFailure(error).getMessage();
     // The member may have been restarted with an earlier release.
     announcing.remove(host);
     if (host.equals(leader)) {

@@ -10,7 +10,6 @@ import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.OperationException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
@@ -49,9 +48,6 @@ public final class NodeHost {
   private static final Logger log = LoggerFactory.getLogger(NodeHost.class);
   private static final String SERVICE = "raft";
 
-  /** The name of the loop that owns all groups. */
-  public static final String LOOP = "raft";
-
   private final Environment environment;
   private final RaftOptions options;
   private final EventLoop loop;
@@ -67,6 +63,7 @@ public final class NodeHost {
   /** Null until this node's previous host has ended. */
   private volatile Endpoint endpoint;
 
+  private final ClientRequests requests = new ClientRequests(id -> this.drivers.get(id));
   private final MessageEncoder encoder = new MessageEncoder();
   private final Ticker ticker;
   private final Pulse pulse;
@@ -109,7 +106,7 @@ public final class NodeHost {
   private NodeHost(Environment environment, RaftOptions options) {
     this.environment = environment;
     this.options = options;
-    this.loop = environment.eventLoop(LOOP);
+    this.loop = environment.eventLoop(ClientService.LOOP);
     this.applyLoop = environment.eventLoop("raft-apply");
     this.storage = options.durable() ? environment.storage() : Storage.inMemory();
     this.ticker =
@@ -192,7 +189,7 @@ public final class NodeHost {
   private void join() {
     if (!closed) {
       endpoint = environment.transport().open(SERVICE, loop, new Messages());
-      ClientService.of(environment).serve(this);
+      ClientService.of(environment).serve(requests);
       onLoop(this::openLog);
       LeaderZone.start(scope, environment, options, drivers.values());
     }
@@ -236,7 +233,7 @@ public final class NodeHost {
   }
 
   private void endNow() {
-    ClientService.of(environment).end(this);
+    ClientService.of(environment).end(requests);
     List.copyOf(drivers.values()).forEach(RaftDriver::leave);
     Endpoint open = endpoint;
     if (open != null) {
@@ -349,7 +346,7 @@ public final class NodeHost {
     if (wal == null) {
       return CompletableFuture.completedFuture(null);
     }
-    LogicalLog log = wal.log(idOf(group), loop);
+    LogicalLog log = wal.log(ClientService.idOf(group), loop);
     return log.durable(log.delete());
   }
 
@@ -415,7 +412,7 @@ public final class NodeHost {
   Journal journal(String group, Journal.Durable listener) {
     return wal == null
         ? new MemoryJournal(loop, listener)
-        : new WalJournal(wal.log(idOf(group), loop), syncs, listener);
+        : new WalJournal(wal.log(ClientService.idOf(group), loop), syncs, listener);
   }
 
   /** Writes the start of every message: the id of its group. */
@@ -434,11 +431,6 @@ public final class NodeHost {
         });
   }
 
-  /** Converts the failure of a request to another node into an {@link OperationException}. */
-  public static OperationException operationFailure(Throwable error) {
-    return Failures.ofOperation("the request failed", error);
-  }
-
   private void openLog() {
     if (closed) {
       return;
@@ -453,7 +445,12 @@ public final class NodeHost {
       return;
     }
     openingLog = true;
-    new LogOpening(environment, options, loop, blocking())
+    new LogOpening(
+            environment,
+            Settings.wal(options, "raft of node " + environment.self()),
+            options.repair(),
+            loop,
+            blocking())
         .run()
         .whenComplete(
             (log, error) -> {
@@ -499,15 +496,6 @@ public final class NodeHost {
             driver.start();
           }
         });
-  }
-
-  /** The FNV-1a hash of the name, without the sign. */
-  public static long idOf(String name) {
-    long hash = 0xcbf29ce484222325L;
-    for (int i = 0; i < name.length(); i++) {
-      hash = (hash ^ name.charAt(i)) * 0x100000001b3L;
-    }
-    return hash & Long.MAX_VALUE;
   }
 
   private final class Durability implements DurabilityListener {

@@ -2,7 +2,6 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftClient;
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.raft.StateMachine;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
@@ -13,7 +12,6 @@ import io.quorate.core.transport.Request;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Arrays;
-import java.util.concurrent.CompletableFuture;
 
 /**
  * Encodes questions to the state machines of other nodes.
@@ -53,7 +51,7 @@ public final class Questions {
     out.bytes(question);
   }
 
-  private static Read readMode(ByteReader in) {
+  static Read readMode(ByteReader in) {
     int mode = in.uint8();
     return switch (mode) {
       case LINEARIZABLE -> Read.LINEARIZABLE;
@@ -64,35 +62,8 @@ public final class Questions {
     };
   }
 
-  /** Passes a question to the state machine of {@code driver}, and sends the answer. */
-  static <C, R> void answer(RaftDriver<C, R> driver, Request request, ByteReader in) {
-    Read mode = readMode(in);
-    if (driver.isOutside()) {
-      // The state of this node does not advance, so the client has to find a member.
-      request.refuse(driver.whyNoLeader());
-      return;
-    }
-    if (mode instanceof Read.AtLeast && driver.applier().appliedIndex() == 0) {
-      // After a restart or with a new disk, all keys would seem to be absent.
-      request.refuse(driver.environment().self() + " has applied no entries yet");
-      return;
-    }
-    byte[] question = in.bytes(in.remaining());
-    CompletableFuture<RaftClient.Answer> reply = new CompletableFuture<>();
-    driver
-        .callers()
-        .read(
-            new Reader<StateMachine<C, R>, RaftClient.Answer>(
-                reply,
-                driver.machine(),
-                machine ->
-                    new RaftClient.Answer(
-                        driver.applier().appliedIndex(), machine.answer(question)),
-                mode));
-    reply.whenComplete((answer, error) -> respond(request, answer, error));
-  }
-
-  private static void respond(Request request, RaftClient.Answer answer, Throwable error) {
+  /** Sends the answer to a question, or the reason why there is none. */
+  static void respond(Request request, RaftClient.Answer answer, Throwable error) {
     Throwable cause = Failures.cause(error);
     if (cause instanceof OperationException || cause instanceof StorageException) {
       // Another member may be able to answer.

@@ -89,7 +89,7 @@ public final class RaftDriver<C, R> implements Journal.Durable {
     Environment environment = host.environment();
     this.applier =
         new Applier<>(
-            group.executor(host),
+            group.executor(host.applyLoop(), environment.callbackExecutor()),
             group.readAnywhere(),
             environment.clock()::monotonicNanos,
             new Commands<>(group, options.sessionTimeout().toMillis(), environment.metrics()),
@@ -424,7 +424,7 @@ public final class RaftDriver<C, R> implements Journal.Durable {
     callers.close(why);
     pending.close(why);
     applier.close(why);
-    group.end(host);
+    group.end(host.applyLoop());
     sender.close();
     memory.close();
     rest.close();

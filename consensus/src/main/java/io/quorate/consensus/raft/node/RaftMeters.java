@@ -9,7 +9,6 @@ import java.util.function.LongSupplier;
 
 /** The metrics of one group. */
 public final class RaftMeters {
-  static final String FAILED_COMMANDS = "raft_failed_commands";
 
   private Metrics.Counter committed = amount -> {};
   private Metrics.Counter elections = amount -> {};
@@ -35,7 +34,7 @@ public final class RaftMeters {
     committed =
         counter("raft_committed_entries", "Log entries that this node knows to be committed.");
     elections = counter("raft_elections_won", "Times this node became leader.");
-    counter(FAILED_COMMANDS, "Commands for which the state machine threw an exception.");
+    counter(Commands.FAILED_COMMANDS, "Commands for which the state machine threw an exception.");
     gauge("raft_leader_known", "1 while this node knows the leader.", () -> leaderKnown ? 1 : 0);
     gauge("raft_leads", "1 while this node is the leader.", () -> leads ? 1 : 0);
     gauge("raft_term", "Current term of this node.", () -> term);

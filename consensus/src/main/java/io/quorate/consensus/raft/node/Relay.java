@@ -42,7 +42,7 @@ final class Relay<C, R> {
         .whenComplete(
             (answer, error) -> {
               if (error != null) {
-                OperationException cause = NodeHost.operationFailure(error);
+                OperationException cause = ClientService.operationFailure(error);
                 completions.forEach(completion -> completion.failed(cause));
               } else if (group.isOwn()) {
                 Forwarding.tell(answer, group.results(), batch, completions);
@@ -117,7 +117,7 @@ final class Relay<C, R> {
       request.respond(answer);
       return;
     }
-    OperationException cause = NodeHost.operationFailure(error);
+    OperationException cause = ClientService.operationFailure(error);
     if (cause.mayHaveTakenEffect()) {
       request.fail(cause.getMessage());
     } else {

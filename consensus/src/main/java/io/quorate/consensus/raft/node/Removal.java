@@ -99,7 +99,7 @@ final class Removal {
 
   private void ask(NodeId voter, Electorate known) {
     byte[] request =
-        ClientService.header(ClientService.HOSTS, NodeHost.idOf(driver.group())).toByteArray();
+        ClientService.header(ClientService.HOSTS, ClientService.idOf(driver.group())).toByteArray();
     ClientService.of(driver.environment())
         .endpoint()
         .request(voter, request, TIMEOUT)

@@ -66,6 +66,10 @@ public final class SnapshotFiles {
   private static final String PREFIX = "snapshot-";
   private static final Pattern PUBLIC_NAME =
       Pattern.compile("(" + PREFIX + "[0-9]{19}-[0-9]{19})-([0-9a-f]{8})");
+
+  /** The beginning of the name of the file that records the kind of the group's state machine. */
+  static final String KIND_PREFIX = "machine-";
+
   static final String DAMAGED = "damaged-";
 
   /**
@@ -326,7 +330,7 @@ public final class SnapshotFiles {
   /** The names of the files that the group has written, with the snapshots last. */
   List<String> ownFiles() {
     List<String> prefixes =
-        List.of(PREFIX, DAMAGED, UNFINISHED, WRITING, RunFile.PREFIX, MachineKind.PREFIX);
+        List.of(PREFIX, DAMAGED, UNFINISHED, WRITING, RunFile.PREFIX, KIND_PREFIX);
     return storage.list(directory).stream()
         .filter(name -> prefixes.stream().anyMatch(name::startsWith))
         .sorted()

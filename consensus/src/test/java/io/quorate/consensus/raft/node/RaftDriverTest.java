@@ -49,7 +49,7 @@ class RaftDriverTest {
               .start(
                   new Group<>(
                       "group",
-                      NodeHost.idOf("group"),
+                      ClientService.idOf("group"),
                       Electorate.of(List.of(self)),
                       1,
                       new Stateless(),

@@ -1,0 +1,100 @@
+package io.quorate.consensus.raft.node;
+
+import io.quorate.consensus.raft.RaftClient;
+import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.raft.StateMachine;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.transport.Request;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.LongFunction;
+
+/** Passes the requests of the {@link ClientService} to the groups of a node. Owned by the loop. */
+final class ClientRequests implements ClientService.Server {
+  private final LongFunction<RaftDriver<?, ?>> drivers;
+
+  /** {@code drivers} returns the driver of a group, or null. */
+  ClientRequests(LongFunction<RaftDriver<?, ?>> drivers) {
+    this.drivers = drivers;
+  }
+
+  @Override
+  public boolean hasGroup(long group) {
+    return drivers.apply(group) != null;
+  }
+
+  @Override
+  public int rosterDigest(long group) {
+    return drivers.apply(group).board().rosterDigest();
+  }
+
+  @Override
+  public void serve(Request request, int kind, long group, ByteReader in) {
+    RaftDriver<?, ?> driver = drivers.apply(group);
+    switch (kind) {
+      case ClientService.COMMANDS -> driver.relay().passOn(request, in);
+      case ClientService.QUESTION -> answer(driver, request, in);
+      case ClientService.MEMBERS -> changeMembers(driver, request, in);
+      case ClientService.HOSTS -> {
+        driver.askedForMembers(request.from());
+        request.respond(roster(driver));
+      }
+      case ClientService.SUCCESSOR ->
+          driver
+              .whyNotLead()
+              .ifPresentOrElse(request::refuse, () -> request.respond(roster(driver)));
+      case ClientService.FILE -> driver.snapshots().sendPart(request, in);
+      case ClientService.FULL -> driver.fullDisks().reported(request);
+      default -> request.refuse("nothing here answers requests of kind " + kind);
+    }
+  }
+
+  private static byte[] roster(RaftDriver<?, ?> driver) {
+    return Roster.encode(driver.board().status());
+  }
+
+  /** Passes a question to the state machine of {@code driver}, and sends the answer. */
+  private static <C, R> void answer(RaftDriver<C, R> driver, Request request, ByteReader in) {
+    Read mode = Questions.readMode(in);
+    if (driver.isOutside()) {
+      // The state of this node does not advance, so the client has to find a member.
+      request.refuse(driver.whyNoLeader());
+      return;
+    }
+    if (mode instanceof Read.AtLeast && driver.applier().appliedIndex() == 0) {
+      // After a restart or with a new disk, all keys would seem to be absent.
+      request.refuse(driver.environment().self() + " has applied no entries yet");
+      return;
+    }
+    byte[] question = in.bytes(in.remaining());
+    CompletableFuture<RaftClient.Answer> reply = new CompletableFuture<>();
+    driver
+        .callers()
+        .read(
+            new Reader<StateMachine<C, R>, RaftClient.Answer>(
+                reply,
+                driver.machine(),
+                machine ->
+                    new RaftClient.Answer(
+                        driver.applier().appliedIndex(), machine.answer(question)),
+                mode));
+    reply.whenComplete((answer, error) -> Questions.respond(request, answer, error));
+  }
+
+  static void changeMembers(RaftDriver<?, ?> driver, Request request, ByteReader in) {
+    MemberRequest asked;
+    try {
+      asked = MemberRequest.read(in);
+    } catch (IllegalArgumentException e) {
+      request.refuse(e.getMessage());
+      return;
+    }
+    driver
+        .relay()
+        .members(
+            asked,
+            answer ->
+                answer.ifPresentOrElse(
+                    known -> request.respond(MemberRequest.bytes(known)),
+                    () -> request.refuse("not the leader")));
+  }
+}
