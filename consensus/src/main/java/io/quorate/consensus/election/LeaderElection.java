@@ -31,9 +31,9 @@ import java.util.function.Consumer;
 public final class LeaderElection implements AutoCloseable {
   private static final Duration MIN_LEASE = Duration.ofMillis(100);
 
-  private final Seat seat;
+  private final Candidacy seat;
 
-  private LeaderElection(Seat seat) {
+  private LeaderElection(Candidacy seat) {
     this.seat = seat;
   }
 
@@ -64,7 +64,7 @@ public final class LeaderElection implements AutoCloseable {
     if (lease.isNegative()) {
       throw new IllegalArgumentException("lease must not be negative, was " + lease);
     }
-    return new LeaderElection(GroupSeat.join(raft, name, members, Spans.countable(lease)));
+    return new LeaderElection(GroupCandidacy.join(raft, name, members, Spans.countable(lease)));
   }
 
   /**
@@ -90,7 +90,7 @@ public final class LeaderElection implements AutoCloseable {
       throw new IllegalArgumentException("lease must be at least " + MIN_LEASE + ", was " + lease);
     }
     return new LeaderElection(
-        new StoreSeat(store, Text.requireName("election", name), Spans.countable(lease)).begin());
+        new StoreCandidacy(store, Text.requireName("election", name), Spans.countable(lease)).begin());
   }
 
   /**

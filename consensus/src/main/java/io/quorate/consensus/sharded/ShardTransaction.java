@@ -17,11 +17,11 @@ import java.util.concurrent.CompletableFuture;
 public final class ShardTransaction<K, V> {
   private final StoreCodecs<K, V> codecs;
   private final TransactionReads reads;
-  private final Hold hold;
+  private final HeldLocks hold;
   private final SortedMap<byte[], Write> writes = new TreeMap<>(Transactions.ORDER);
   private boolean ended;
 
-  ShardTransaction(StoreCodecs<K, V> codecs, TransactionReads reads, Hold hold) {
+  ShardTransaction(StoreCodecs<K, V> codecs, TransactionReads reads, HeldLocks hold) {
     this.codecs = codecs;
     this.reads = reads;
     this.hold = hold;

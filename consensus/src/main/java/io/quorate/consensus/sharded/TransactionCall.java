@@ -13,7 +13,7 @@ import java.util.function.Function;
 /**
  * Runs the function of a transaction until the transaction commits. The first attempt is
  * optimistic. After a conflict, the call waits for its {@linkplain Turns turn} at the contended
- * key. If it still conflicts, it {@linkplain Hold locks} its keys before the function runs.
+ * key. If it still conflicts, it {@linkplain HeldLocks locks} its keys before the function runs.
  *
  * <p>Each step begins when the one before has ended, so the state needs no lock.
  */
@@ -66,7 +66,7 @@ final class TransactionCall<K, V, T> {
 
   CompletableFuture<T> run() {
     startNanos = shards.scope().nowNanos();
-    return attempt(Hold.NONE)
+    return attempt(HeldLocks.NONE)
         .whenComplete(
             (result, failure) -> {
               if (turn != null) {
@@ -75,7 +75,7 @@ final class TransactionCall<K, V, T> {
             });
   }
 
-  private CompletableFuture<T> attempt(Hold hold) {
+  private CompletableFuture<T> attempt(HeldLocks hold) {
     ShardTransaction<K, V> transaction =
         new ShardTransaction<>(
             codecs, new TransactionReads(transactions, MemoryBudget.of(environment)), hold);
@@ -96,7 +96,7 @@ final class TransactionCall<K, V, T> {
         .thenCompose(next -> next);
   }
 
-  private CompletableFuture<T> commit(Footprint footprint, Hold hold, T result) {
+  private CompletableFuture<T> commit(Footprint footprint, HeldLocks hold, T result) {
     if (turn == null && hold.isEmpty() && !footprint.writes().isEmpty()) {
       Optional<byte[]> contended = transactions.turns().contendedKey(footprint);
       if (contended.isPresent()) {
@@ -111,7 +111,7 @@ final class TransactionCall<K, V, T> {
   }
 
   /** Runs the function again if it may have failed only because its reads do not fit together. */
-  private CompletableFuture<T> failed(Footprint footprint, Hold hold, Throwable failure) {
+  private CompletableFuture<T> failed(Footprint footprint, HeldLocks hold, Throwable failure) {
     return transactions
         .areCurrent(footprint)
         .exceptionally(unreadable -> true)
@@ -149,7 +149,7 @@ final class TransactionCall<K, V, T> {
               turn = taken;
               startNanos = shards.scope().nowNanos();
               requireCaller();
-              return attempt(Hold.NONE);
+              return attempt(HeldLocks.NONE);
             });
   }
 
@@ -162,7 +162,7 @@ final class TransactionCall<K, V, T> {
         .thenCompose(
             paused ->
                 conflicts < FREE_ATTEMPTS
-                    ? CompletableFuture.completedFuture(Hold.NONE)
+                    ? CompletableFuture.completedFuture(HeldLocks.NONE)
                     : transactions.hold(footprint))
         .thenCompose(this::attempt);
   }

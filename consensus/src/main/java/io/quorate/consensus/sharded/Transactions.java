@@ -96,7 +96,7 @@ final class Transactions {
    * @param hold the locks that it has already; removed in any case
    * @return false if it had no effect because other operations came first
    */
-  CompletableFuture<Boolean> commit(Footprint footprint, Hold hold) {
+  CompletableFuture<Boolean> commit(Footprint footprint, HeldLocks hold) {
     if (footprint.writes().isEmpty() && hold.isEmpty()) {
       return footprint.reads().size() <= 1
           ? CompletableFuture.completedFuture(true)
@@ -127,15 +127,15 @@ final class Transactions {
   /**
    * Locks {@code keys}, so that no other operation changes them before {@link #commit}.
    *
-   * @return {@link Hold#NONE} if another transaction has locked one of them
+   * @return {@link HeldLocks#NONE} if another transaction has locked one of them
    */
-  CompletableFuture<Hold> hold(Footprint keys) {
+  CompletableFuture<HeldLocks> hold(Footprint keys) {
     SortedMap<Integer, Footprint> parts = keys.toLock().byShard(shards::shardOf);
     return new TwoPhaseCommit(shards, clock, begin(parts.firstKey()), parts).hold();
   }
 
   /** Removes the locks of a transaction that does not commit, if it has any. */
-  void release(Hold hold) {
+  void release(HeldLocks hold) {
     if (!hold.isEmpty()) {
       Footprint held = Footprint.empty();
       held.held().putAll(hold.locks());
@@ -181,12 +181,12 @@ final class Transactions {
   }
 
   /** Begins a transaction that has no locks yet. */
-  private Hold begin(int home) {
+  private HeldLocks begin(int home) {
     byte[] id = new byte[ShardLock.ID_BYTES];
     synchronized (random) {
       random.nextBytes(id);
     }
-    return new Hold(id, home, Hold.NONE.locks(), Heartbeat.begin(shards, home, id));
+    return new HeldLocks(id, home, HeldLocks.NONE.locks(), Heartbeat.begin(shards, home, id));
   }
 
   private static Optional<Long> versionOf(Scan<byte[], byte[]> found) {

@@ -53,7 +53,7 @@ final class TwoPhaseCommit {
   private final Shards shards;
   private final LockBreaker locks;
   private final Clock clock;
-  private final Hold hold;
+  private final HeldLocks hold;
   private final int home;
   private final SortedMap<Integer, Footprint> parts;
   private final long startNanos;
@@ -62,7 +62,7 @@ final class TwoPhaseCommit {
   /** The version of the locks in each shard. */
   private final SortedMap<Integer, Long> locked = new ConcurrentSkipListMap<>();
 
-  TwoPhaseCommit(Shards shards, Clock clock, Hold hold, SortedMap<Integer, Footprint> parts) {
+  TwoPhaseCommit(Shards shards, Clock clock, HeldLocks hold, SortedMap<Integer, Footprint> parts) {
     this.shards = shards;
     this.locks = new LockBreaker(shards);
     this.clock = clock;
@@ -91,8 +91,8 @@ final class TwoPhaseCommit {
         .thenCompose(this::finish);
   }
 
-  /** Locks all keys, including those of the home shard; {@link Hold#NONE} after a conflict. */
-  CompletableFuture<Hold> hold() {
+  /** Locks all keys, including those of the home shard; {@link HeldLocks#NONE} after a conflict. */
+  CompletableFuture<HeldLocks> hold() {
     return lockAll(shard -> true)
         .whenComplete(
             (all, failure) -> {
@@ -101,7 +101,10 @@ final class TwoPhaseCommit {
               }
             })
         .thenApply(
-            all -> all ? new Hold(hold.id(), home, lockedKeys(), hold.heartbeat()) : Hold.NONE);
+            all ->
+                all
+                    ? new HeldLocks(hold.id(), home, lockedKeys(), hold.heartbeat())
+                    : HeldLocks.NONE);
   }
 
   /** Removes the locks of a transaction that has not committed. Returns at once. */

@@ -92,7 +92,7 @@ interface Access extends AutoCloseable {
     /** Reports that changes before {@code resumeIndex} were lost. */
     void gap(long resumeIndex);
 
-    void change(Happening change);
+    void change(KeyChange change);
 
     /** Reports that no more changes arrive. Called on any thread, and must not block. */
     default void failed(Throwable reason) {}
@@ -101,11 +101,11 @@ interface Access extends AutoCloseable {
      * Processes all changes of a page, until {@code closed}; {@code gap} is 0 if no change is
      * missing.
      */
-    default void page(long gap, List<Happening> changes, BooleanSupplier closed) {
+    default void page(long gap, List<KeyChange> changes, BooleanSupplier closed) {
       if (gap > 0 && !closed.getAsBoolean()) {
         gap(gap);
       }
-      for (Happening change : changes) {
+      for (KeyChange change : changes) {
         if (closed.getAsBoolean()) {
           return;
         }

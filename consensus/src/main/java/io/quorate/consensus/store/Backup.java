@@ -65,7 +65,7 @@ final class Backup {
     if (!now.expiring()) {
       return CompletableFuture.completedFuture(now.timeMillis());
     }
-    return Asking.timeMillis(access)
+    return StoreQueries.timeMillis(access)
         .handle(
             (present, error) -> {
               if (error == null) {

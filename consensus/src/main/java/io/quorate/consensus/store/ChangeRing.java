@@ -81,13 +81,13 @@ final class ChangeRing {
         pages.array(place), BytePages.offset(place), (int) field(position, KEY_LENGTH));
   }
 
-  Happening get(long position) {
+  KeyChange get(long position) {
     long place = field(position, PLACE);
     byte[] array = pages.array(place);
     int from = BytePages.offset(place);
     int valueFrom = from + (int) field(position, KEY_LENGTH);
     int valueLength = (int) field(position, VALUE_LENGTH);
-    return new Happening(
+    return new KeyChange(
         index(position),
         Arrays.copyOfRange(array, from, valueFrom),
         valueLength < 0 ? null : Arrays.copyOfRange(array, valueFrom, valueFrom + valueLength),

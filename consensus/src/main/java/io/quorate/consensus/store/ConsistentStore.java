@@ -152,7 +152,7 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
   private CompletableFuture<Long> firstAnswer() {
     CompletableFuture<Long> pending = answering;
     if (pending == null || pending.isDone()) {
-      pending = Asking.index(access, () -> false);
+      pending = StoreQueries.index(access, () -> false);
       answering = pending;
     }
     return pending;
@@ -306,7 +306,7 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
             .orElse(KeyFilter.ALL);
     Watching watching =
         new Watching(
-            access, filter, new Telling<>(access.environment(), keys, values, listener));
+            access, filter, new WatchListener<>(access.environment(), keys, values, listener));
     return options.fromIndex().isPresent()
         ? watching.beginAt(options.fromIndex().getAsLong(), options.logId())
         : watching.beginNow();
@@ -320,7 +320,7 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
    */
   public CompletableFuture<Long> logId() {
     return Reply.of(
-        environment(), Asking.presentPosition(access).thenApply(Asking.Position::logId));
+        environment(), StoreQueries.presentPosition(access).thenApply(StoreQueries.Position::logId));
   }
 
   /**
@@ -329,7 +329,7 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
    */
   public CompletableFuture<Optional<Duration>> timeLeft(K key) {
     byte[] bytes = encode(key);
-    return Asking.timeMillis(access)
+    return StoreQueries.timeMillis(access)
         .thenCompose(
             now ->
                 access.get(
@@ -370,7 +370,7 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
   public CompletableFuture<Kept> keep(K key, V value, Duration ttl) {
     Change change = kept(key, value, ttl);
     CompletableFuture<Kept> written =
-        Keeping.write(access, kept, List.of(), List.of(change))
+        LeaseRenewal.write(access, kept, List.of(), List.of(change))
             .thenApply(attempt -> attempt.taken().orElseThrow());
     Claim<Kept> claim = new Claim<>(environment());
     written.whenComplete(
@@ -390,7 +390,7 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
    */
   public CompletableFuture<Optional<Kept>> keepIfAbsent(
       K key, V value, Duration ttl, Duration patience) {
-    Duration countable = Taking.requirePatience(patience);
+    Duration countable = LockAcquisition.requirePatience(patience);
     Change change = kept(key, value, ttl);
     KeyFilter resource = new KeyFilter(change.key(), true);
     Turn turn =
@@ -401,13 +401,13 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
             StoreService.of(environment()).newCallerId(),
             0,
             !patience.isZero());
-    return new Taking<Kept>(access, turn, countable, () -> keepIfAbsent(change))
+    return new LockAcquisition<Kept>(access, turn, countable, () -> keepIfAbsent(change))
         .begin();
   }
 
-  private CompletableFuture<Taking.Attempt<Kept>> keepIfAbsent(Change change) {
+  private CompletableFuture<LockAcquisition.Attempt<Kept>> keepIfAbsent(Change change) {
     Condition absent = new Condition(change.key(), Condition.Kind.ABSENT, 0);
-    return Keeping.write(access, kept, List.of(absent), List.of(change));
+    return LeaseRenewal.write(access, kept, List.of(absent), List.of(change));
   }
 
   /**

@@ -27,7 +27,7 @@ final class DeletionSearch implements Access.PageReader {
   }
 
   @Override
-  public void change(Happening change) {
+  public void change(KeyChange change) {
     if (change.value() == null || change.index() >= laterVersion) {
       deleted.complete(change.value() == null);
     }

@@ -20,7 +20,7 @@ final class KeptValues {
 
   private final Environment environment;
   private final int maxCommandBytes;
-  private final Set<Keeping> open = Collections.synchronizedSet(new LinkedHashSet<>());
+  private final Set<LeaseRenewal> open = Collections.synchronizedSet(new LinkedHashSet<>());
   private final Registration environmentEnd;
 
   /** Completes when the values have been deleted; null until the end begins. */
@@ -43,14 +43,14 @@ final class KeptValues {
     }
   }
 
-  void add(Keeping value) {
+  void add(LeaseRenewal value) {
     open.add(value);
     if (isEnded()) {
       value.close();
     }
   }
 
-  void remove(Keeping value) {
+  void remove(LeaseRenewal value) {
     open.remove(value);
   }
 
@@ -77,16 +77,16 @@ final class KeptValues {
     }
     CompletableFuture<Void> begun = new CompletableFuture<>();
     end = begun;
-    List<Keeping> last;
+    List<LeaseRenewal> last;
     synchronized (open) {
-      last = open.stream().filter(Keeping::isDeletedAtClose).toList();
+      last = open.stream().filter(LeaseRenewal::isDeletedAtClose).toList();
     }
-    Keeping.closeAll(last);
+    LeaseRenewal.closeAll(last);
     if (last.isEmpty()) {
       begun.complete(null);
     } else {
       CompletableFuture<?>[] released =
-          last.stream().map(Keeping::released).toArray(CompletableFuture[]::new);
+          last.stream().map(LeaseRenewal::released).toArray(CompletableFuture[]::new);
       Handover.limit(environment.eventLoop(StoreService.LOOP), CompletableFuture.allOf(released))
           .whenComplete((done, failure) -> begun.complete(null));
     }

@@ -48,7 +48,7 @@ final class Question {
    * @param next the first index for the next query
    * @param more whether more changes are available immediately
    */
-  record Changes(long gap, long next, boolean more, List<Happening> changes) {}
+  record Changes(long gap, long next, boolean more, List<KeyChange> changes) {}
 
   /**
    * A part of a range.
@@ -171,7 +171,7 @@ final class Question {
   static byte[] write(Changes all) {
     ByteWriter out = new ByteWriter().varint(all.gap).varint(all.next).bool(all.more);
     out.varint(all.changes.size());
-    for (Happening change : all.changes) {
+    for (KeyChange change : all.changes) {
       boolean put = change.value() != null;
       out.int8(put ? PUT : change.expired() ? EXPIRED : DELETED);
       out.varint(change.index()).block(change.key());
@@ -191,21 +191,21 @@ final class Question {
     long next = in.varint();
     boolean more = in.bool();
     int count = in.count(3, "changes");
-    List<Happening> changes = new ArrayList<>(count);
+    List<KeyChange> changes = new ArrayList<>(count);
     for (int i = 0; i < count; i++) {
       changes.add(change(in));
     }
     return new Changes(gap, next, more, changes);
   }
 
-  private static Happening change(ByteReader in) {
+  private static KeyChange change(ByteReader in) {
     int kind = in.uint8();
     if (kind > EXPIRED) {
       throw in.malformed("a change of kind " + kind);
     }
     long index = in.varint();
     byte[] key = in.block();
-    return new Happening(index, key, kind == PUT ? in.block() : null, kind == EXPIRED);
+    return new KeyChange(index, key, kind == PUT ? in.block() : null, kind == EXPIRED);
   }
 
   static long readTime(byte[] answer) throws MalformedException {

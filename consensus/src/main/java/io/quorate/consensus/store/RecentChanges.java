@@ -57,13 +57,13 @@ final class RecentChanges {
    *
    * @param gap changes before this index are not known here any more; 0 if nothing is missing
    */
-  record Page(long gap, List<Happening> changes) {}
+  record Page(long gap, List<KeyChange> changes) {}
 
   RecentChanges(LongSupplier maxBytes) {
     this.maxBytes = maxBytes;
   }
 
-  /** Adds the fields of a {@link Happening}. */
+  /** Adds the fields of a {@link KeyChange}. */
   void add(long index, byte[] key, byte[] value, boolean expired) {
     List<Watcher> woken;
     synchronized (this) {
@@ -162,7 +162,7 @@ final class RecentChanges {
         gap = completeFrom;
       }
     }
-    List<Happening> changes = new ArrayList<>();
+    List<KeyChange> changes = new ArrayList<>();
     long pageBytes = 0;
     long looksEnd = Math.min(ring.end(), position + PAGE_LOOKS);
     while (position < looksEnd && changes.size() < PAGE_CHANGES && pageBytes < PAGE_BYTES) {
@@ -206,7 +206,7 @@ final class RecentChanges {
   synchronized Question.Changes after(long fromIndex, KeyFilter filter, long newest) {
     long gap = fromIndex < completeFrom ? completeFrom : 0;
     long position = from(Math.max(fromIndex, completeFrom)).position;
-    List<Happening> changes = new ArrayList<>();
+    List<KeyChange> changes = new ArrayList<>();
     long looksEnd = Math.min(ring.end(), position + PAGE_LOOKS);
     long pageBytes = 0;
     long last = 0;

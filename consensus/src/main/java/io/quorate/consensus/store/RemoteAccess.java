@@ -78,7 +78,7 @@ final class RemoteAccess implements Access {
   public <T> CompletableFuture<T> scan(Range range, Read mode, Function<Stretch, T> answer) {
     // Even the library's codecs take too long for the loop if there are many items.
     Decoding scans = decoding == Decoding.QUICK ? Decoding.CALLBACK : decoding;
-    return scans.decode(environment(), new Listing(client, range).read(mode), answer);
+    return scans.decode(environment(), new RemoteScan(client, range).read(mode), answer);
   }
 
   @Override

@@ -107,7 +107,7 @@ public final class SharedCounter {
 
   private void add(List<Addition> batch) {
     Turn turn = new Turn(line, 1, 1, StoreService.of(environment).newCallerId(), 0, true);
-    new Taking<End>(access, turn, PATIENCE, () -> attempt(batch))
+    new LockAcquisition<End>(access, turn, PATIENCE, () -> attempt(batch))
         .begin()
         .whenComplete(
             (end, error) -> {
@@ -138,7 +138,7 @@ public final class SharedCounter {
     }
   }
 
-  private CompletableFuture<Taking.Attempt<End>> attempt(List<Addition> batch) {
+  private CompletableFuture<LockAcquisition.Attempt<End>> attempt(List<Addition> batch) {
     CompletableFuture<Value> before =
         last != null
             ? CompletableFuture.completedFuture(last)
@@ -149,7 +149,8 @@ public final class SharedCounter {
     return before.thenCompose(value -> write(batch, value));
   }
 
-  private CompletableFuture<Taking.Attempt<End>> write(List<Addition> batch, Value before) {
+  private CompletableFuture<LockAcquisition.Attempt<End>> write(
+      List<Addition> batch, Value before) {
     List<Long> sums = new ArrayList<>(batch.size());
     long sum = before.sum;
     for (Addition addition : batch) {
@@ -178,20 +179,20 @@ public final class SharedCounter {
               }
               if (!result.held()) {
                 last = null;
-                return new Taking.Attempt<End>(Optional.empty(), result.version());
+                return new LockAcquisition.Attempt<End>(Optional.empty(), result.version());
               }
               last = new Value(before.logId, result.version(), after);
               settle(batch, sums);
-              return new Taking.Attempt<>(Optional.of(new End(null)), result.version());
+              return new LockAcquisition.Attempt<>(Optional.of(new End(null)), result.version());
             });
   }
 
   /** An attempt that may have had an effect is not repeated. */
-  private static Taking.Attempt<End> failed(Throwable failure) {
+  private static LockAcquisition.Attempt<End> failed(Throwable failure) {
     if (failure instanceof OperationException known && !known.mayHaveTakenEffect()) {
       throw new CompletionException(failure);
     }
-    return new Taking.Attempt<>(Optional.of(new End(failure)), 0);
+    return new LockAcquisition.Attempt<>(Optional.of(new End(failure)), 0);
   }
 
   private static void settle(List<Addition> batch, List<Long> sums) {

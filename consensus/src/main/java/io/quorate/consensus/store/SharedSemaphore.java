@@ -82,14 +82,14 @@ public final class SharedSemaphore {
     if (count < 1 || count > permits) {
       throw new IllegalArgumentException("count must be 1 to " + permits + ", was " + count);
     }
-    Duration countable = Taking.requirePatience(patience);
+    Duration countable = LockAcquisition.requirePatience(patience);
     long id = StoreService.of(access.environment()).newCallerId();
     Turn turn = new Turn(KeyFilter.ALL, permits, count, id, 0, !patience.isZero());
-    return new Taking<Kept>(access, turn, countable, () -> attempt(turn, permits)).begin();
+    return new LockAcquisition<Kept>(access, turn, countable, () -> attempt(turn, permits)).begin();
   }
 
   /** Chooses again, up to {@code retries} times, if another caller has taken a chosen permit. */
-  private CompletableFuture<Taking.Attempt<Kept>> attempt(Turn turn, int retries) {
+  private CompletableFuture<LockAcquisition.Attempt<Kept>> attempt(Turn turn, int retries) {
     // Includes permits of processes that still use a higher number.
     Range all = new Range(store.encode(0L), store.encode((long) MAX_PERMITS), MAX_PERMITS);
     return access
@@ -128,15 +128,16 @@ public final class SharedSemaphore {
     return some;
   }
 
-  private CompletableFuture<Taking.Attempt<Kept>> take(List<byte[]> keys) {
+  private CompletableFuture<LockAcquisition.Attempt<Kept>> take(List<byte[]> keys) {
     List<Condition> absent =
         keys.stream().map(key -> new Condition(key, Condition.Kind.ABSENT, 0)).toList();
     byte[] value = store.encodeValue(owner);
     List<Change> changes = keys.stream().map(key -> new Change(key, value, ttlMillis)).toList();
-    return Keeping.write(access, keptValues, absent, changes);
+    return LeaseRenewal.write(access, keptValues, absent, changes);
   }
 
-  private static CompletableFuture<Taking.Attempt<Kept>> notTaken(long index) {
-    return CompletableFuture.completedFuture(new Taking.Attempt<>(Optional.empty(), index));
+  private static CompletableFuture<LockAcquisition.Attempt<Kept>> notTaken(long index) {
+    return CompletableFuture.completedFuture(
+        new LockAcquisition.Attempt<>(Optional.empty(), index));
   }
 }

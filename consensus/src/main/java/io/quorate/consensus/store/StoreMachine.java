@@ -41,7 +41,7 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
   private Records records = new HeapRecords(Optional.empty());
 
   /** Kept by the leader, and no part of the replicated state. */
-  private final Lines lines = new Lines();
+  private final WaitQueues lines = new WaitQueues();
 
   /**
    * The space that a snapshot would free although the log has hardly grown. On disk, each expiry
@@ -79,7 +79,7 @@ final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
     return recent;
   }
 
-  Lines lines() {
+  WaitQueues lines() {
     return lines;
   }
 

@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  */
 final class StoreMember {
   private static final Logger log = LoggerFactory.getLogger(StoreMember.class);
-  private static final long TICK_NANOS = Lines.GRACE_NANOS / 3;
+  private static final long TICK_NANOS = WaitQueues.GRACE_NANOS / 3;
 
   /** The fraction of a caller's time-out after which a watcher gets an answer without changes. */
   private static final double IDLE_PART = 0.8;
@@ -136,8 +136,8 @@ final class StoreMember {
   /** Requests a turn for this process. */
   CompletableFuture<Turn.Answer> turn(Turn turn) {
     CompletableFuture<Turn.Answer> future = new CompletableFuture<>();
-    Lines.Caller caller =
-        new Lines.Caller() {
+    WaitQueues.Caller caller =
+        new WaitQueues.Caller() {
           @Override
           public boolean isGone() {
             return future.isDone();
@@ -165,8 +165,8 @@ final class StoreMember {
             request.respond(new byte[] {(byte) Turn.Answer.AGAIN.ordinal()});
           }
         });
-    Lines.Caller caller =
-        new Lines.Caller() {
+    WaitQueues.Caller caller =
+        new WaitQueues.Caller() {
           @Override
           public boolean isGone() {
             return request.isCancelled() || waiting.isCompletedExceptionally();
@@ -181,7 +181,7 @@ final class StoreMember {
     route(turn, caller, !passedOn);
   }
 
-  private void route(Turn turn, Lines.Caller caller, boolean mayPassOn) {
+  private void route(Turn turn, WaitQueues.Caller caller, boolean mayPassOn) {
     RaftStatus status = node.status();
     if (node.failure().isPresent()) {
       // The caller's attempt to write will fail with the reason.
@@ -198,7 +198,7 @@ final class StoreMember {
     }
   }
 
-  private void passOn(NodeId leader, Turn turn, Lines.Caller caller) {
+  private void passOn(NodeId leader, Turn turn, WaitQueues.Caller caller) {
     CompletableFuture<byte[]> answer =
         service
             .endpoint()
@@ -223,7 +223,7 @@ final class StoreMember {
   }
 
   /** Withdraws a forwarded request of a caller that is gone, since it may hold up others. */
-  private void cancelWhenGone(CompletableFuture<byte[]> answer, Lines.Caller caller) {
+  private void cancelWhenGone(CompletableFuture<byte[]> answer, WaitQueues.Caller caller) {
     if (caller.isGone()) {
       answer.cancel(false);
     } else if (!answer.isDone()) {

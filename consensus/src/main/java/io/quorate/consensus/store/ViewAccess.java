@@ -127,9 +127,9 @@ final class ViewAccess implements Access {
           }
 
           @Override
-          public void change(Happening change) {
+          public void change(KeyChange change) {
             reader.change(
-                new Happening(
+                new KeyChange(
                     change.index(), bare(change.key()), change.value(), change.expired()));
           }
         });

@@ -44,7 +44,7 @@ final class Watching implements StoreWatch, Access.PageReader {
       return begin(fromIndex);
     }
     // All changes of another log are new to the watcher, which first receives a gap.
-    Asking.position(access, this::isClosed)
+    StoreQueries.position(access, this::isClosed)
         .thenApply(
             now ->
                 fromIndex > now.index() + 1 || knownLog.orElse(now.logId()) != now.logId()
@@ -59,7 +59,9 @@ final class Watching implements StoreWatch, Access.PageReader {
    * index until there is an answer.
    */
   Watching beginNow() {
-    Asking.index(access, this::isClosed).thenApply(index -> index + 1).whenComplete(this::begin);
+    StoreQueries.index(access, this::isClosed)
+        .thenApply(index -> index + 1)
+        .whenComplete(this::begin);
     return this;
   }
 
@@ -92,7 +94,7 @@ final class Watching implements StoreWatch, Access.PageReader {
   }
 
   @Override
-  public void change(Happening change) {
+  public void change(KeyChange change) {
     reader.change(change);
   }
 

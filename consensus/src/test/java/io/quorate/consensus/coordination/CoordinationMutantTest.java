@@ -42,7 +42,7 @@ class CoordinationMutantTest {
         new Bug(
             mutant(
                 "the latest request is served first",
-                "store.Lines",
+                "store.WaitQueues",
                 "left.sinceNanos - right.sinceNanos;",
                 "right.sinceNanos - left.sinceNanos;"),
             "a_lock_has_one_holder_at_a_time_and_every_process_gets_it_after_the_storm",
@@ -51,8 +51,8 @@ class CoordinationMutantTest {
             mutant(
                 "permits are taken without a condition",
                 "store.SharedSemaphore",
-                "Keeping.write(access, keptValues, absent, changes)",
-                "Keeping.write(access, keptValues, List.of(), changes)"),
+                "LeaseRenewal.write(access, keptValues, absent, changes)",
+                "LeaseRenewal.write(access, keptValues, List.of(), changes)"),
             "no_more_permits_are_held_than_there_are_and_every_process_gets_some_after_the_storm",
             "parts held"),
         new Bug(

@@ -59,7 +59,7 @@ class LockSweeperTest {
     for (int i = 0; i < 6; i++) {
       footprint.writes().put(Codec.STRING.encode("key-" + i), Write.of(Codec.LONG.encode(7L)));
     }
-    Hold hold = cluster.await(transactions.hold(footprint));
+    HeldLocks hold = cluster.await(transactions.hold(footprint));
     footprint.held().putAll(hold.locks());
 
     cluster.simulation.run(Duration.ofSeconds(10));

@@ -208,7 +208,7 @@ class TransactionsTest {
 
     assertThat(cluster.await(locks.abort(home, id))).isTrue();
 
-    assertThat(cluster.await(transactions.commit(footprint, Hold.NONE))).isFalse();
+    assertThat(cluster.await(transactions.commit(footprint, HeldLocks.NONE))).isFalse();
     assertThat(balance(1, "ada")).isEqualTo(100);
     assertThat(balance(1, "bob")).isEqualTo(100);
   }
@@ -270,7 +270,7 @@ class TransactionsTest {
       footprint.writes().put(Codec.STRING.encode(key), Write.of(Codec.LONG.encode(1L)));
     }
 
-    CompletableFuture<Boolean> committed = transactions.commit(footprint, Hold.NONE);
+    CompletableFuture<Boolean> committed = transactions.commit(footprint, HeldLocks.NONE);
     wallMillis[0] = Duration.ofHours(3).toMillis();
 
     assertThat(cluster.await(committed)).isFalse();

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 class ChangeRingTest {
   private final ChangeRing ring = new ChangeRing();
-  private final Deque<Happening> expected = new ArrayDeque<>();
+  private final Deque<KeyChange> expected = new ArrayDeque<>();
 
   @Test
   void changes_come_back_as_they_were_however_many_are_forgotten() {
@@ -19,7 +19,7 @@ class ChangeRingTest {
       byte[] key = bytes(random, 1 + random.nextInt(30));
       boolean deleted = random.nextInt(4) == 0;
       byte[] value = deleted ? null : bytes(random, random.nextInt(500));
-      Happening change = new Happening(step, key, value, deleted && random.nextBoolean());
+      KeyChange change = new KeyChange(step, key, value, deleted && random.nextBoolean());
       ring.add(step, key, value, change.expired());
       expected.addLast(change);
       if (step % 5_000 == 0) {
@@ -39,8 +39,8 @@ class ChangeRingTest {
   private void check() {
     long position = ring.first();
     long bytes = 0;
-    for (Happening change : expected) {
-      Happening found = ring.get(position);
+    for (KeyChange change : expected) {
+      KeyChange found = ring.get(position);
       boolean same =
           found.index() == change.index()
               && Arrays.equals(found.key(), change.key())

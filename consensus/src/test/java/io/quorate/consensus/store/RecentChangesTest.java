@@ -40,7 +40,7 @@ class RecentChangesTest {
 
     assertThat(woken).containsExactly("a");
     assertThat(page.gap()).isZero();
-    assertThat(page.changes()).extracting(Happening::index).containsExactly(1_001L);
+    assertThat(page.changes()).extracting(KeyChange::index).containsExactly(1_001L);
     assertThat(recent.rest(watcher)).isTrue();
   }
 

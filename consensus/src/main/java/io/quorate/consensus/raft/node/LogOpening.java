@@ -86,7 +86,7 @@ public final class LogOpening {
 
   /** The nonce of its log is a directory's birth, unless it was copied. */
   private long birth(WriteAheadLog opened) {
-    Premises premises = new Premises(environment.storage());
+    DirectoryId premises = new DirectoryId(environment.storage());
     long first = birthOf(opened.nonce());
     try {
       OptionalLong known = premises.birth(opened.nonce(), environment.random("raft-copy")::nextInt);
@@ -101,7 +101,7 @@ public final class LogOpening {
     }
   }
 
-  private void note(Premises premises, long nonce, long birth) {
+  private void note(DirectoryId premises, long nonce, long birth) {
     try {
       premises.note(nonce, birth);
     } catch (RuntimeException e) {

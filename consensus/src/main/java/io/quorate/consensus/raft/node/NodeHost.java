@@ -286,7 +286,7 @@ public final class NodeHost {
               + ": use that instance, or close it first");
     }
     if (group.machine() instanceof OwnMachine<C, R> own) {
-      own.joined(new Inside<>(this, group.name(), driver));
+      own.joined(new GroupReplica<>(this, group.name(), driver));
     }
     joined.whenComplete((done, error) -> onLoop(() -> add(group, driver)));
     return driver;

@@ -66,7 +66,7 @@ public final class RaftDriver<C, R> implements Journal.Durable {
   private final FullDisks fullDisks;
   private final Proposals<C, R> proposals;
   private final LeaderCalls calls;
-  private final Rest rest;
+  private final Quiescence rest;
   private final WorkSchedule schedule;
   private final TimeEntries timeEntries = new TimeEntries();
   private RaftCore core;
@@ -103,7 +103,7 @@ public final class RaftDriver<C, R> implements Journal.Durable {
     this.removal = new Removal(this);
     this.calls = new LeaderCalls(this, contacts, options.electionTimeout().toNanos());
     this.sender = new Sender(host, group.id(), contacts);
-    this.rest = new Rest(this, host);
+    this.rest = new Quiescence(this, host);
     this.schedule = new WorkSchedule(options);
     this.relay = new Relay<>(this, host, group);
     this.memory = host.memory().open();

@@ -13,8 +13,9 @@ import java.util.TreeMap;
  * @param locks the version of the lock on each key
  * @param heartbeat shows the shards that the caller is alive, until it is closed
  */
-record Hold(byte[] id, int home, SortedMap<byte[], Long> locks, Registration heartbeat) {
-  static final Hold NONE = new Hold(new byte[0], 0, new TreeMap<>(Transactions.ORDER), () -> {});
+record HeldLocks(byte[] id, int home, SortedMap<byte[], Long> locks, Registration heartbeat) {
+  static final HeldLocks NONE =
+      new HeldLocks(new byte[0], 0, new TreeMap<>(Transactions.ORDER), () -> {});
 
   boolean isEmpty() {
     return locks.isEmpty();

@@ -8,8 +8,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /** Queries a store, and repeats the query until there is an answer. */
-final class Asking {
-  private Asking() {}
+final class StoreQueries {
+  private StoreQueries() {}
 
   /**
    * Returns an index after all writes that were acknowledged before this call; fails only if no

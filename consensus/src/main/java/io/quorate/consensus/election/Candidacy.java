@@ -9,7 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /** This process's part in an election; see {@link LeaderElection}. */
-interface Seat {
+interface Candidacy {
   Optional<NodeId> leader();
 
   OptionalLong token();

@@ -19,12 +19,12 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 
 /** An election with its own group: the leader of the group is elected. */
-final class GroupSeat implements Seat {
+final class GroupCandidacy implements Candidacy {
   private static final int LOOKS_PER_LEASE = 8;
 
   private final NodeId self;
-  private final RaftNode<byte[], byte[], Nothing> node;
-  private final Nothing machine;
+  private final RaftNode<byte[], byte[], EmptyMachine> node;
+  private final EmptyMachine machine;
   private final long leaseNanos;
 
   /** Guarded by this, as is the last state sent to listeners. */
@@ -39,8 +39,11 @@ final class GroupSeat implements Seat {
   /** True if {@link #look} is scheduled; owned by the group's loop. */
   private boolean looking;
 
-  private GroupSeat(
-      NodeId self, RaftNode<byte[], byte[], Nothing> node, Nothing machine, Duration lease) {
+  private GroupCandidacy(
+      NodeId self,
+      RaftNode<byte[], byte[], EmptyMachine> node,
+      EmptyMachine machine,
+      Duration lease) {
     this.self = self;
     this.node = node;
     this.machine = machine;
@@ -49,10 +52,10 @@ final class GroupSeat implements Seat {
     this.listeners = Listeners.ofUrgentState(machine.replica().environment(), "election");
   }
 
-  static GroupSeat join(Raft raft, String name, Collection<NodeId> members, Duration lease) {
-    Nothing machine = new Nothing(lease.isZero());
-    GroupSeat seat =
-        new GroupSeat(
+  static GroupCandidacy join(Raft raft, String name, Collection<NodeId> members, Duration lease) {
+    EmptyMachine machine = new EmptyMachine(lease.isZero());
+    GroupCandidacy seat =
+        new GroupCandidacy(
             raft.self(),
             raft.group(name).members(members).open(machine, Codec.BYTES, Codec.BYTES),
             machine,

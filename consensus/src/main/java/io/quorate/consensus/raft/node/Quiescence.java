@@ -14,7 +14,7 @@ import java.util.concurrent.TimeUnit;
  * the other members, and a timer wakes the leader when its state machine has something to do. Owned
  * by the group's loop.
  */
-final class Rest {
+final class Quiescence {
   private static final long MAX_MILLIS = Duration.ofDays(1).toMillis();
 
   private final RaftDriver<?, ?> driver;
@@ -22,7 +22,7 @@ final class Rest {
   private boolean resting;
   private EventLoop.Timer alarm = () -> {};
 
-  Rest(RaftDriver<?, ?> driver, NodeHost host) {
+  Quiescence(RaftDriver<?, ?> driver, NodeHost host) {
     this.driver = driver;
     this.host = host;
   }

@@ -24,7 +24,7 @@ import java.util.function.Function;
  * So a value written by a command submitted at t cannot expire before t plus its time to live on
  * that clock. A tenth is subtracted for clocks that run at different speeds.
  */
-final class Keeping implements Kept, Releasable {
+final class LeaseRenewal implements Kept, Releasable {
   /**
    * A log grows by fewer entries than this in a millisecond, within which no other log can begin.
    */
@@ -73,7 +73,7 @@ final class Keeping implements Kept, Releasable {
   private volatile boolean ended;
   private volatile boolean leftAtClose;
 
-  private Keeping(
+  private LeaseRenewal(
       Access access,
       KeptValues owner,
       List<Change> changes,
@@ -96,7 +96,7 @@ final class Keeping implements Kept, Releasable {
    * Writes values and keeps them, if {@code conditions} hold. Fails if the store is closing, and
    * would not delete them.
    */
-  static CompletableFuture<Taking.Attempt<Kept>> write(
+  static CompletableFuture<LockAcquisition.Attempt<Kept>> write(
       Access access, KeptValues owner, List<Condition> conditions, List<Change> changes) {
     return access
         .logId()
@@ -104,7 +104,7 @@ final class Keeping implements Kept, Releasable {
             logId -> write(access, owner, new StoreCommand(conditions, changes, List.of(), logId)));
   }
 
-  private static CompletableFuture<Taking.Attempt<Kept>> write(
+  private static CompletableFuture<LockAcquisition.Attempt<Kept>> write(
       Access access, KeptValues owner, StoreCommand command) {
     if (owner.isEnded()) {
       return CompletableFuture.failedFuture(new RaftStoppedException("store is closed", null));
@@ -117,8 +117,8 @@ final class Keeping implements Kept, Releasable {
               if (!result.held()) {
                 return notWritten(access, owner, command, result.version());
               }
-              Keeping kept =
-                  new Keeping(
+              LeaseRenewal kept =
+                  new LeaseRenewal(
                       access,
                       owner,
                       command.changes(),
@@ -131,12 +131,12 @@ final class Keeping implements Kept, Releasable {
                 throw new RefusedException("the answer of the store came too late for a renewal");
               }
               return CompletableFuture.completedFuture(
-                  new Taking.Attempt<>(Optional.of(kept), result.version()));
+                  new LockAcquisition.Attempt<>(Optional.of(kept), result.version()));
             });
   }
 
   /** Repeats {@code command} if it has failed only because it named another log. */
-  private static CompletableFuture<Taking.Attempt<Kept>> notWritten(
+  private static CompletableFuture<LockAcquisition.Attempt<Kept>> notWritten(
       Access access, KeptValues owner, StoreCommand command, long index) {
     return access
         .logId()
@@ -144,7 +144,7 @@ final class Keeping implements Kept, Releasable {
             logId ->
                 logId == command.logId() && !command.conditions().isEmpty()
                     ? CompletableFuture.completedFuture(
-                        new Taking.Attempt<>(Optional.empty(), index))
+                        new LockAcquisition.Attempt<>(Optional.empty(), index))
                     : write(
                         access,
                         owner,
@@ -219,7 +219,7 @@ final class Keeping implements Kept, Releasable {
   }
 
   /** Closes {@code values}, all of one store. Deletes them with as few commands as possible. */
-  static void closeAll(List<Keeping> values) {
+  static void closeAll(List<LeaseRenewal> values) {
     if (values.isEmpty()) {
       return;
     }
@@ -231,10 +231,10 @@ final class Keeping implements Kept, Releasable {
     }
   }
 
-  private static void endAll(List<Keeping> values) {
-    List<Keeping> together = new ArrayList<>();
+  private static void endAll(List<LeaseRenewal> values) {
+    List<LeaseRenewal> together = new ArrayList<>();
     int bytes = 0;
-    for (Keeping each : values) {
+    for (LeaseRenewal each : values) {
       if (each.pending > 0 || each.uncertain || each.logId != values.get(0).logId) {
         // Its version is in doubt, which would spoil the command for the others.
         each.end(true);
@@ -252,18 +252,18 @@ final class Keeping implements Kept, Releasable {
   }
 
   /** Deletes stopped values with one command, or with one each if any of them was changed. */
-  private static void releaseAll(List<Keeping> values) {
+  private static void releaseAll(List<LeaseRenewal> values) {
     if (values.isEmpty()) {
       return;
     }
     List<Condition> unchanged = new ArrayList<>();
     List<Change> deletions = new ArrayList<>();
-    for (Keeping each : values) {
+    for (LeaseRenewal each : values) {
       each.pending++;
       unchanged.addAll(each.unchanged());
       deletions.addAll(each.deletions());
     }
-    Keeping first = values.get(0);
+    LeaseRenewal first = values.get(0);
     first
         .access
         .submit(new StoreCommand(unchanged, deletions, List.of(), first.logId), StoreResult::held)

@@ -20,7 +20,7 @@ import java.util.function.Supplier;
  * <p>While the leader runs a release without lines, callers compete: each tries again when a key of
  * the resource is deleted.
  */
-final class Taking<T extends Registration> implements Access.PageReader {
+final class LockAcquisition<T extends Registration> implements Access.PageReader {
   private static final long RETRY_NANOS = 50_000_000;
 
   /** After this time without a leader, a caller competes, and thereby learns the reason. */
@@ -80,7 +80,7 @@ final class Taking<T extends Registration> implements Access.PageReader {
    *
    * @param patience the time to wait for others; zero to try once
    */
-  Taking(
+  LockAcquisition(
       Access access,
       Turn turn,
       Duration patience,
@@ -220,7 +220,7 @@ final class Taking<T extends Registration> implements Access.PageReader {
 
   /** Handles a change of the resource's keys, after which it may be free. */
   @Override
-  public void change(Happening happening) {
+  public void change(KeyChange happening) {
     if (happening.value() == null) {
       onLoop(this::freed);
     }

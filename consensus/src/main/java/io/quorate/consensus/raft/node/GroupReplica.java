@@ -16,7 +16,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 
 /** Gives state machines of this library access to their group. */
-public final class Inside<C, R> implements Replica<C, R> {
+public final class GroupReplica<C, R> implements Replica<C, R> {
   private final Environment environment;
   private final String group;
   private final Optional<Storage> files;
@@ -24,7 +24,7 @@ public final class Inside<C, R> implements Replica<C, R> {
   private final int maxCommandBytes;
   private final RaftDriver<C, R> driver;
 
-  Inside(NodeHost host, String group, RaftDriver<C, R> driver) {
+  GroupReplica(NodeHost host, String group, RaftDriver<C, R> driver) {
     this.environment = host.environment();
     this.group = group;
     this.files = host.options().durable() ? Optional.of(host.storage()) : Optional.empty();

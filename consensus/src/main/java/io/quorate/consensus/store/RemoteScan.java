@@ -15,7 +15,7 @@ import java.util.concurrent.CompletableFuture;
  * <p>The store may change between two pages. The changes since the last page then update the
  * records read so far to the moment of the new page. For one query at a time.
  */
-final class Listing {
+final class RemoteScan {
   private static final int MAX_RESTARTS = 4;
 
   private final GroupClient<StoreCommand, StoreResult> client;
@@ -40,7 +40,7 @@ final class Listing {
   private int restarts;
   private ScanSize size;
 
-  Listing(GroupClient<StoreCommand, StoreResult> client, Range range) {
+  RemoteScan(GroupClient<StoreCommand, StoreResult> client, Range range) {
     this.client = client;
     this.range = range;
     this.around = commonPrefix(range);
@@ -133,7 +133,7 @@ final class Listing {
     return Arrays.compareUnsigned(key, range.from()) >= 0 && Arrays.compareUnsigned(key, next) < 0;
   }
 
-  private void apply(Happening change) {
+  private void apply(KeyChange change) {
     if (change.value() == null) {
       records.remove(change.key());
     } else {

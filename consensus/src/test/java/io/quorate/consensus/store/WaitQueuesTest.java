@@ -10,11 +10,11 @@ import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-class LinesTest {
+class WaitQueuesTest {
   private static final KeyFilter LOCK = new KeyFilter(bytes("lock"), true);
   private static final KeyFilter PERMITS = new KeyFilter(bytes("permit/"), false);
 
-  private final Lines lines = new Lines();
+  private final WaitQueues lines = new WaitQueues();
   private final Records records = new HeapRecords(Optional.empty());
   private final List<String> told = new ArrayList<>();
   private final Set<Long> gone = new HashSet<>();
@@ -53,7 +53,7 @@ class LinesTest {
 
     lines.decline(LOCK, 2, records, nowNanos);
     assertThat(told).containsExactly("2 GO", "3 GO");
-    nowNanos += Lines.GRACE_NANOS;
+    nowNanos += WaitQueues.GRACE_NANOS;
     lines.tick(records, nowNanos);
 
     assertThat(told).containsExactly("2 GO", "3 GO", "4 GO");
@@ -126,7 +126,7 @@ class LinesTest {
       KeyFilter resource, int capacity, int size, long id, long waitedNanos, boolean patient) {
     lines.join(
         new Turn(resource, capacity, size, id, waitedNanos, patient),
-        new Lines.Caller() {
+        new WaitQueues.Caller() {
           @Override
           public boolean isGone() {
             return gone.contains(id);

@@ -24,7 +24,7 @@ import java.util.function.Consumer;
  * An election among all users of a store: the process that keeps a value under the election's key
  * leads. Guarded by itself.
  */
-final class StoreSeat implements Seat {
+final class StoreCandidacy implements Candidacy {
   private static final Duration PATIENCE = Duration.ofMinutes(10);
   private static final long RETRY_NANOS = 100_000_000;
 
@@ -50,7 +50,7 @@ final class StoreSeat implements Seat {
   private Registration environmentEnd;
   private boolean closed;
 
-  StoreSeat(ConsistentStore<String, String> store, String name, Duration lease) {
+  StoreCandidacy(ConsistentStore<String, String> store, String name, Duration lease) {
     this.store = store;
     this.key = "election/" + name;
     this.lease = lease;
@@ -59,7 +59,7 @@ final class StoreSeat implements Seat {
     this.listeners = Listeners.ofUrgentState(store.environment(), "election");
   }
 
-  StoreSeat begin() {
+  StoreCandidacy begin() {
     watch = store.watch(WatchOptions.key(key), this::seen);
     watch.begun().whenComplete((from, error) -> look());
     watch.failure().whenComplete((reason, error) -> leads(Optional.empty()));

@@ -8,11 +8,11 @@ import io.quorate.core.codec.ByteReader;
 import java.io.InputStream;
 
 /** The state machine of an election's group, which replicates no data. */
-final class Nothing implements OwnMachine<byte[], byte[]> {
+final class EmptyMachine implements OwnMachine<byte[], byte[]> {
   private final boolean mayRest;
   private Replica<byte[], byte[]> replica;
 
-  Nothing(boolean mayRest) {
+  EmptyMachine(boolean mayRest) {
     this.mayRest = mayRest;
   }
 

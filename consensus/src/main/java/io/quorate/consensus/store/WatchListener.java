@@ -11,15 +11,15 @@ import org.slf4j.LoggerFactory;
  * Calls a user's listener for each change. Exceptions, and values that its codecs cannot decode,
  * are logged and counted; the next change is delivered all the same.
  */
-final class Telling<K, V> implements Access.PageReader {
-  private static final Logger log = LoggerFactory.getLogger(Telling.class);
+final class WatchListener<K, V> implements Access.PageReader {
+  private static final Logger log = LoggerFactory.getLogger(WatchListener.class);
 
   private final Codec<K> keys;
   private final Codec<V> values;
   private final Consumer<? super StoreEvent<K, V>> listener;
   private final Metrics.Counter failures;
 
-  Telling(
+  WatchListener(
       Environment environment,
       Codec<K> keys,
       Codec<V> values,
@@ -36,7 +36,7 @@ final class Telling<K, V> implements Access.PageReader {
   }
 
   @Override
-  public void change(Happening change) {
+  public void change(KeyChange change) {
     contained(change.index(), () -> listener.accept(event(change)));
   }
 
@@ -51,7 +51,7 @@ final class Telling<K, V> implements Access.PageReader {
     }
   }
 
-  private StoreEvent<K, V> event(Happening change) {
+  private StoreEvent<K, V> event(KeyChange change) {
     K key = keys.decode(change.key());
     return change.value() == null
         ? new StoreEvent.Deleted<>(key, change.index(), change.expired())

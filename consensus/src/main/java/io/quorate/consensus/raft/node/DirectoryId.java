@@ -34,19 +34,19 @@ import org.slf4j.LoggerFactory;
  * 4      CRC32C of all before
  * </pre>
  */
-public final class Premises {
+public final class DirectoryId {
   private static final String DIRECTORY = "raft-premises";
   private static final String MARK = DIRECTORY + "/mark";
   private static final String NOTE = DIRECTORY + "/note";
   private static final int VERSION = 1;
   private static final int NOTE_BYTES = 37;
-  private static final Logger log = LoggerFactory.getLogger(Premises.class);
+  private static final Logger log = LoggerFactory.getLogger(DirectoryId.class);
 
   private final Storage storage;
 
   private record Note(long nonce, long birth, long markNumber, long markMillis) {}
 
-  Premises(Storage storage) {
+  DirectoryId(Storage storage) {
     this.storage = storage;
   }
 

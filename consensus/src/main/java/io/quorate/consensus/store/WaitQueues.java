@@ -21,7 +21,7 @@ import java.util.TreeSet;
  *
  * <p>Methods with records are called while the records do not change. Thread-safe.
  */
-final class Lines {
+final class WaitQueues {
   /** The time that a caller has to write its keys before the next one gets its turn as well. */
   static final long GRACE_NANOS = 300_000_000;
 
