@@ -321,8 +321,8 @@ class ArchitectureTest {
           Map.entry("io.quorate.core.pubsub.host.LocalBroker", "unregisters itself at its end"),
           Map.entry("io.quorate.core.pubsub.host.SessionOutbox", "a lost settlement is made again"),
           Map.entry("io.quorate.consensus.raft.RaftNode", "the older form of one that tells"),
-          Map.entry("io.quorate.consensus.store.RemoteAccess", "a turn lapses if this is lost"),
-          Map.entry("io.quorate.consensus.store.StoreMember", "a turn lapses if this is lost"),
+          Map.entry("io.quorate.consensus.store.access.RemoteAccess", "a turn lapses if this is lost"),
+          Map.entry("io.quorate.consensus.store.access.StoreMember", "a turn lapses if this is lost"),
           Map.entry("io.quorate.consensus.topic.RaftBroker", "says goodbye; leases end as well"),
           Map.entry("io.quorate.consensus.topic.ReplicatedTopics", "cutting a log logs failures"),
           Map.entry(
@@ -383,7 +383,7 @@ class ArchitectureTest {
 
   /** Classes that perform actions, and those that give access to the outside world. */
   private static final String ACTING =
-      "io\\.quorate\\.consensus\\.raft\\.node\\..*"
+      "io\\.quorate\\.consensus\\.raft\\.(node|client|storage|apply)\\..*"
           + "|io\\.quorate\\.replication\\.([a-z]+\\.(node|rows)|calls|local|replica|scan)"
           + "\\.(?!(Cell|Key|Page|Quorums|Topology)\\b).*"
           + "|io\\.quorate\\.core\\.pubsub\\.(bus\\..*|host\\..*|Broker|BrokerHost|MessageBus)"
@@ -413,6 +413,32 @@ class ArchitectureTest {
     assertThat(waysToAct("io\\.quorate\\.replication\\.parameters\\.node\\..*")).isNotEmpty();
     assertThat(waysToAct("io\\.quorate\\.core\\.pubsub\\.bus\\..*")).isNotEmpty();
     assertThat(waysToAct("io\\.quorate\\.core\\.pubsub\\.host\\..*")).isNotEmpty();
+  }
+
+  /** Packages below {@code io.quorate.consensus}, with the packages that each must not use. */
+  private static final Map<String, String> ABOVE =
+      Map.of(
+          "raft.storage", "raft.(node|client|apply)",
+          "raft.apply", "raft.(node|client|storage)",
+          "raft.client", "raft.(node|storage)",
+          "store.state", "store(.access)?",
+          "store.access", "store");
+
+  private static List<String> uses(String layer, String others) {
+    String root = "io.quorate.consensus.";
+    return LIBRARIES.stream()
+        .filter(each -> each.getPackageName().equals(root + layer))
+        .flatMap(each -> each.getDirectDependenciesFromSelf().stream())
+        .filter(dependency -> dependency.getTargetClass().getPackageName().matches(root + others))
+        .map(Object::toString)
+        .toList();
+  }
+
+  @Test
+  void layers_of_raft_and_of_the_store_use_only_those_below_them() {
+    ABOVE.forEach((layer, above) -> assertThat(uses(layer, above)).as(layer).isEmpty());
+    ABOVE.forEach((layer, above) -> assertThat(uses(layer, ".*")).as(layer).isNotEmpty());
+    assertThat(uses("store.access", "store.state")).isNotEmpty();
   }
 
   @Test

@@ -1,7 +1,7 @@
 package io.quorate.consensus.coordination;
 
-import io.quorate.consensus.raft.node.ClientService;
-import io.quorate.consensus.raft.node.NodeQueries;
+import io.quorate.consensus.raft.client.ClientService;
+import io.quorate.consensus.raft.client.NodeQueries;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import java.util.ArrayList;

@@ -1,9 +1,9 @@
 package io.quorate.consensus.raft;
 
+import io.quorate.consensus.raft.apply.Group;
+import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.core.CoreOptions;
 import io.quorate.consensus.raft.core.Electorate;
-import io.quorate.consensus.raft.node.ClientService;
-import io.quorate.consensus.raft.node.Group;
 import io.quorate.consensus.raft.node.NodeHost;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;

@@ -1,7 +1,7 @@
 package io.quorate.consensus.raft;
 
-import io.quorate.consensus.raft.node.GroupClient;
-import io.quorate.consensus.raft.node.MemberRouter;
+import io.quorate.consensus.raft.client.GroupClient;
+import io.quorate.consensus.raft.client.MemberRouter;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Reply;

@@ -1,8 +1,8 @@
 package io.quorate.consensus.sharded;
 
-import io.quorate.consensus.raft.node.ClientService;
-import io.quorate.consensus.raft.node.NodeQueries;
-import io.quorate.consensus.raft.node.Roster;
+import io.quorate.consensus.raft.client.ClientService;
+import io.quorate.consensus.raft.client.NodeQueries;
+import io.quorate.consensus.raft.client.Roster;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;

@@ -1,5 +1,8 @@
 package io.quorate.consensus.store;
 
+import io.quorate.consensus.store.access.Access;
+import io.quorate.consensus.store.state.KeyChange;
+import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.core.Registration;
 import java.util.concurrent.CompletableFuture;
 

@@ -1,6 +1,8 @@
 package io.quorate.consensus.store;
 
 import io.quorate.consensus.replica.Handover;
+import io.quorate.consensus.store.access.StoreService;
+import io.quorate.consensus.store.state.Change;
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
 import java.util.Collections;

@@ -2,6 +2,7 @@ package io.quorate.consensus.store;
 
 import io.quorate.consensus.replica.Ends;
 import io.quorate.consensus.replica.Handover;
+import io.quorate.consensus.store.access.StoreService;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Registration;
 import java.time.Duration;

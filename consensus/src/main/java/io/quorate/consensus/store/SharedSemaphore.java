@@ -1,6 +1,14 @@
 package io.quorate.consensus.store;
 
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.store.access.Access;
+import io.quorate.consensus.store.access.StoreService;
+import io.quorate.consensus.store.state.Change;
+import io.quorate.consensus.store.state.Condition;
+import io.quorate.consensus.store.state.Found;
+import io.quorate.consensus.store.state.KeyFilter;
+import io.quorate.consensus.store.state.Range;
+import io.quorate.consensus.store.state.Turn;
 import io.quorate.consensus.time.Spans;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,7 +1,9 @@
 package io.quorate.consensus.store;
 
+import io.netty.util.Version;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.Ends;
+import io.quorate.consensus.store.access.StoreService;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.OperationException;
 import io.quorate.core.Registration;

@@ -1,5 +1,8 @@
 package io.quorate.consensus.store;
 
+import io.quorate.consensus.store.state.Change;
+import io.quorate.consensus.store.state.Condition;
+import io.quorate.consensus.store.state.StoreCommand;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

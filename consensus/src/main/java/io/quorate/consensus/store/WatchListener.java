@@ -1,5 +1,7 @@
 package io.quorate.consensus.store;
 
+import io.quorate.consensus.store.access.Access;
+import io.quorate.consensus.store.state.KeyChange;
 import io.quorate.core.Environment;
 import io.quorate.core.Metrics;
 import io.quorate.core.codec.Codec;

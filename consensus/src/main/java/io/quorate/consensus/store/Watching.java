@@ -1,5 +1,9 @@
 package io.quorate.consensus.store;
 
+import io.quorate.consensus.store.access.Access;
+import io.quorate.consensus.store.access.StoreQueries;
+import io.quorate.consensus.store.state.KeyChange;
+import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;

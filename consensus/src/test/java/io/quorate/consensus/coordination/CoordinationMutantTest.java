@@ -42,7 +42,7 @@ class CoordinationMutantTest {
         new Bug(
             mutant(
                 "the latest request is served first",
-                "store.WaitQueues",
+                "store.state.WaitQueues",
                 "left.sinceNanos - right.sinceNanos;",
                 "right.sinceNanos - left.sinceNanos;"),
             "a_lock_has_one_holder_at_a_time_and_every_process_gets_it_after_the_storm",
@@ -58,7 +58,7 @@ class CoordinationMutantTest {
         new Bug(
             mutant(
                 "a scan continues behind the end of its view",
-                "store.ViewAccess",
+                "store.access.ViewAccess",
                 "range.to() == null ? Range.endOf(prefix)",
                 "range.to() == null ? null"),
             "stores_of_one_group_see_only_their_own_keys",

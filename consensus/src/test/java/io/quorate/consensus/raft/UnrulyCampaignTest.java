@@ -26,23 +26,23 @@ class UnrulyCampaignTest {
       List.of(
           new Mutant(
               "an error is taken for an answer, so that replicas part (sofa-jraft 366)",
-              HERE + "raft.node.Commands",
+              HERE + "raft.apply.Commands",
               "    } catch (RuntimeException e) {\n      return failed(index, e);\n",
               "    } catch (Throwable e) {\n"
                   + "      return failed(index, new RuntimeException(e));\n"),
           new Mutant(
               "a command that failed is not remembered, and applied again when it is repeated",
-              HERE + "raft.node.Commands",
+              HERE + "raft.apply.Commands",
               "      if (entry.session != 0) {",
               "      if (entry.session != 0 && !(outcome instanceof Sessions.Failure)) {"),
           new Mutant(
               "a command that throws stops its replica (adjoint-io/raft 90)",
-              HERE + "raft.node.Commands",
+              HERE + "raft.apply.Commands",
               "    } catch (RuntimeException e) {\n      return failed(index, e);\n",
               "    } catch (RuntimeException e) {\n      throw new Accident(e);\n"),
           new Mutant(
               "a result that cannot be written is taken for a refusal",
-              HERE + "raft.node.Forwarding",
+              HERE + "raft.client.Forwarding",
               "new IndeterminateException(\n"
                   + "                    \"applied, but the codec cannot write its result: \"",
               "new RefusedException(\n"

@@ -3,6 +3,8 @@ package io.quorate.consensus.store;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.store.access.LongRequests;
+import io.quorate.consensus.store.access.StoreService;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;

@@ -7,6 +7,7 @@ import io.quorate.consensus.election.LeaderElection;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
+import io.quorate.consensus.store.access.StoreService;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;

@@ -63,12 +63,12 @@ class StoreCampaignTest {
         List.of(
             new Mutant(
                 "the commands of all clients are numbered from 1",
-                "io.quorate.consensus.raft.node.SessionNumbers",
+                "io.quorate.consensus.raft.client.SessionNumbers",
                 "return random.nextLong(1, BOUND);",
                 "return 1;"),
             new Mutant(
                 "a watcher does not say to which log its position belongs",
-                "io.quorate.consensus.store.RemoteWatch",
+                "io.quorate.consensus.store.access.RemoteWatch",
                 "Question.watch(header, logId, next, filter)",
                 "Question.watch(header, -1, next, filter)"));
     return mutants;

@@ -3,6 +3,8 @@ package io.quorate.consensus.store;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.store.access.Access;
+import io.quorate.consensus.store.state.Record;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;

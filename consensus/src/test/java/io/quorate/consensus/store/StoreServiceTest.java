@@ -3,6 +3,15 @@ package io.quorate.consensus.store;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.raft.Applied;
+import io.quorate.consensus.store.access.StoreService;
+import io.quorate.consensus.store.state.Change;
+import io.quorate.consensus.store.state.KeyFilter;
+import io.quorate.consensus.store.state.Question;
+import io.quorate.consensus.store.state.Range;
+import io.quorate.consensus.store.state.StoreCommand;
+import io.quorate.consensus.store.state.StoreMachine;
+import io.quorate.consensus.store.state.StoreMachineTest;
+import io.quorate.consensus.store.state.Turn;
 import io.quorate.core.codec.ByteReader;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;

@@ -1,7 +1,10 @@
 package io.quorate.consensus.raft.node;
 
+import io.quorate.consensus.raft.apply.Completion;
+import io.quorate.consensus.raft.apply.Group;
 import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.Proposal;
+import io.quorate.consensus.raft.storage.JournalKeeper;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;

@@ -1,5 +1,6 @@
 package io.quorate.consensus.raft.node;
 
+import io.quorate.consensus.raft.apply.Completion;
 import io.quorate.consensus.raft.core.Entry;
 import io.quorate.core.OperationException;
 import java.util.ArrayDeque;

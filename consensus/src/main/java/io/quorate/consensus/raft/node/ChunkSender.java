@@ -3,6 +3,7 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.raft.core.Effect;
 import io.quorate.consensus.raft.core.Message;
 import io.quorate.consensus.raft.core.SnapshotId;
+import io.quorate.consensus.raft.storage.SnapshotFiles;
 import io.quorate.core.NodeId;
 import java.util.List;
 import java.util.Map;

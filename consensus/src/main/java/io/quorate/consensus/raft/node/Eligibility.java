@@ -1,8 +1,10 @@
 package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.raft.apply.Applier;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.Input;
+import io.quorate.consensus.raft.storage.JournalKeeper;
 import io.quorate.core.NodeId;
 import java.util.ArrayList;
 import java.util.List;

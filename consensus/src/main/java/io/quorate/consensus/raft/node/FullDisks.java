@@ -1,5 +1,6 @@
 package io.quorate.consensus.raft.node;
 
+import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Request;

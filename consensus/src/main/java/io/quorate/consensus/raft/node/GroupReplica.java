@@ -1,6 +1,7 @@
 package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftStatus;
+import io.quorate.consensus.raft.storage.SnapshotFiles;
 import io.quorate.consensus.replica.Replica;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;

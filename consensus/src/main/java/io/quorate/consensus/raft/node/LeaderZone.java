@@ -1,6 +1,8 @@
 package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.raft.client.ClientService;
+import io.quorate.consensus.raft.client.NodeQueries;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;

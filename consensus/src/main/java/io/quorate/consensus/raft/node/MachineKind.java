@@ -1,7 +1,9 @@
 package io.quorate.consensus.raft.node;
 
+import io.quorate.consensus.raft.apply.Group;
 import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.RaftCore;
+import io.quorate.consensus.raft.storage.SnapshotFiles;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;

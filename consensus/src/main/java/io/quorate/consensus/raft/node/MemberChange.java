@@ -1,5 +1,6 @@
 package io.quorate.consensus.raft.node;
 
+import io.quorate.consensus.raft.client.MemberRequest;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.MemberView;
 import io.quorate.core.EventLoop;

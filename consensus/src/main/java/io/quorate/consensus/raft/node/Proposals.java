@@ -1,9 +1,11 @@
 package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftStoppedException;
+import io.quorate.consensus.raft.apply.Completion;
 import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.Input;
 import io.quorate.consensus.raft.core.Proposal;
+import io.quorate.consensus.raft.storage.JournalKeeper;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.RefusedException;

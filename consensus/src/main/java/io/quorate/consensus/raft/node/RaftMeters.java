@@ -2,6 +2,7 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Role;
+import io.quorate.consensus.raft.apply.Commands;
 import io.quorate.core.Metrics;
 import java.util.ArrayList;
 import java.util.List;

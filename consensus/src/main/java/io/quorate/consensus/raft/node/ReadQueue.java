@@ -2,6 +2,8 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.raft.apply.Applier;
+import io.quorate.consensus.raft.apply.Reader;
 import io.quorate.consensus.replica.NotMemberException;
 import io.quorate.core.EventLoop;
 import io.quorate.core.callback.InFlight;

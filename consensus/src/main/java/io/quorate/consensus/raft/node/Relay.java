@@ -1,6 +1,11 @@
 package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.raft.apply.Completion;
+import io.quorate.consensus.raft.apply.Group;
+import io.quorate.consensus.raft.client.ClientService;
+import io.quorate.consensus.raft.client.Forwarding;
+import io.quorate.consensus.raft.client.MemberRequest;
 import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.consensus.raft.core.Refusal;
 import io.quorate.core.NodeId;

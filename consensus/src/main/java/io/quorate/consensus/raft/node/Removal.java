@@ -1,5 +1,7 @@
 package io.quorate.consensus.raft.node;
 
+import io.quorate.consensus.raft.client.ClientService;
+import io.quorate.consensus.raft.client.Roster;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;

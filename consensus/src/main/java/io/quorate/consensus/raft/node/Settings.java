@@ -1,6 +1,7 @@
 package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.raft.client.Client;
 import io.quorate.consensus.raft.core.CoreOptions;
 import io.quorate.core.wal.WalOptions;
 

@@ -1,6 +1,8 @@
 package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.core.SnapshotId;
+import io.quorate.consensus.raft.storage.SnapshotFiles;
+import io.quorate.consensus.raft.storage.SnapshotParts;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageException.Problem;
 import java.util.concurrent.Executor;

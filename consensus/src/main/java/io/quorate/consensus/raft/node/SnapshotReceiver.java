@@ -3,6 +3,8 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.raft.core.Effect;
 import io.quorate.consensus.raft.core.Input;
 import io.quorate.consensus.raft.core.SnapshotId;
+import io.quorate.consensus.raft.storage.SnapshotFiles;
+import io.quorate.consensus.raft.storage.SnapshotParts;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.storage.StorageException;

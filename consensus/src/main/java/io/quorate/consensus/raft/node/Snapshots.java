@@ -1,10 +1,14 @@
 package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.Frozen;
+import io.quorate.consensus.raft.apply.Applier;
 import io.quorate.consensus.raft.core.Effect;
 import io.quorate.consensus.raft.core.Input;
 import io.quorate.consensus.raft.core.SnapshotId;
 import io.quorate.consensus.raft.core.SnapshotMark;
+import io.quorate.consensus.raft.storage.JournalKeeper;
+import io.quorate.consensus.raft.storage.SnapshotFiles;
+import io.quorate.consensus.raft.storage.SnapshotParts;
 import io.quorate.consensus.replica.OwnFrozen;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.EventLoop;

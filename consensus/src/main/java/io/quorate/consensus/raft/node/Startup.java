@@ -1,10 +1,13 @@
 package io.quorate.consensus.raft.node;
 
+import io.quorate.consensus.raft.apply.Group;
 import io.quorate.consensus.raft.core.LogIds;
 import io.quorate.consensus.raft.core.RaftCore;
 import io.quorate.consensus.raft.core.Replay;
 import io.quorate.consensus.raft.core.SnapshotMark;
 import io.quorate.consensus.raft.core.Units;
+import io.quorate.consensus.raft.storage.JournalKeeper;
+import io.quorate.consensus.raft.storage.SnapshotFiles;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;

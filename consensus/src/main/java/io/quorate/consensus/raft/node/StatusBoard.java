@@ -2,6 +2,8 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Role;
+import io.quorate.consensus.raft.apply.Applier;
+import io.quorate.consensus.raft.client.Roster;
 import io.quorate.consensus.raft.core.Lease;
 import io.quorate.consensus.raft.core.LogView;
 import io.quorate.consensus.raft.core.RaftCore;

@@ -1,7 +1,7 @@
 package io.quorate.consensus.raft.core;
 
 import io.quorate.consensus.raft.Role;
-import io.quorate.consensus.raft.node.Premises;
+import io.quorate.consensus.raft.storage.DirectoryId;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteWriter;
 import java.util.ArrayDeque;
@@ -131,7 +131,7 @@ final class CoreNetwork {
       }
     }
 
-    /** An old copy of its directory is put back, as {@link Premises} notices. */
+    /** An old copy of its directory is put back, as {@link DirectoryId} notices. */
     void putBack() {
       crash();
       lost = List.copyOf(durable);

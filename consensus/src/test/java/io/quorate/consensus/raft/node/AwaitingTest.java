@@ -2,6 +2,7 @@ package io.quorate.consensus.raft.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.consensus.raft.apply.Completion;
 import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.core.IndeterminateException;

@@ -1,0 +1,219 @@
+package io.quorate.consensus.raft.apply;
+
+import io.quorate.consensus.raft.Applied;
+import io.quorate.consensus.raft.CommandFailedException;
+import io.quorate.consensus.raft.Frozen;
+import io.quorate.consensus.raft.StateMachine;
+import io.quorate.consensus.raft.core.Entry;
+import io.quorate.consensus.replica.OwnMachine;
+import io.quorate.core.Metrics;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
+import io.quorate.core.codec.MalformedException;
+import io.quorate.core.storage.StorageException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Calls the state machine of one group, and handles its exceptions.
+ *
+ * <p>A {@link RuntimeException} is a result: the same state, command and code throw it on every
+ * replica and in every replay, so it is stored like a result. All other failures may be limited to
+ * one replica: an {@link Error}, a disk that fails, a command that an older application cannot
+ * decode. Such a replica must stop, or it would silently diverge from the others. This case is an
+ * {@link Accident}.
+ */
+public final class Commands<C, R> {
+  public static final String FAILED_COMMANDS = "raft_failed_commands";
+
+  private static final Logger log = LoggerFactory.getLogger(Commands.class);
+  private static final int MAX_TRACES = 100;
+
+  /** A failure that may affect only this replica. */
+  static final class Accident extends RuntimeException {
+    Accident(Throwable cause) {
+      super(cause);
+    }
+  }
+
+  private final String group;
+  private final StateMachine<C, R> machine;
+  private final Codec<C> commands;
+  private final Codec<R> results;
+  private final boolean own;
+  private final Sessions<R> sessions;
+  private final Metrics metrics;
+
+  /** Exceptions already logged with a stack trace; one for each origin is enough. */
+  private final Set<String> traced = new HashSet<>();
+
+  private long timeMillis;
+
+  public Commands(Group<C, R> group, long sessionTimeoutMillis, Metrics metrics) {
+    this.group = group.name();
+    this.machine = group.machine();
+    this.commands = group.commands();
+    this.results = group.results();
+    this.own = group.isOwn();
+    this.sessions = new Sessions<>(sessionTimeoutMillis);
+    this.metrics = metrics;
+  }
+
+  public String group() {
+    return group;
+  }
+
+  /** The log time of the last applied entry. */
+  public long timeMillis() {
+    return timeMillis;
+  }
+
+  /** The memory used by the state, as far as known. */
+  public long stateBytes() {
+    return machine instanceof OwnMachine<C, R> ownMachine ? ownMachine.stateBytes() : 0;
+  }
+
+  public OptionalLong nextDeadlineMillis() {
+    return machine.nextDeadlineMillis();
+  }
+
+  /** Announces the entries that will be applied next, see {@link OwnMachine#expect}. */
+  void expect(List<Entry> entries) {
+    if (machine instanceof OwnMachine<C, R> ownMachine) {
+      List<ByteReader> next = new ArrayList<>(entries.size());
+      for (Entry entry : entries) {
+        if (entry.kind == Entry.COMMAND) {
+          next.add(entry.payloadReader());
+        }
+      }
+      ownMachine.expect(next);
+    }
+  }
+
+  /** Applies {@code entry} and notifies {@code waiting}, which may be null. */
+  public void apply(long index, Entry entry, Completion<R> waiting) {
+    if (entry.timeMillis > timeMillis) {
+      timeMillis = entry.timeMillis;
+      sessions.expire(timeMillis);
+      machine.timePassed(new Applied(index, entry.term, timeMillis));
+    }
+    if (entry.kind == Entry.COMMAND) {
+      applyCommand(index, entry, waiting);
+      return;
+    }
+    if (entry.kind == Entry.SESSION) {
+      sessions.open(index, timeMillis);
+      ByteReader timeout = entry.payloadReader();
+      if (timeout.remaining() > 0) {
+        sessions.agreeOn(timeout.varint());
+      }
+    }
+    if (waiting != null) {
+      waiting.applied(index, null);
+    }
+  }
+
+  private void applyCommand(long index, Entry entry, Completion<R> waiting) {
+    Sessions.Verdict verdict = entry.session == 0 ? Sessions.Verdict.NEW : sessions.judge(entry);
+    Object outcome = null;
+    if (verdict == Sessions.Verdict.NEW) {
+      outcome = carryOut(index, entry);
+      if (entry.session != 0) {
+        sessions.remember(entry, outcome);
+      }
+    } else if (verdict == Sessions.Verdict.KNOWN) {
+      outcome = sessions.outcome(entry);
+    }
+    if (waiting != null) {
+      try {
+        tell(waiting, verdict, index, entry, outcome);
+      } catch (RuntimeException e) {
+        // The command is applied all the same, and the caller has a deadline.
+        log.error("caller's callback failed group={} index={}", group, index, e);
+      }
+    }
+  }
+
+  private static <R> void tell(
+      Completion<R> waiting, Sessions.Verdict verdict, long index, Entry entry, Object outcome) {
+    // No caller waits for a command that it has confirmed, so this session belongs to another
+    // client.
+    if (verdict == Sessions.Verdict.EXPIRED || verdict == Sessions.Verdict.CONFIRMED) {
+      waiting.failed(new SessionExpiredException(entry.session));
+    } else if (outcome instanceof Sessions.Failure failure) {
+      waiting.ended(failure.cause());
+    } else {
+      waiting.applied(index, Sessions.result(outcome));
+    }
+  }
+
+  /** Returns the result, or a {@link Sessions.Failure}. */
+  private Object carryOut(long index, Entry entry) {
+    C command;
+    try {
+      command = commands.read(entry.payloadReader());
+    } catch (RuntimeException e) {
+      throw new Accident(
+          new IllegalStateException(
+              "the codec cannot read it; does this node run an older application?", e));
+    }
+    try {
+      return machine.apply(new Applied(index, entry.term, timeMillis), command);
+    } catch (StorageException e) {
+      throw new Accident(e);
+    } catch (MalformedException e) {
+      if (own) {
+        // A newer release has written the command.
+        throw new Accident(e);
+      }
+      return failed(index, e);
+    } catch (RuntimeException e) {
+      return failed(index, e);
+    }
+  }
+
+  private Sessions.Failure failed(long index, RuntimeException cause) {
+    metrics.counter(FAILED_COMMANDS, "group", group).increment();
+    boolean first = traced.size() < MAX_TRACES && traced.add(place(cause));
+    log.warn(
+        "command failed and is skipped on every node group={} index={} reason={}",
+        group,
+        index,
+        cause.toString(),
+        first ? cause : null);
+    return new Sessions.Failure(
+        new CommandFailedException(
+            group + ": the state machine failed at index " + index + ": " + cause, cause));
+  }
+
+  private static String place(RuntimeException e) {
+    StackTraceElement[] trace = e.getStackTrace();
+    return e.getClass().getName() + (trace.length == 0 ? "" : trace[0]);
+  }
+
+  /** Captures the state, and writes the corresponding sessions to {@code table}. */
+  Frozen freeze(ByteWriter table) {
+    sessions.write(table, results);
+    Frozen frozen = machine.freeze();
+    if (frozen == null) {
+      throw new IllegalStateException(machine.getClass().getName() + ".freeze returned null");
+    }
+    return frozen;
+  }
+
+  public void restore(InputStream state, ByteReader table, Applied at) throws IOException {
+    machine.restore(state);
+    sessions.read(table, results);
+    table.expectEnd();
+    timeMillis = at.timeMillis();
+    machine.restored(at);
+  }
+}

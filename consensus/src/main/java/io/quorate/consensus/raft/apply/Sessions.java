@@ -1,0 +1,222 @@
+package io.quorate.consensus.raft.apply;
+
+import io.quorate.consensus.raft.core.Entry;
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Remembers which commands of which session have been applied, and with what result, so that one
+ * that was sent twice is applied once. Part of the replicated state: the same on all nodes, and in
+ * every snapshot. Sessions are forgotten by log time, and the least recently used one when there
+ * are too many.
+ *
+ * @see <a href="https://github.com/ongardie/dissertation">Ongaro, Consensus, 6.3</a>
+ */
+public final class Sessions<R> {
+  static final int MAX_SESSIONS = 10_000;
+  private static final Logger log = LoggerFactory.getLogger(Sessions.class);
+  private static final float LOAD = 0.75f;
+  private static final byte[] NOTHING = {};
+
+  /** In the place of a result: why a command has none. */
+  record Failure(IndeterminateException cause) {}
+
+  /** The status of a command in the session table. */
+  enum Verdict {
+    NEW,
+    /** Applied before; its result is known. */
+    KNOWN,
+    /** Applied before, and its caller has said that it has the result. */
+    CONFIRMED,
+    /** The session is not known any more: the command must not be applied. */
+    EXPIRED
+  }
+
+  private static final class Session {
+    long lastMillis;
+    long lowestPending;
+    final Answers<Object> answers = new Answers<>();
+  }
+
+  /**
+   * In the place of an outcome that a snapshot does not tell: the command had no result, or failed,
+   * or its result could not be written.
+   */
+  private static final Failure FORGOTTEN =
+      new Failure(new IndeterminateException("applied before, but its result has expired"));
+
+  /** The id of the row in a snapshot that holds the time-out. No session has this id. */
+  private static final long TIMEOUT_ROW = 0;
+
+  /** Applies until the log names a time-out, which logs of earlier releases do not. */
+  private final long ownTimeoutMillis;
+
+  /** The time-out in the log, so that all replicas expire the same sessions; 0 if there is none. */
+  private long agreedTimeoutMillis;
+
+  /** In the order of their latest use. */
+  private final LinkedHashMap<Long, Session> sessions = new LinkedHashMap<>(16, LOAD, true);
+
+  /** The one used last, which need not be looked up again; 0 and null if there is none. */
+  private long latestId;
+
+  private Session latest;
+
+  /** A lower bound for the log time at which any session was last used. */
+  private long oldestMillis;
+
+  Sessions(long timeoutMillis) {
+    this.ownTimeoutMillis = timeoutMillis;
+  }
+
+  /** Sets the time-out of all sessions to the one that a leader has written into the log. */
+  void agreeOn(long timeoutMillis) {
+    agreedTimeoutMillis = timeoutMillis;
+  }
+
+  int size() {
+    return sessions.size();
+  }
+
+  void open(long id, long timeMillis) {
+    Session session = new Session();
+    session.lastMillis = timeMillis;
+    sessions.put(id, session);
+    latestId = 0;
+    if (sessions.size() > MAX_SESSIONS) {
+      forgetOldest();
+    }
+  }
+
+  Verdict judge(Entry entry) {
+    Session session = session(entry.session);
+    if (session == null) {
+      return Verdict.EXPIRED;
+    }
+    session.lastMillis = entry.timeMillis;
+    if (entry.lowestPending > session.lowestPending) {
+      session.lowestPending = entry.lowestPending;
+      session.answers.forgetBelow(entry.lowestPending);
+    }
+    if (entry.sequence < session.lowestPending) {
+      return Verdict.CONFIRMED;
+    }
+    return session.answers.find(entry.sequence) >= 0 ? Verdict.KNOWN : Verdict.NEW;
+  }
+
+  /** The result or {@link Failure} of a command that is {@linkplain Verdict#KNOWN known}. */
+  Object outcome(Entry entry) {
+    Answers<Object> answers = session(entry.session).answers;
+    return answers.at(answers.find(entry.sequence));
+  }
+
+  /** Remembers a result, which may be null, or a {@link Failure}. */
+  void remember(Entry entry, Object outcome) {
+    session(entry.session).answers.add(entry.sequence, outcome);
+  }
+
+  /** The result that {@code outcome} is, if it is no failure. */
+  @SuppressWarnings("unchecked")
+  static <R> R result(Object outcome) {
+    return (R) outcome;
+  }
+
+  /** Forgets sessions that have not been used for the time-out. */
+  void expire(long timeMillis) {
+    long timeoutMillis = agreedTimeoutMillis > 0 ? agreedTimeoutMillis : ownTimeoutMillis;
+    if (timeMillis - oldestMillis <= timeoutMillis) {
+      return;
+    }
+    for (Iterator<Session> oldest = sessions.values().iterator(); oldest.hasNext(); ) {
+      oldestMillis = oldest.next().lastMillis;
+      if (timeMillis - oldestMillis <= timeoutMillis) {
+        return;
+      }
+      oldest.remove();
+      latestId = 0;
+    }
+  }
+
+  /** The table, least recently used sessions first: their order is part of the state. */
+  void write(ByteWriter out, Codec<R> codec) {
+    if (agreedTimeoutMillis > 0) {
+      // Earlier releases read this row as their oldest session, which no command uses.
+      out.varint(sessions.size() + 1);
+      out.varint(TIMEOUT_ROW).varint(0).varint(agreedTimeoutMillis).varint(0);
+    } else {
+      out.varint(sessions.size());
+    }
+    for (Map.Entry<Long, Session> entry : sessions.entrySet()) {
+      Session session = entry.getValue();
+      out.varint(entry.getKey()).varint(session.lastMillis).varint(session.lowestPending);
+      out.varint(session.answers.size());
+      session.answers.forEach(
+          (sequence, outcome) -> out.varint(sequence).block(bytes(codec, outcome)));
+    }
+  }
+
+  /** Without bytes if there is no result: released nodes know no other way to say so. */
+  private static <R> byte[] bytes(Codec<R> codec, Object outcome) {
+    if (outcome == null || outcome instanceof Failure) {
+      return NOTHING;
+    }
+    try {
+      return codec.encode(result(outcome));
+    } catch (RuntimeException e) {
+      // Its caller may have had it by now; who asks again is told that it is not known.
+      log.warn("result left out of a snapshot, its codec cannot write it", e);
+      return NOTHING;
+    }
+  }
+
+  private static <R> Object outcome(Codec<R> codec, byte[] bytes) {
+    try {
+      return bytes.length == 0 ? FORGOTTEN : codec.decode(bytes);
+    } catch (RuntimeException e) {
+      log.warn("result in a snapshot skipped, its codec cannot read it", e);
+      return FORGOTTEN;
+    }
+  }
+
+  void read(ByteReader in, Codec<R> codec) {
+    sessions.clear();
+    oldestMillis = 0;
+    latestId = 0;
+    int count = in.count(4, "sessions");
+    for (int i = 0; i < count; i++) {
+      Session session = new Session();
+      sessions.put(in.varint(), session);
+      session.lastMillis = in.varint();
+      session.lowestPending = in.varint();
+      int results = in.count(2, "results");
+      for (int j = 0; j < results; j++) {
+        session.answers.add(in.varint(), outcome(codec, in.block()));
+      }
+    }
+    Session row = sessions.remove(TIMEOUT_ROW);
+    agreedTimeoutMillis = row == null ? 0 : row.lowestPending;
+  }
+
+  /** Looks a session up, which makes it the one used last. */
+  private Session session(long id) {
+    if (id != latestId) {
+      latest = sessions.get(id);
+      latestId = latest == null ? 0 : id;
+    }
+    return latest;
+  }
+
+  private void forgetOldest() {
+    latestId = 0;
+    Iterator<Session> oldest = sessions.values().iterator();
+    oldest.next();
+    oldest.remove();
+  }
+}

@@ -1,0 +1,442 @@
+package io.quorate.consensus.raft.client;
+
+import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.raft.RaftStoppedException;
+import io.quorate.consensus.raft.apply.Completion;
+import io.quorate.consensus.raft.apply.SessionExpiredException;
+import io.quorate.consensus.raft.core.Proposal;
+import io.quorate.consensus.replica.Awaited;
+import io.quorate.core.EventLoop;
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.MemoryBudget;
+import io.quorate.core.NodeId;
+import io.quorate.core.OperationException;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.InFlight;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+
+/**
+ * Takes commands from the application, brings them to whoever leads, and tries again until they are
+ * applied or their time is up. All of one node's commands belong to one session, so that an attempt
+ * which did reach the log is not applied a second time.
+ *
+ * <p>Commands that come while others are being worked on share the next batch.
+ */
+public final class Client<C, R> {
+  private static final int OVERHEAD_BYTES = 64;
+
+  /** Heap that a waiting command takes besides its bytes: measured, including its future. */
+  private static final int MEMORY_BYTES = 320;
+
+  /** All commands that wait in this process may take this part of the memory for data. */
+  private static final int PART_OF_BUDGET = 2;
+
+  /** They may take this part even if the memory is full, where others will soon free some. */
+  private static final int RESERVED_PART = 4;
+
+  private static final long MIN_PAUSE_NANOS = 1_000_000;
+  private static final long MAX_PAUSE_NANOS = 500_000_000;
+
+  private static final int MAX_USUAL_BYTES = 4 << 10;
+
+  /** Replicas keep the results of all commands after an unanswered one, so the wait is limited. */
+  private static final int MAX_AFTER_EXTENDED = 10_000;
+
+  public static final int MAX_BATCH_BYTES = 512 << 10;
+
+  private final Routes<R> routes;
+  private final EventLoop loop;
+  private final Codec<C> codec;
+  private final boolean own;
+  private final RaftOptions options;
+  private final long timeoutNanos;
+
+  /** In the order of their sequence numbers. */
+  private final InFlight<Operation<R>> operations;
+
+  private final MemoryBudget budget;
+  private final MemoryBudget.Account memory;
+
+  /**
+   * Bytes of the command before, a guess for the next: if it is right nothing is copied. Written by
+   * all callers without care, since a wrong guess costs a copy and no more.
+   */
+  private int usualBytes = 64;
+
+  /** True once a command had less time than usual. */
+  private volatile boolean shortened;
+
+  private List<Operation<R>> ready = new ArrayList<>();
+  private long session;
+  private boolean opening;
+  private long nextSequence;
+
+  /**
+   * The time between attempts while the leader refuses commands. It grows, since large commands
+   * would otherwise fill the network.
+   */
+  private long pauseNanos;
+
+  /** The end of the present pause, if {@link #pauseNanos} is not 0. */
+  private long resumeNanos;
+
+  /** True if a command was applied since the last refusal. */
+  private volatile boolean applied;
+
+  /** The ways on which commands leave this node. Used on the group's loop. */
+  public interface Routes<R> {
+    long nowNanos();
+
+    /** The number of the first command, see {@link SessionNumbers}. */
+    long firstSequence();
+
+    Optional<NodeId> leader();
+
+    /** Why no leader is known, for whoever has waited for one. */
+    default String whyNoLeader() {
+      return "no leader";
+    }
+
+    /** The memory for data of this process. */
+    MemoryBudget budget();
+
+    /**
+     * Returns whether a full heap gets room again by itself: the state is on disk or on other
+     * nodes, or snapshots will shorten the logs. Any thread.
+     */
+    boolean freesMemory();
+
+    /** A local problem, after a semicolon, to append to the error of a timeout; or nothing. */
+    default String trouble() {
+      return "";
+    }
+
+    /** Commands wait: {@link Client#retry} and {@link Client#expire} are to be called at times. */
+    void awake();
+
+    /** Gives {@code batch} to the leader {@code leader}; each completion is told how it went. */
+    void send(NodeId leader, List<Proposal> batch, List<? extends Completion<R>> completions);
+  }
+
+  /**
+   * A client whose codec is {@code own} to this library, or else has to show for each command that
+   * it can read what it wrote: a command in the log that nobody can read would stop all replicas.
+   */
+  public Client(
+      Routes<R> routes, EventLoop loop, Codec<C> codec, boolean own, RaftOptions options) {
+    this.routes = routes;
+    this.loop = loop;
+    this.operations =
+        new InFlight<>(
+            loop,
+            this::begin,
+            () -> close(new RaftStoppedException("the environment is closed", null)));
+    this.codec = codec;
+    this.own = own;
+    this.options = options;
+    this.timeoutNanos = options.operationTimeout().toNanos();
+    this.nextSequence = routes.firstSequence();
+    this.budget = routes.budget();
+    this.memory = budget.account("waiting commands");
+  }
+
+  /**
+   * Has {@code command} applied and {@code answer} told what became of it, once.
+   *
+   * @param frees whether it is accepted while memory is full, since it makes room
+   * @throws IllegalArgumentException if it is too large, or cannot be read back
+   */
+  public void submit(C command, boolean frees, Operation.Answer<? super R> answer) {
+    submit(command, frees, timeoutNanos, answer);
+  }
+
+  /**
+   * As above, for a caller that waits for up to {@code withinNanos}, if that is less than usual.
+   */
+  public void submit(
+      C command, boolean frees, long withinNanos, Operation.Answer<? super R> answer) {
+    byte[] bytes = encode(Objects.requireNonNull(command, "command"));
+    if (bytes.length > options.maxCommandBytes()) {
+      throw new IllegalArgumentException(
+          "command of " + bytes.length + " bytes, at most " + options.maxCommandBytes());
+    }
+    if (withinNanos < timeoutNanos) {
+      shortened = true;
+    }
+    long deadlineNanos = routes.nowNanos() + Math.min(timeoutNanos, withinNanos);
+    Operation<R> operation = new Operation<>(this, bytes, deadlineNanos, answer);
+    if (command instanceof Awaited awaited) {
+      operation.extraNanos = awaited.extraNanos();
+    }
+    String refusal = takeRoom(operation, frees || operations.isClosed());
+    if (refusal.isEmpty()) {
+      operations.submit(operation);
+    } else {
+      operation.end();
+      answer.settle(null, new RefusedException(refusal));
+    }
+  }
+
+  /** Counts the bytes of {@code operation}, or returns the reason why it cannot wait here. */
+  private String takeRoom(Operation<R> operation, boolean frees) {
+    int length = operation.command.length;
+    long maxBytes = options.maxQueuedBytes();
+    String refusal = "";
+    if (!operations.admit(operation, length + OVERHEAD_BYTES, maxBytes + OVERHEAD_BYTES)) {
+      refusal = "more than " + maxBytes + " bytes are waiting";
+    } else if (frees) {
+      memory.add(length + MEMORY_BYTES);
+    } else if (memory.useBytes() > budget.limitBytes() / PART_OF_BUDGET) {
+      refusal = tooMany();
+    } else if (routes.freesMemory()
+        && memory.useBytes() + length <= budget.limitBytes() / RESERVED_PART) {
+      memory.add(length + MEMORY_BYTES);
+    } else if (!memory.take(length + MEMORY_BYTES)) {
+      refusal = routes.freesMemory() ? tooMany() : memory.shortage();
+    }
+    return refusal;
+  }
+
+  private String tooMany() {
+    return "the commands that wait for a result take "
+        + (memory.useBytes() >> 20)
+        + " MiB of "
+        + (budget.limitBytes() >> 20)
+        + " MiB for data: wait for some of them before you submit more";
+  }
+
+  private byte[] encode(C command) {
+    ByteWriter out = new ByteWriter(usualBytes);
+    codec.write(out, command);
+    usualBytes = Math.min(out.size(), MAX_USUAL_BYTES);
+    byte[] bytes = out.finish();
+    if (!own) {
+      try {
+        codec.read(new ByteReader(bytes));
+      } catch (RuntimeException e) {
+        throw new IllegalArgumentException(
+            "the codec cannot read the command that it wrote: " + command, e);
+      }
+    }
+    return bytes;
+  }
+
+  /** Returns whether no command waits for anything. On the loop. */
+  public boolean isIdle() {
+    return operations.isEmpty() && !opening;
+  }
+
+  /** Tries again what was refused. */
+  public void retry() {
+    drain();
+  }
+
+  /**
+   * Handles a change of the leader. What was sent to another leader is sent again without waiting
+   * for an answer that may never come; if both attempts reach the log, the session tells them
+   * apart.
+   */
+  public void leaderChanged() {
+    opening = false;
+    pauseNanos = 0;
+    for (Operation<R> operation : operations.all()) {
+      if (operation.underWay) {
+        operation.underWay = false;
+        operation.uncertain = true;
+        ready.add(operation);
+      }
+    }
+    drain();
+  }
+
+  /** Fails what has waited too long. */
+  public void expire() {
+    List<Operation<R>> overdue = operations.takeLate(routes.nowNanos());
+    if (overdue.isEmpty()) {
+      return;
+    }
+    String limit = shortened ? " in time" : " within " + options.operationTimeout();
+    // Many fail at a time, and an exception takes more memory than a command: they share it.
+    OperationException shared = null;
+    Operation<R> before = null;
+    for (Operation<R> late : overdue) {
+      if (before == null
+          || before.mayHaveTakenEffect() != late.mayHaveTakenEffect()
+          || before.refusal != late.refusal) {
+        shared =
+            late.mayHaveTakenEffect()
+                ? new IndeterminateException("no answer" + limit + routes.trouble())
+                : new RefusedException("not accepted" + limit + ": " + whyNot(late));
+      }
+      before = late;
+      late.fail(shared);
+    }
+  }
+
+  /** Returns whether replicas can afford to keep the results from {@code unanswered} on. */
+  boolean canAwait(Operation<R> unanswered) {
+    return nextSequence - unanswered.sequence <= MAX_AFTER_EXTENDED;
+  }
+
+  /** The reason why {@code late} has not been accepted until now. */
+  private String whyNot(Operation<R> late) {
+    return late.refusal == null ? routes.whyNoLeader() : late.refusal.getMessage();
+  }
+
+  /** Fails everything, now and from now on. */
+  public void close(OperationException cause) {
+    operations.close(cause.getMessage(), cause);
+    ready.clear();
+  }
+
+  public void ended(Operation<R> operation, boolean successful) {
+    if (successful && !applied) {
+      applied = true;
+    }
+    memory.release(operation.command.length + MEMORY_BYTES);
+  }
+
+  /** An attempt did not succeed: it is made again, unless that could apply the command twice. */
+  void attemptFailed(Operation<R> operation, OperationException cause) {
+    if (!loop.inLoop()) {
+      operations.execute(() -> attemptFailed(operation, cause));
+      return;
+    }
+    if (operation.isDone() || !operation.underWay) {
+      return;
+    }
+    operation.underWay = false;
+    operation.uncertain |= cause.mayHaveTakenEffect();
+    operation.refusal = cause;
+    if (!cause.mayHaveTakenEffect()) {
+      pause();
+    }
+    if (cause instanceof SessionExpiredException) {
+      if (operation.uncertain) {
+        operation.fail(new IndeterminateException("the session expired before the answer", cause));
+        return;
+      }
+      if (operation.session == session) {
+        session = 0;
+      }
+      operation.sequence = nextSequence++;
+      operations.add(operation);
+    }
+    ready.add(operation);
+  }
+
+  private void pause() {
+    long nowNanos = routes.nowNanos();
+    if (!isPaused(nowNanos)) {
+      pauseNanos = applied ? 0 : Math.min(2 * pauseNanos, MAX_PAUSE_NANOS);
+      pauseNanos = Math.max(pauseNanos, MIN_PAUSE_NANOS);
+      resumeNanos = nowNanos + pauseNanos;
+      applied = false;
+    }
+  }
+
+  private boolean isPaused(long nowNanos) {
+    return pauseNanos > 0 && nowNanos - resumeNanos < 0;
+  }
+
+  private void begin(List<Operation<R>> arrived) {
+    arrived.forEach(operation -> operation.sequence = nextSequence++);
+    Optional<NodeId> leader = routes.leader();
+    if (ready.isEmpty() && session != 0 && leader.isPresent() && !isPaused(routes.nowNanos())) {
+      send(leader.get(), arrived);
+    } else {
+      ready.addAll(arrived);
+    }
+    proceed();
+  }
+
+  private void drain() {
+    operations.drain();
+    proceed();
+  }
+
+  private void proceed() {
+    if (!ready.isEmpty() && !isPaused(routes.nowNanos())) {
+      routes.leader().ifPresent(this::sendReady);
+    }
+    if (operations.oldest() != null) {
+      routes.awake();
+    }
+  }
+
+  private void sendReady(NodeId leader) {
+    if (session == 0) {
+      openSession(leader);
+      return;
+    }
+    List<Operation<R>> sending = ready;
+    ready = new ArrayList<>();
+    send(leader, sending);
+  }
+
+  private void send(NodeId leader, List<Operation<R>> sending) {
+    Operation<R> oldest = operations.oldest();
+    long lowest = oldest == null ? 0 : oldest.sequence;
+    List<Proposal> batch = new ArrayList<>(sending.size());
+    List<Operation<R>> sent = new ArrayList<>(sending.size());
+    int bytes = 0;
+    for (Operation<R> operation : sending) {
+      if (operation.isDone()) {
+        continue;
+      }
+      if (bytes > 0 && bytes + operation.command.length > MAX_BATCH_BYTES) {
+        routes.send(leader, batch, sent);
+        batch = new ArrayList<>();
+        sent = new ArrayList<>();
+        bytes = 0;
+      }
+      bytes += operation.command.length + OVERHEAD_BYTES;
+      operation.session = session;
+      operation.underWay = true;
+      batch.add(
+          Proposal.command(
+              session,
+              operation.sequence,
+              Math.min(lowest, operation.sequence),
+              operation.command));
+      sent.add(operation);
+    }
+    if (!batch.isEmpty()) {
+      routes.send(leader, batch, sent);
+    }
+  }
+
+  private void openSession(NodeId leader) {
+    if (opening) {
+      return;
+    }
+    opening = true;
+    Completion<R> opened =
+        new Completion<>() {
+          @Override
+          public void applied(long index, R result) {
+            operations.execute(() -> opened(index));
+          }
+
+          @Override
+          public void failed(OperationException cause) {
+            operations.execute(() -> opening = false);
+          }
+        };
+    routes.send(leader, List.of(Proposal.openSession()), List.of(opened));
+  }
+
+  private void opened(long id) {
+    opening = false;
+    if (session == 0) {
+      session = id;
+    }
+    drain();
+  }
+}

@@ -1,0 +1,298 @@
+package io.quorate.consensus.raft.client;
+
+import io.quorate.consensus.raft.RaftClient;
+import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.raft.RaftStoppedException;
+import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.raft.apply.Completion;
+import io.quorate.consensus.raft.core.Proposal;
+import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
+import io.quorate.core.MemoryBudget;
+import io.quorate.core.NodeId;
+import io.quorate.core.OperationException;
+import io.quorate.core.RefusedException;
+import io.quorate.core.Registration;
+import io.quorate.core.callback.Aside;
+import io.quorate.core.callback.InFlight;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
+import io.quorate.core.codec.MalformedException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
+
+/**
+ * Sends commands and questions to a group from a process outside it. Answers arrive on the loop of
+ * Raft, so the library's own steps never wait for a thread that user code can occupy. Thread-safe.
+ *
+ * @param <C> the type of commands
+ * @param <R> the type of results
+ */
+public final class GroupClient<C, R> {
+  private static final int TICKS_PER_TIMEOUT = 24;
+  private static final int TIMEOUTS_PER_ATTEMPT = 4;
+
+  /** An upper bound for the header of a request. */
+  private static final int HEADER_BYTES = 16;
+
+  private final MemberRouter router;
+  private final RaftOptions options;
+  private final EventLoop loop;
+  private final Scope scope;
+  private final Codec<R> results;
+  private final Executor decoder;
+  private final long tickNanos;
+  private final int maxQuestionBytes;
+  private final Client<C, R> commands;
+  private final InFlight<Query> queries;
+  private final Registration ending;
+
+  /** Creates a client of the library's own state machine, whose results are decoded on the loop. */
+  public GroupClient(MemberRouter router, Codec<C> commands, Codec<R> results) {
+    this(router, commands, results, true, Runnable::run);
+  }
+
+  /** Creates a client with a user's codecs; {@code decoder} decodes and passes on the results. */
+  public GroupClient(MemberRouter router, Codec<C> commands, Codec<R> results, Executor decoder) {
+    this(router, commands, results, false, decoder);
+  }
+
+  private GroupClient(
+      MemberRouter router, Codec<C> commands, Codec<R> results, boolean own, Executor decoder) {
+    Environment environment = router.environment();
+    this.loop = environment.eventLoop(ClientService.LOOP);
+    this.router = router;
+    this.options = router.options();
+    this.scope = router.scope();
+    this.results = Objects.requireNonNull(results, "results");
+    this.decoder = decoder;
+    this.tickNanos = options.electionTimeout().toNanos() / TICKS_PER_TIMEOUT;
+    this.maxQuestionBytes =
+        ClientService.of(environment).endpoint().maxPayloadBytes() - HEADER_BYTES;
+    this.commands =
+        new Client<>(
+            new Routes(), loop, Objects.requireNonNull(commands, "commands"), own, options);
+    this.queries =
+        new InFlight<Query>(loop, arrived -> arrived.forEach(Query::send), this::failPending)
+            .expiring(scope::nowNanos, Query::expire);
+    this.ending =
+        environment.onClose(
+            () -> {
+              end();
+              return CompletableFuture.completedFuture(null);
+            });
+  }
+
+  /** The router of this client. */
+  public MemberRouter router() {
+    return router;
+  }
+
+  /** As {@link Client#submit}. */
+  public void submit(C command, Operation.Answer<? super R> answer) {
+    commands.submit(command, false, answer);
+  }
+
+  /**
+   * Asks the state machine of a member.
+   *
+   * @throws IllegalArgumentException if {@code question} is too large for one message
+   */
+  public CompletableFuture<RaftClient.Answer> ask(byte[] question, Read mode) {
+    ByteWriter out = new ByteWriter();
+    Questions.write(out, Objects.requireNonNull(mode, "mode"), question);
+    if (out.size() > maxQuestionBytes) {
+      throw new IllegalArgumentException(
+          "question of " + out.size() + " bytes, at most " + maxQuestionBytes);
+    }
+    Query query = new Query(out.toByteArray(), mode);
+    query.expireAt(scope.nowNanos() + options.operationTimeout().toNanos());
+    queries.submit(query);
+    return query.result;
+  }
+
+  /** Fails pending operations; the group is not affected. Idempotent. */
+  public void close() {
+    ending.close();
+    end();
+  }
+
+  private void end() {
+    router.close();
+    scope.finish(this::failPending);
+  }
+
+  private void failPending() {
+    RaftStoppedException closed =
+        new RaftStoppedException(router.group() + ": client closed", null);
+    queries.close(closed.getMessage(), closed);
+    commands.close(closed);
+  }
+
+  /** A question, which is repeated with other members until its deadline. Owned by the loop. */
+  private final class Query extends InFlight.Operation {
+    private final CompletableFuture<RaftClient.Answer> result = new CompletableFuture<>();
+    private final byte[] body;
+    private final Read mode;
+
+    Query(byte[] body, Read mode) {
+      this.body = body;
+      this.mode = mode;
+    }
+
+    void send() {
+      long leftNanos = deadlineNanos() - scope.nowNanos();
+      if (isDone() || leftNanos <= 0) {
+        return;
+      }
+      long timeoutNanos = options.operationTimeout().toNanos();
+      // A member that waits for an index may take long; one that confirms its leadership may fail.
+      long patienceNanos =
+          mode instanceof Read.AtLeast
+              ? timeoutNanos
+              : TIMEOUTS_PER_ATTEMPT * options.electionTimeout().toNanos();
+      NodeId host = router.choose();
+      byte[] payload = router.header(ClientService.QUESTION, host).bytes(body).toByteArray();
+      router
+          .attempt(
+              host, payload, Duration.ofNanos(Math.min(leftNanos, patienceNanos)), this::answered)
+          .whenComplete(
+              (answer, error) -> {
+                if (error == null) {
+                  router.answered(host, mode instanceof Read.Linearizable);
+                  answered(answer);
+                  return;
+                }
+                // An attempt that the deadline cut short would hide the reason of the failures.
+                if (leftNanos >= Math.min(patienceNanos, timeoutNanos) / 2
+                    || deadlineNanos() - scope.nowNanos() > 0) {
+                  router.failed(host, error);
+                }
+                scope.later(tickNanos, this::send);
+              });
+    }
+
+    private void answered(byte[] bytes) {
+      RaftClient.Answer answer;
+      try {
+        answer = Questions.read(bytes);
+      } catch (RefusedException e) {
+        fail(e);
+        return;
+      } catch (MalformedException e) {
+        fail(new RefusedException("answer of a member is not readable", e));
+        return;
+      }
+      if (queries.remove(this)) {
+        result.complete(answer);
+      }
+    }
+
+    /** Fails a tick later, so that the error can name the failure of the last attempt. */
+    void expire() {
+      String index =
+          mode instanceof Read.AtLeast atLeast && atLeast.index() > 0
+              ? "index " + atLeast.index() + " has not been applied, or "
+              : "";
+      String late = "no answer within " + options.operationTimeout() + ": " + index;
+      Aside.after(loop, tickNanos, () -> abort(late + router.whyNoAnswer(), null));
+    }
+
+    @Override
+    protected boolean mayHaveTakenEffect() {
+      return false;
+    }
+
+    @Override
+    protected void fail(OperationException failure) {
+      if (end()) {
+        result.completeExceptionally(failure);
+      }
+    }
+  }
+
+  /** Sends commands through the router. Owned by the loop. */
+  private final class Routes implements Client.Routes<R> {
+    private boolean ticking;
+
+    @Override
+    public long nowNanos() {
+      return scope.nowNanos();
+    }
+
+    @Override
+    public MemoryBudget budget() {
+      return MemoryBudget.of(router.environment());
+    }
+
+    @Override
+    public boolean freesMemory() {
+      return true;
+    }
+
+    @Override
+    public long firstSequence() {
+      return SessionNumbers.first(router.environment());
+    }
+
+    @Override
+    public Optional<NodeId> leader() {
+      return Optional.of(router.chooseLeader());
+    }
+
+    @Override
+    public String whyNoLeader() {
+      return router.whyNoAnswer();
+    }
+
+    @Override
+    public void awake() {
+      if (!ticking) {
+        ticking = true;
+        tick();
+      }
+    }
+
+    private void tick() {
+      if (commands.isIdle()) {
+        ticking = false;
+        return;
+      }
+      scope.schedule(tickNanos, this::tick);
+      commands.expire();
+      commands.retry();
+    }
+
+    @Override
+    public void send(NodeId host, List<Proposal> batch, List<? extends Completion<R>> completions) {
+      router.expectCommands();
+      ByteWriter out = router.header(ClientService.COMMANDS, host);
+      Forwarding.writeBatch(out, batch);
+      Consumer<byte[]> tell =
+          answer -> decoder.execute(() -> Forwarding.tell(answer, results, batch, completions));
+      router
+          .attempt(
+              host,
+              out.toByteArray(),
+              options.electionTimeout().multipliedBy(TIMEOUTS_PER_ATTEMPT),
+              tell)
+          .whenComplete(
+              (answer, error) -> {
+                if (error != null) {
+                  router.failed(host, error);
+                  OperationException cause = ClientService.operationFailure(error);
+                  completions.forEach(completion -> completion.failed(cause));
+                } else {
+                  router.answered(host, true);
+                  tell.accept(answer);
+                }
+              });
+    }
+  }
+}

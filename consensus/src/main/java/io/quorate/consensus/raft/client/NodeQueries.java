@@ -1,0 +1,67 @@
+package io.quorate.consensus.raft.client;
+
+import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.transport.Endpoint;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListMap;
+
+/** Asks single nodes for their zones and for their views of a group. Thread-safe. */
+public final class NodeQueries {
+  private static final Duration TIMEOUT = Duration.ofSeconds(2);
+
+  private final NodeId self;
+  private final Endpoint endpoint;
+
+  /** Creates queries whose results complete on the loop of Raft. */
+  public NodeQueries(Environment environment) {
+    this.self = environment.self();
+    this.endpoint = ClientService.of(environment).endpoint();
+  }
+
+  /** The members and the leader that {@code node} knows; fails if it has not opened the group. */
+  public CompletableFuture<Roster> roster(long group, NodeId node) {
+    return request(node, ClientService.HOSTS, group).thenApply(Roster::read);
+  }
+
+  /** The voters, if {@code node} leads and no change is in progress; fails if it does not lead. */
+  public CompletableFuture<Optional<SortedSet<NodeId>>> committedVoters(long group, NodeId node) {
+    return endpoint
+        .request(node, MemberRequest.query(group), TIMEOUT)
+        .thenApply(MemberRequest::readCommitted);
+  }
+
+  /** Returns whether {@code node} follows this node in {@code group}, and could lead instead. */
+  public CompletableFuture<Boolean> canSucceed(long group, NodeId node) {
+    return request(node, ClientService.SUCCESSOR, group)
+        .thenApply(answer -> Roster.read(answer).leader().equals(Optional.of(self)))
+        .exceptionally(unable -> false);
+  }
+
+  /** The zones of {@code nodes}. Leaves out nodes that have none, are silent, or are too old. */
+  public CompletableFuture<SortedMap<NodeId, String>> zones(Collection<NodeId> nodes) {
+    SortedMap<NodeId, String> zones = new ConcurrentSkipListMap<>();
+    return CompletableFuture.allOf(
+            nodes.stream()
+                .map(
+                    node ->
+                        request(node, ClientService.ZONE, 0)
+                            .thenApply(answer -> new ByteReader(answer).text())
+                            .thenAccept(
+                                zone ->
+                                    zones.compute(
+                                        node, (same, none) -> zone.isEmpty() ? null : zone)))
+                .toArray(CompletableFuture[]::new))
+        .handle((all, someUnknown) -> zones);
+  }
+
+  private CompletableFuture<byte[]> request(NodeId node, int kind, long group) {
+    return endpoint.request(node, ClientService.header(kind, group).toByteArray(), TIMEOUT);
+  }
+}

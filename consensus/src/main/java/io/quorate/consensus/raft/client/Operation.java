@@ -1,0 +1,95 @@
+package io.quorate.consensus.raft.client;
+
+import io.quorate.consensus.raft.apply.Completion;
+import io.quorate.consensus.replica.Awaited;
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.OperationException;
+import io.quorate.core.callback.InFlight;
+
+/**
+ * A command in progress, until its caller has an answer. Written by the group's loop, except that
+ * the outcome may arrive on any thread.
+ */
+public final class Operation<R> extends InFlight.Operation implements Completion<R> {
+  /** The interval at which an extended deadline is reconsidered. */
+  private static final long STEP_NANOS = 100_000_000;
+
+  public final byte[] command;
+  private final Client<?, R> client;
+  private final Answer<? super R> answer;
+
+  /** The time by which the deadline may still be extended, see {@link Awaited}. */
+  long extraNanos;
+
+  public long session;
+  public long sequence;
+
+  /** True if an attempt is in progress. */
+  boolean underWay;
+
+  /** True if an earlier attempt may have put the command into the log. */
+  boolean uncertain;
+
+  /** The reason why the last attempt failed; null if there was none. */
+  public OperationException refusal;
+
+  /** Receives the answer, once. */
+  public interface Answer<R> {
+    /** Called with a result, or with a failure. */
+    void settle(R result, Throwable failure);
+  }
+
+  Operation(Client<?, R> client, byte[] command, long deadlineNanos, Answer<? super R> answer) {
+    this.client = client;
+    this.command = command;
+    this.answer = answer;
+    expireAt(deadlineNanos);
+  }
+
+  /** Returns whether the command may be in the log. */
+  @Override
+  protected boolean mayHaveTakenEffect() {
+    return underWay || uncertain;
+  }
+
+  @Override
+  protected long extensionNanos() {
+    if (extraNanos == 0 || !mayHaveTakenEffect() || !client.canAwait(this)) {
+      return 0;
+    }
+    long step = Math.min(STEP_NANOS, extraNanos);
+    extraNanos -= step;
+    return step;
+  }
+
+  @Override
+  public void applied(long index, R result) {
+    end(result, null);
+  }
+
+  @Override
+  public void failed(OperationException cause) {
+    client.attemptFailed(this, cause);
+  }
+
+  @Override
+  public void ended(OperationException cause) {
+    end(null, cause);
+  }
+
+  @Override
+  protected void fail(OperationException cause) {
+    end(null, cause);
+  }
+
+  private void end(R result, OperationException failure) {
+    if (end()) {
+      client.ended(this, failure == null);
+      try {
+        answer.settle(result, failure);
+      } catch (RuntimeException e) {
+        answer.settle(null, new IndeterminateException("the result cannot be returned", e));
+      }
+    }
+  }
+}

@@ -1,0 +1,152 @@
+package io.quorate.consensus.store.access;
+
+import io.quorate.consensus.raft.RaftStoppedException;
+import io.quorate.consensus.raft.client.ClientService;
+import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.NoServiceException;
+import java.time.Duration;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/**
+ * The members to which a process outside a store's group sends its requests: one of them until it
+ * refuses, then the next. Thread-safe.
+ */
+final class Hosts {
+  private record Call(byte[] payload, Duration timeout, Consumer<NodeId> answered) {}
+
+  private final StoreService service;
+  private final ClientService clients;
+  private final long group;
+
+  /** Returns the present members, which may be replaced. */
+  private final Supplier<List<NodeId>> members;
+
+  private NodeId host;
+  private final Set<CompletableFuture<byte[]>> pending = new LinkedHashSet<>();
+  private boolean closed;
+
+  Hosts(Environment environment, long group, Supplier<List<NodeId>> members) {
+    this.service = StoreService.of(environment);
+    this.clients = ClientService.of(environment);
+    this.group = group;
+    this.members = members;
+    // Distributes processes over the members.
+    List<NodeId> first = members.get();
+    this.host = first.get(environment.random("store-hosts").nextInt(first.size()));
+  }
+
+  long group() {
+    return group;
+  }
+
+  /**
+   * Sends a request; tries each member once while they refuse. If all do, and one runs an earlier
+   * release, fails with a {@link NoServiceException}.
+   */
+  CompletableFuture<byte[]> request(byte[] payload, Duration timeout) {
+    return request(new Call(payload, timeout, host -> {}));
+  }
+
+  /**
+   * Sends a request for changes. The client learns the present members from the one that answers.
+   */
+  CompletableFuture<byte[]> watch(byte[] payload, Duration timeout) {
+    return request(new Call(payload, timeout, host -> clients.heard(group, host)));
+  }
+
+  private CompletableFuture<byte[]> request(Call call) {
+    CompletableFuture<byte[]> answer = new CompletableFuture<>();
+    int attempts;
+    synchronized (this) {
+      if (closed) {
+        return CompletableFuture.failedFuture(stopped());
+      }
+      pending.add(answer);
+      attempts = members.get().size();
+    }
+    request(call, attempts, null, answer);
+    return answer;
+  }
+
+  private static RaftStoppedException stopped() {
+    return new RaftStoppedException("the store's client is closed", null);
+  }
+
+  /**
+   * {@code noService} is the refusal of a member with an earlier release; null if there was none.
+   */
+  private void request(
+      Call call, int attempts, Throwable noService, CompletableFuture<byte[]> answer) {
+    NodeId host = host();
+    CompletableFuture<byte[]> request =
+        call.timeout().compareTo(StoreService.AT_ONCE) > 0
+            ? service.longRequests().request(host, call.payload(), call.timeout())
+            : service.endpoint().request(host, call.payload(), call.timeout());
+    request.whenComplete(
+        (bytes, error) -> {
+          if (error == null) {
+            call.answered().accept(host);
+            answer.complete(bytes);
+            return;
+          }
+          if (answer.isDone()) {
+            return;
+          }
+          leave(host);
+          Throwable cause = Failures.cause(error);
+          Throwable earlier = cause instanceof NoServiceException ? cause : noService;
+          if (!(cause instanceof RefusedException)) {
+            answer.completeExceptionally(cause);
+          } else if (attempts > 1) {
+            request(call, attempts - 1, earlier, answer);
+          } else {
+            answer.completeExceptionally(earlier != null ? earlier : cause);
+          }
+        });
+    answer.whenComplete(
+        (bytes, error) -> {
+          // Also after close: the member would otherwise keep the caller in its line.
+          request.cancel(false);
+          ended(answer);
+        });
+  }
+
+  private synchronized void ended(CompletableFuture<byte[]> answer) {
+    pending.remove(answer);
+  }
+
+  /** Fails all present and later requests. */
+  void close() {
+    List<CompletableFuture<byte[]>> open;
+    synchronized (this) {
+      closed = true;
+      open = List.copyOf(pending);
+    }
+    open.forEach(answer -> answer.completeExceptionally(stopped()));
+  }
+
+  /** Returns whether too many requests wait at the present member for another one to wait. */
+  boolean isCrowded() {
+    return service.longRequests().isCrowded(host());
+  }
+
+  synchronized NodeId host() {
+    return host;
+  }
+
+  /** Continues with the next member, if {@code left} is still the present one. */
+  synchronized void leave(NodeId left) {
+    if (left.equals(host)) {
+      List<NodeId> all = members.get();
+      host = all.get((all.indexOf(left) + 1) % all.size());
+    }
+  }
+}

@@ -1,0 +1,170 @@
+package io.quorate.consensus.store.access;
+
+import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.store.state.Found;
+import io.quorate.consensus.store.state.KeyFilter;
+import io.quorate.consensus.store.state.Question;
+import io.quorate.consensus.store.state.Range;
+import io.quorate.consensus.store.state.Record;
+import io.quorate.consensus.store.state.Records;
+import io.quorate.consensus.store.state.StoreCommand;
+import io.quorate.consensus.store.state.StoreMachine;
+import io.quorate.consensus.store.state.StoreResult;
+import io.quorate.consensus.store.state.Turn;
+import io.quorate.core.Environment;
+import io.quorate.core.Registration;
+import io.quorate.core.lsm.ByteTree;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+
+/** Access through the replica on this node. */
+public final class LocalAccess implements Access {
+  /** Larger scans use a frozen state, so that later commands need not wait. */
+  private static final int QUICK_ITEMS = 256;
+
+  private final RaftNode<StoreCommand, StoreResult, StoreMachine> node;
+  private final StoreMachine machine;
+  private final StoreMember member;
+  private final boolean quick;
+
+  /**
+   * @param quick whether the codecs of the store neither block nor throw: then values are decoded
+   *     where the records are read, which saves a thread switch
+   */
+  public LocalAccess(
+      RaftNode<StoreCommand, StoreResult, StoreMachine> node,
+      StoreMachine machine,
+      StoreMember member,
+      boolean quick) {
+    this.node = node;
+    this.machine = machine;
+    this.member = member;
+    this.quick = quick;
+  }
+
+  @Override
+  public RaftNode<StoreCommand, StoreResult, StoreMachine> node() {
+    return node;
+  }
+
+  @Override
+  public Environment environment() {
+    return machine.replica().environment();
+  }
+
+  @Override
+  public <T> CompletableFuture<T> submit(StoreCommand command, Function<StoreResult, T> answer) {
+    return machine.replica().submit(command, answer);
+  }
+
+  @Override
+  public CompletableFuture<StoreResult> submitInternally(StoreCommand command) {
+    return machine.replica().submit(command, Long.MAX_VALUE);
+  }
+
+  @Override
+  public <T> CompletableFuture<T> get(byte[] key, Read mode, Function<Record, T> answer) {
+    return quick
+        ? node.read(replica -> answer.apply(replica.records().get(key)), mode)
+        : node.read(replica -> replica.records().get(key), mode).thenApply(answer);
+  }
+
+  @Override
+  public <T> CompletableFuture<T> scan(Range range, Read mode, Function<Stretch, T> answer) {
+    if (range.limit() <= QUICK_ITEMS) {
+      return node.read(replica -> read(replica.index(), replica.records()::visit, range), mode)
+          .thenApply(answer);
+    }
+    return node.read(LocalAccess::freeze, mode)
+        .thenApply(
+            moment -> {
+              try (Moment frozen = moment) {
+                return answer.apply(read(frozen.index(), frozen.records()::visit, range));
+              }
+            });
+  }
+
+  private static Moment freeze(StoreMachine replica) {
+    return new Moment(
+        replica.index(),
+        replica.timeMillis(),
+        replica.nextDeadlineMillis().isPresent(),
+        replica.records().freeze(),
+        StoreMachine.lowest());
+  }
+
+  @Override
+  public CompletableFuture<Moment> freeze() {
+    return node.read(LocalAccess::freeze, Read.LINEARIZABLE);
+  }
+
+  @Override
+  public CompletableFuture<Long> timeMillis(long index) {
+    return node.read(StoreMachine::timeMillis, Read.atLeast(index));
+  }
+
+  @Override
+  public Registration watch(long fromIndex, KeyFilter filter, PageReader reader) {
+    Registration reporting = member.reportFailure(reader);
+    LocalWatch watch =
+        new LocalWatch(
+                machine.recent(), fromIndex, filter, reader, environment().callbackExecutor())
+            .begin();
+    return () -> {
+      reporting.close();
+      watch.close();
+    };
+  }
+
+  @Override
+  public CompletableFuture<Turn.Answer> turn(Turn turn) {
+    return member.turn(turn);
+  }
+
+  @Override
+  public void decline(Turn turn) {
+    member.decline(turn, true);
+  }
+
+  @Override
+  public CompletableFuture<Long> logId() {
+    return CompletableFuture.completedFuture(member.logId());
+  }
+
+  @Override
+  public long appliedIndex() {
+    return node.status().appliedIndex();
+  }
+
+  @Override
+  public void close() {
+
+    member.close();
+    node.close();
+  }
+
+  /** Visits a range, as {@link Records#visit} does. */
+  private interface Visiting {
+    void visit(byte[] from, byte[] to, ByteTree.Visitor<Record> visitor);
+  }
+
+  private Stretch read(long index, Visiting records, Range range) {
+    ScanSize size = new ScanSize(environment());
+    List<Found> found = new ArrayList<>();
+    long[] bytes = {0};
+    records.visit(
+        range.from(),
+        range.to(),
+        (key, record) -> {
+          size.add(key, record);
+          found.add(new Found(key, record));
+          bytes[0] += key.length + record.value().length;
+          return found.size() < range.limit()
+              && !(range.onePage() && bytes[0] >= Question.MAX_PAGE_BYTES);
+        });
+    return new Stretch(index, found);
+  }
+}

@@ -1,0 +1,183 @@
+package io.quorate.consensus.store.access;
+
+import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.raft.client.GroupClient;
+import io.quorate.consensus.raft.client.MemberRouter;
+import io.quorate.consensus.replica.Decoding;
+import io.quorate.consensus.store.state.KeyFilter;
+import io.quorate.consensus.store.state.Question;
+import io.quorate.consensus.store.state.Range;
+import io.quorate.consensus.store.state.Record;
+import io.quorate.consensus.store.state.StoreCommand;
+import io.quorate.consensus.store.state.StoreResult;
+import io.quorate.consensus.store.state.Turn;
+import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.Registration;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.NoServiceException;
+import io.quorate.core.callback.Reply;
+import io.quorate.core.codec.ByteReader;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+
+/** Access to replicas on other nodes, for a process that has none. */
+public final class RemoteAccess implements Access {
+  private final GroupClient<StoreCommand, StoreResult> client;
+  private final Hosts hosts;
+  private final Decoding decoding;
+
+  public RemoteAccess(MemberRouter router, Decoding decoding) {
+    this.client = new GroupClient<>(router, StoreCommand.CODEC, StoreResult.CODEC);
+    this.hosts = new Hosts(router.environment(), router.groupId(), router::members);
+    this.decoding = decoding;
+  }
+
+  @Override
+  public Environment environment() {
+    return client.router().environment();
+  }
+
+  @Override
+  public RaftNode<?, ?, ?> node() {
+    throw new IllegalStateException(environment().self() + " is outside the store's group");
+  }
+
+  @Override
+  public <T> CompletableFuture<T> submit(StoreCommand command, Function<StoreResult, T> answer) {
+    if (decoding == Decoding.INTERNAL) {
+      return submitInternally(command).thenApply(answer);
+    }
+    Reply<T> reply = new Reply<>(environment());
+    client.submit(
+        command,
+        (result, failure) -> reply.settle(failure == null ? answer.apply(result) : null, failure));
+    return reply;
+  }
+
+  @Override
+  public CompletableFuture<StoreResult> submitInternally(StoreCommand command) {
+    CompletableFuture<StoreResult> future = new CompletableFuture<>();
+    client.submit(
+        command,
+        (result, failure) -> {
+          if (failure == null) {
+            future.complete(result);
+          } else {
+            future.completeExceptionally(failure);
+          }
+        });
+    return future;
+  }
+
+  @Override
+  public <T> CompletableFuture<T> get(byte[] key, Read mode, Function<Record, T> answer) {
+    return decoding.decode(
+        environment(),
+        client.ask(Question.record(key), mode),
+        found -> answer.apply(Question.readRecord(found.bytes())));
+  }
+
+  @Override
+  public <T> CompletableFuture<T> scan(Range range, Read mode, Function<Stretch, T> answer) {
+    // Even the library's codecs take too long for the loop if there are many items.
+    Decoding scans = decoding == Decoding.QUICK ? Decoding.CALLBACK : decoding;
+    return scans.decode(environment(), new RemoteScan(client, range).read(mode), answer);
+  }
+
+  @Override
+  public CompletableFuture<Long> timeMillis(long index) {
+    return decoding.decode(
+        environment(),
+        client.ask(Question.time(), Read.atLeast(index)),
+        answer -> Question.readTime(answer.bytes()));
+  }
+
+  @Override
+  public CompletableFuture<Moment> freeze() {
+    return CompletableFuture.failedFuture(
+        new RefusedException("only a member of the store's group can write a backup"));
+  }
+
+  @Override
+  public Registration watch(long fromIndex, KeyFilter filter, PageReader reader) {
+    Executor executor =
+        decoding == Decoding.INTERNAL
+            ? environment().eventLoop(StoreService.LOOP)
+            : environment().callbackExecutor();
+    return new RemoteWatch(client, hosts, filter, reader, executor).begin(fromIndex);
+  }
+
+  @Override
+  public CompletableFuture<Turn.Answer> turn(Turn turn) {
+    NodeId host = hosts.host();
+    CompletableFuture<Turn.Answer> answer = new CompletableFuture<>();
+    CompletableFuture<byte[]> request =
+        hosts.request(
+            turn.request(StoreService.header(StoreService.TURN, hosts.group())), Turn.TIMEOUT);
+    request.whenComplete(
+        (bytes, error) -> {
+          Turn.Answer told = Turn.answer(bytes, error);
+          if (told == Turn.Answer.AGAIN) {
+            // The member may be disconnected from the others.
+            hosts.leave(host);
+          }
+          answer.complete(told);
+        });
+    answer.whenComplete(
+        (told, error) -> {
+          if (answer.isCancelled()) {
+            request.cancel(false);
+          }
+        });
+    return answer;
+  }
+
+  @Override
+  public void decline(Turn turn) {
+    hosts.request(
+        turn.request(StoreService.header(StoreService.DECLINED, hosts.group())),
+        StoreService.AT_ONCE);
+  }
+
+  @Override
+  public CompletableFuture<Long> logId() {
+    return askLogId().exceptionallyCompose(error -> logIdOnceLed());
+  }
+
+  /** Waits for a leader, or fails with the reason why there is none; then asks again. */
+  private CompletableFuture<Long> logIdOnceLed() {
+    return client
+        .ask(Question.time(), Read.LINEARIZABLE)
+        .thenCompose(answer -> askLogId().exceptionallyCompose(RemoteAccess::unknownLogId));
+  }
+
+  private static CompletableFuture<Long> unknownLogId(Throwable error) {
+    Throwable cause = Failures.cause(error);
+    return cause instanceof NoServiceException
+        ? CompletableFuture.completedFuture(StoreCommand.ANY_LOG)
+        : CompletableFuture.failedFuture(new RefusedException(cause.getMessage(), cause));
+  }
+
+  private CompletableFuture<Long> askLogId() {
+    byte[] request = StoreService.header(StoreService.LOG, hosts.group()).toByteArray();
+    return hosts
+        .request(request, StoreService.AT_ONCE)
+        .thenApply(bytes -> new ByteReader(bytes).varint());
+  }
+
+  @Override
+  public long appliedIndex() {
+    return 0;
+  }
+
+  @Override
+  public void close() {
+
+    client.close();
+    hosts.close();
+  }
+}

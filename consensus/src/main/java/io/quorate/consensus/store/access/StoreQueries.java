@@ -1,0 +1,76 @@
+package io.quorate.consensus.store.access;
+
+import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.replica.Ends;
+import io.quorate.consensus.store.state.Range;
+import io.quorate.consensus.store.state.StoreCommand;
+import io.quorate.consensus.store.state.StoreMachine;
+import io.quorate.consensus.store.state.StoreResult;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+
+/** Queries a store, and repeats the query until there is an answer. */
+public final class StoreQueries {
+  private StoreQueries() {}
+
+  /**
+   * Returns an index after all writes that were acknowledged before this call; fails only if no
+   * later attempt can succeed.
+   *
+   * @param givenUp whether no caller waits for the result any more
+   */
+  public static CompletableFuture<Long> index(Access access, BooleanSupplier givenUp) {
+    return repeated(() -> present(access), givenUp);
+  }
+
+  /** An index, and the identity of its log. */
+  public record Position(long index, long logId) {}
+
+  /** As {@link #index}, with the identity of the log. */
+  public static CompletableFuture<Position> position(Access access, BooleanSupplier givenUp) {
+    return repeated(() -> presentPosition(access), givenUp);
+  }
+
+  /** Queries the position once. The read comes first: a node that has just started knows no log. */
+  public static CompletableFuture<Position> presentPosition(Access access) {
+    return present(access)
+        .thenCompose(
+            index -> access.logId().thenApply(logId -> new Position(index, Math.max(0, logId))));
+  }
+
+  private static CompletableFuture<Long> present(Access access) {
+    return access.scan(
+        new Range(StoreMachine.lowest(), null, 1), Read.LINEARIZABLE, Access.Stretch::index);
+  }
+
+  private static <T> CompletableFuture<T> repeated(
+      Supplier<CompletableFuture<T>> query, BooleanSupplier givenUp) {
+    return query
+        .get()
+        .handle(
+            (answer, error) ->
+                error == null || Ends.isHopeless(error) || givenUp.getAsBoolean()
+                    ? result(answer, error)
+                    : repeated(query, givenUp))
+        .thenCompose(next -> next);
+  }
+
+  /** A log time, and the index of the entry with that time. */
+  public record LogTime(long index, long timeMillis) {}
+
+  /** Returns the present log time. Appends an empty entry, since only entries carry the time. */
+  public static CompletableFuture<LogTime> timeMillis(Access access) {
+    return access
+        .submit(new StoreCommand(List.of(), List.of(), List.of()), StoreResult::version)
+        .thenCompose(
+            index -> access.timeMillis(index).thenApply(millis -> new LogTime(index, millis)));
+  }
+
+  private static <T> CompletableFuture<T> result(T answer, Throwable error) {
+    return error == null
+        ? CompletableFuture.completedFuture(answer)
+        : CompletableFuture.failedFuture(error);
+  }
+}

@@ -1,0 +1,144 @@
+package io.quorate.consensus.store.access;
+
+import io.quorate.consensus.replica.LoopbackEndpoint;
+import io.quorate.consensus.store.state.Question;
+import io.quorate.consensus.store.state.Turn;
+import io.quorate.core.Environment;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.MalformedException;
+import io.quorate.core.transport.Endpoint;
+import io.quorate.core.transport.Handler;
+import io.quorate.core.transport.Request;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * Handles requests to the members of a store that are answered later: when it is the caller's turn,
+ * or when keys have changed. Belongs to an environment, since a node may be a member of one store
+ * and a client of another.
+ *
+ * <pre>
+ * bytes  field
+ * 1      version, 1
+ * 1      1 a turn, 2 a forwarded turn, 3 a declined turn, 4 the same forwarded,
+ *        5 changes, 6 the identity of the log
+ * 8      id of the group
+ * rest   1 to 4: a {@link Turn}; 5: the identity of the log that the caller knows and 1, or 0; the
+ *        first index wanted; the keys as in {@link Question}; 6: nothing
+ *
+ * 1      1, 2: the place of the answer in {@link Turn.Answer}; 3, 4: nothing
+ * n      5: the identity of the log, the changes as in {@link Question}; 6: the identity
+ * </pre>
+ *
+ * <p>A request for changes with at most {@link #AT_ONCE} left is answered at once, even if there
+ * are none. Earlier releases have no such service.
+ */
+public final class StoreService {
+  public static final String LOOP = "store";
+  static final int TURN = 1;
+  public static final int PASSED_ON = 2;
+  static final int DECLINED = 3;
+  static final int DECLINED_PASSED_ON = 4;
+  public static final int CHANGES = 5;
+  static final int LOG = 6;
+  static final Duration AT_ONCE = Duration.ofSeconds(2);
+  private static final String SERVICE = "stores";
+  private static final int VERSION = 1;
+
+  private final Endpoint endpoint;
+  private final LongRequests longRequests;
+  private final LongRequests callers;
+  private final Map<Long, StoreMember> members = new ConcurrentHashMap<>();
+
+  /** Different for all callers of all processes, with high probability. */
+  private final AtomicLong callerIds;
+
+  private StoreService(Environment environment) {
+    this.callerIds = new AtomicLong(environment.random(SERVICE).nextLong());
+    this.endpoint =
+        LoopbackEndpoint.open(
+            environment,
+            SERVICE,
+            environment.eventLoop(LOOP),
+            new Handler() {
+              @Override
+              public void onRequest(Request request) {
+                requested(request);
+              }
+            });
+    this.longRequests =
+        new LongRequests(
+            endpoint, environment.eventLoop(LOOP), environment.clock()::monotonicNanos);
+    this.callers =
+        new LongRequests(
+            endpoint, environment.eventLoop(LOOP), environment.clock()::monotonicNanos);
+  }
+
+  /** Returns the service of {@code environment}; opens it if necessary. */
+  public static StoreService of(Environment environment) {
+    return environment.shared(StoreService.class, () -> new StoreService(environment));
+  }
+
+  /** The endpoint for requests to members; answers arrive on the loop {@value #LOOP}. */
+  public Endpoint endpoint() {
+    return endpoint;
+  }
+
+  public LongRequests longRequests() {
+    return longRequests;
+  }
+
+  /** Probes the processes that wait in a line at this node. */
+  LongRequests callers() {
+    return callers;
+  }
+
+  public long newCallerId() {
+    return callerIds.incrementAndGet();
+  }
+
+  /** Answers requests to the group {@code id} from now on; replaces an earlier member. */
+  void serve(long id, StoreMember member) {
+    members.put(id, member);
+  }
+
+  public void end(long id, StoreMember member) {
+    members.remove(id, member);
+  }
+
+  public static ByteWriter header(int kind, long id) {
+    return new ByteWriter().int8(VERSION).int8(kind).int64(id);
+  }
+
+  private void requested(Request request) {
+    try {
+      ByteReader in = new ByteReader(request.payload());
+      int version = in.uint8();
+      int kind = in.uint8();
+      if (version != VERSION || kind < TURN || kind > LOG) {
+        request.refuse("requests of version " + version + " and kind " + kind + " are not known");
+        return;
+      }
+      StoreMember member = members.get(in.int64());
+      if (member == null) {
+        request.refuse("no such store here");
+      } else if (kind == CHANGES) {
+        long knownLog = in.varint() - 1;
+        long fromIndex = in.varint();
+        member.changes(request, knownLog, fromIndex, Question.filter(in));
+      } else if (kind == LOG) {
+        member.logId(request);
+      } else if (kind == DECLINED || kind == DECLINED_PASSED_ON) {
+        member.decline(Turn.read(in), kind == DECLINED);
+        request.respond(new byte[0]);
+      } else {
+        member.turn(request, Turn.read(in), kind == PASSED_ON);
+      }
+    } catch (MalformedException e) {
+      request.refuse(e.getMessage());
+    }
+  }
+}

@@ -1,0 +1,57 @@
+package io.quorate.consensus.store.access;
+
+import io.quorate.core.Environment;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
+import java.util.BitSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Function;
+
+/**
+ * Gives each backup and restore of a node an executor of its own, because a user's stream may wait
+ * for another one. Executors are reused, since an environment never forgets a name. Thread-safe.
+ */
+final class StreamThreads {
+  private final Environment environment;
+  private final BitSet used = new BitSet();
+
+  private StreamThreads(Environment environment) {
+    this.environment = environment;
+  }
+
+  static StreamThreads of(Environment environment) {
+    return environment.shared(StreamThreads.class, () -> new StreamThreads(environment));
+  }
+
+  /** Calls {@code work} with an executor that has no other user until the result is complete. */
+  <T> CompletableFuture<T> use(Function<Executor, CompletableFuture<T>> work) {
+    int number = acquire();
+    Executor executor =
+        task -> environment.blockingExecutor("store-backup-" + number).execute(task);
+    return CompletableFuture.completedFuture(executor)
+        .thenCompose(work)
+        .handle(
+            (result, failure) -> {
+              release(number);
+              if (Failures.cause(failure) instanceof RejectedExecutionException closed) {
+                throw new RefusedException("the environment is closed", closed);
+              } else if (failure != null) {
+                throw new CompletionException(Failures.cause(failure));
+              }
+              return result;
+            });
+  }
+
+  private synchronized int acquire() {
+    int number = used.nextClearBit(0);
+    used.set(number);
+    return number;
+  }
+
+  private synchronized void release(int number) {
+    used.clear(number);
+  }
+}

@@ -1,0 +1,171 @@
+package io.quorate.consensus.store.access;
+
+import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.store.state.Change;
+import io.quorate.consensus.store.state.Condition;
+import io.quorate.consensus.store.state.Found;
+import io.quorate.consensus.store.state.KeyChange;
+import io.quorate.consensus.store.state.KeyFilter;
+import io.quorate.consensus.store.state.Range;
+import io.quorate.consensus.store.state.Record;
+import io.quorate.consensus.store.state.StoreCommand;
+import io.quorate.consensus.store.state.StoreResult;
+import io.quorate.consensus.store.state.Turn;
+import io.quorate.core.Environment;
+import io.quorate.core.Registration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+
+/** Access to the keys of a store that begin with a prefix, without this prefix. */
+public final class ViewAccess implements Access {
+  private final Access store;
+  private final byte[] prefix;
+
+  /** True if the codecs of the view may block, although those of its store may not. */
+  private final boolean userCodecs;
+
+  public ViewAccess(Access store, byte[] prefix, boolean userCodecs) {
+    this.userCodecs = userCodecs;
+    this.store = store;
+    this.prefix = prefix;
+  }
+
+  private byte[] full(byte[] key) {
+    byte[] full = Arrays.copyOf(prefix, prefix.length + key.length);
+    System.arraycopy(key, 0, full, prefix.length, key.length);
+    return full;
+  }
+
+  private byte[] bare(byte[] key) {
+    return Arrays.copyOfRange(key, prefix.length, key.length);
+  }
+
+  private KeyFilter full(KeyFilter filter) {
+    return new KeyFilter(full(filter.bytes()), filter.whole());
+  }
+
+  private Turn full(Turn turn) {
+    return turn.of(full(turn.resource()));
+  }
+
+  @Override
+  public Environment environment() {
+    return store.environment();
+  }
+
+  @Override
+  public RaftNode<?, ?, ?> node() {
+    return store.node();
+  }
+
+  @Override
+  public <T> CompletableFuture<T> submit(StoreCommand command, Function<StoreResult, T> answer) {
+    return store.submit(full(command), answer);
+  }
+
+  @Override
+  public CompletableFuture<StoreResult> submitInternally(StoreCommand command) {
+    return store.submitInternally(full(command));
+  }
+
+  private StoreCommand full(StoreCommand command) {
+    List<Condition> conditions =
+        command.conditions().stream()
+            .map(c -> new Condition(full(c.key()), c.kind(), c.version()))
+            .toList();
+    return new StoreCommand(
+        conditions,
+        full(command.changes()),
+        full(command.otherwise()),
+        command.logId(),
+        command.evenIfFull());
+  }
+
+  private List<Change> full(List<Change> changes) {
+    return changes.stream()
+        .map(change -> new Change(full(change.key()), change.value(), change.ttlMillis()))
+        .toList();
+  }
+
+  @Override
+  public <T> CompletableFuture<T> get(byte[] key, Read mode, Function<Record, T> answer) {
+    return userCodecs
+        ? store.get(full(key), mode, found -> found).thenApply(answer)
+        : store.get(full(key), mode, answer);
+  }
+
+  @Override
+  public <T> CompletableFuture<T> scan(Range range, Read mode, Function<Stretch, T> answer) {
+    byte[] to = range.to() == null ? Range.endOf(prefix) : full(range.to());
+    return store.scan(
+        new Range(full(range.from()), to, range.limit(), range.onePage()),
+        mode,
+        stretch -> answer.apply(new Stretch(stretch.index(), bare(stretch.found()))));
+  }
+
+  private List<Found> bare(List<Found> found) {
+    return found.stream().map(each -> new Found(bare(each.key()), each.record())).toList();
+  }
+
+  @Override
+  public CompletableFuture<Long> timeMillis(long index) {
+    return store.timeMillis(index);
+  }
+
+  @Override
+  public CompletableFuture<Moment> freeze() {
+    return store.freeze().thenApply(moment -> moment.of(full(moment.prefix())));
+  }
+
+  @Override
+  public Registration watch(long fromIndex, KeyFilter filter, PageReader reader) {
+    return store.watch(
+        fromIndex,
+        full(filter),
+        new PageReader() {
+          @Override
+          public void gap(long resumeIndex) {
+            reader.gap(resumeIndex);
+          }
+
+          @Override
+          public void failed(Throwable reason) {
+            reader.failed(reason);
+          }
+
+          @Override
+          public void change(KeyChange change) {
+            reader.change(
+                new KeyChange(
+                    change.index(), bare(change.key()), change.value(), change.expired()));
+          }
+        });
+  }
+
+  @Override
+  public CompletableFuture<Turn.Answer> turn(Turn turn) {
+    return store.turn(full(turn));
+  }
+
+  @Override
+  public CompletableFuture<Long> logId() {
+    return store.logId();
+  }
+
+  @Override
+  public long appliedIndex() {
+    return store.appliedIndex();
+  }
+
+  @Override
+  public void decline(Turn turn) {
+    store.decline(full(turn));
+  }
+
+  /** Does nothing: the opener of the store closes it. */
+  @Override
+  public void close() {}
+}

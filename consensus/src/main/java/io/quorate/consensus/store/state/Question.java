@@ -1,0 +1,214 @@
+package io.quorate.consensus.store.state;
+
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.MalformedException;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * A query from a process outside the store's group to a replica.
+ *
+ * <pre>
+ * bytes  field
+ * 1      version, 1
+ * 1      1 a record, 2 a range, 3 changes, 4 the log time
+ * rest   1: the key. 2: the limit, the first key, whether there is an end, that. 3: the first index
+ *        wanted, whether one key is meant, the key or prefix. Numbers are varints, keys blocks
+ * </pre>
+ *
+ * <p>Answers: a record as in {@link Record#CODEC}, preceded by whether it exists; a range as
+ * whether the page is complete, the index, the count of records and the records; changes as in
+ * {@link Changes}; the time as 8 bytes. An incomplete page has at least one record. Members of
+ * earlier releases send none in that case, not even a count, and clients of these releases stop
+ * reading there.
+ */
+public final class Question {
+  private static final int VERSION = 1;
+  private static final int RECORD = 1;
+  private static final int RANGE = 2;
+  private static final int CHANGES = 3;
+  private static final int TIME = 4;
+  private static final int PUT = 0;
+  private static final int DELETED = 1;
+  private static final int EXPIRED = 2;
+
+  /** Limit for a page, unless its only record is larger. */
+  public static final int MAX_PAGE_BYTES = 1 << 20;
+
+  /** An upper bound for the numbers of a record. */
+  private static final int RECORD_OVERHEAD_BYTES = 32;
+
+  private Question() {}
+
+  /**
+   * Changes for a watcher.
+   *
+   * @param gap changes before this index are no longer available; 0 if none is missing
+   * @param next the first index for the next query
+   * @param more whether more changes are available immediately
+   */
+  public record Changes(long gap, long next, boolean more, List<KeyChange> changes) {}
+
+  /**
+   * A part of a range.
+   *
+   * @param isWhole whether the page ended at the limit or the end of the range, rather than because
+   *     of its size
+   */
+  public record Page(long index, boolean isWhole, List<Found> found) {
+    /** Returns whether the member sends no part of a page that is too large. */
+    public boolean isRefused() {
+      return !isWhole && found.isEmpty();
+    }
+  }
+
+  private static ByteWriter begin(int kind) {
+    return new ByteWriter().int8(VERSION).int8(kind);
+  }
+
+  public static byte[] record(byte[] key) {
+    return begin(RECORD).block(key).toByteArray();
+  }
+
+  public static byte[] range(Range range) {
+    ByteWriter out = begin(RANGE).varint(range.limit()).block(range.from());
+    out.bool(range.to() != null);
+    return (range.to() == null ? out : out.block(range.to())).toByteArray();
+  }
+
+  public static byte[] changes(long fromIndex, KeyFilter filter) {
+    return changes(begin(CHANGES), fromIndex, filter);
+  }
+
+  /** The same query behind {@code header}, for the service that waits for changes. */
+  public static byte[] watch(ByteWriter header, long knownLog, long fromIndex, KeyFilter filter) {
+    ByteWriter out = header.varint(knownLog + 1);
+    return changes(out, fromIndex, filter);
+  }
+
+  private static byte[] changes(ByteWriter out, long fromIndex, KeyFilter filter) {
+    return out.varint(fromIndex).bool(filter.whole()).block(filter.bytes()).toByteArray();
+  }
+
+  public static byte[] time() {
+    return begin(TIME).toByteArray();
+  }
+
+  /** Answers {@code question} from the state of {@code machine}. */
+  public static byte[] answer(StoreMachine machine, byte[] question) {
+    ByteReader in = new ByteReader(question);
+    in.expectVersion(VERSION, "question");
+    int kind = in.uint8();
+    return switch (kind) {
+      case RECORD -> record(machine.records().get(in.block()));
+      case RANGE -> range(machine, in);
+      case CHANGES -> write(machine.recent().after(in.varint(), filter(in), machine.index()));
+      case TIME -> new ByteWriter().int64(machine.timeMillis()).toByteArray();
+      default -> throw in.malformed("a question of kind " + kind);
+    };
+  }
+
+  public static KeyFilter filter(ByteReader in) {
+    boolean whole = in.bool();
+    return new KeyFilter(in.block(), whole);
+  }
+
+  private static byte[] record(Record record) {
+    ByteWriter out = new ByteWriter().bool(record != null);
+    if (record != null) {
+      Record.CODEC.write(out, record);
+    }
+    return out.toByteArray();
+  }
+
+  /** Decodes the record of a key; null if there is none. */
+  public static Record readRecord(byte[] answer) {
+    ByteReader in = new ByteReader(answer);
+    return in.bool() ? Record.CODEC.read(in) : null;
+  }
+
+  private static byte[] range(StoreMachine machine, ByteReader in) {
+    int limit = in.varint(Integer.MAX_VALUE, "limit");
+    byte[] from = in.block();
+    byte[] to = in.bool() ? in.block() : null;
+    ByteWriter records = new ByteWriter();
+    int[] count = new int[1];
+    boolean[] full = new boolean[1];
+    machine.visit(
+        from,
+        to,
+        (key, record) -> {
+          int bytes = key.length + record.value().length + RECORD_OVERHEAD_BYTES;
+          full[0] = count[0] > 0 && records.size() + bytes > MAX_PAGE_BYTES;
+          if (full[0]) {
+            return false;
+          }
+          records.block(key);
+          Record.CODEC.write(records, record);
+          return ++count[0] < limit;
+        });
+    return new ByteWriter()
+        .bool(!full[0])
+        .varint(machine.index())
+        .varint(count[0])
+        .bytes(records.toByteArray())
+        .toByteArray();
+  }
+
+  public static Page readPage(byte[] answer) {
+    ByteReader in = new ByteReader(answer);
+    boolean whole = in.bool();
+    long index = in.varint();
+    int count = !whole && in.remaining() == 0 ? 0 : in.count(4, "records");
+    List<Found> found = new ArrayList<>(count);
+    for (int i = 0; i < count; i++) {
+      found.add(new Found(in.block(), Record.CODEC.read(in)));
+    }
+    return new Page(index, whole, found);
+  }
+
+  public static byte[] write(Changes all) {
+    ByteWriter out = new ByteWriter().varint(all.gap).varint(all.next).bool(all.more);
+    out.varint(all.changes.size());
+    for (KeyChange change : all.changes) {
+      boolean put = change.value() != null;
+      out.int8(put ? PUT : change.expired() ? EXPIRED : DELETED);
+      out.varint(change.index()).block(change.key());
+      if (put) {
+        out.block(change.value());
+      }
+    }
+    return out.toByteArray();
+  }
+
+  public static Changes readChanges(byte[] answer) {
+    return readChanges(new ByteReader(answer));
+  }
+
+  public static Changes readChanges(ByteReader in) {
+    long gap = in.varint();
+    long next = in.varint();
+    boolean more = in.bool();
+    int count = in.count(3, "changes");
+    List<KeyChange> changes = new ArrayList<>(count);
+    for (int i = 0; i < count; i++) {
+      changes.add(change(in));
+    }
+    return new Changes(gap, next, more, changes);
+  }
+
+  private static KeyChange change(ByteReader in) {
+    int kind = in.uint8();
+    if (kind > EXPIRED) {
+      throw in.malformed("a change of kind " + kind);
+    }
+    long index = in.varint();
+    byte[] key = in.block();
+    return new KeyChange(index, key, kind == PUT ? in.block() : null, kind == EXPIRED);
+  }
+
+  public static long readTime(byte[] answer) throws MalformedException {
+    return new ByteReader(answer).int64();
+  }
+}

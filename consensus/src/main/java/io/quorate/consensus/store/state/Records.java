@@ -1,0 +1,70 @@
+package io.quorate.consensus.store.state;
+
+import io.quorate.consensus.raft.Frozen;
+import io.quorate.consensus.replica.OwnMachine;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.lsm.ByteTree;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * The records of a store, ordered by the unsigned bytes of their keys, and their order of expiry.
+ * Used by one thread at a time.
+ */
+public interface Records {
+  /** Returns the record of {@code key}, or null. */
+  Record get(byte[] key);
+
+  /** Prepares for the use of {@code keys}, see {@link ByteTree#prefetch}. */
+  void prefetch(List<ByteReader> keys);
+
+  void put(byte[] key, Record record);
+
+  /** Removes {@code key}, if it is present. */
+  void remove(byte[] key);
+
+  /**
+   * Visits the keys of {@code [from, to)} in ascending order until {@code visitor} returns false.
+   *
+   * @param to null for no end
+   */
+  void visit(byte[] from, byte[] to, ByteTree.Visitor<? super Record> visitor);
+
+  /** Returns the first key that has expired at {@code timeMillis}, or null. */
+  byte[] firstExpired(long timeMillis);
+
+  /** The log time at which a record may expire next. */
+  OptionalLong nextExpiryMillis();
+
+  /** An estimate of the heap that the records take. */
+  long heapBytes();
+
+  /** Returns the present records, for another thread. */
+  View freeze();
+
+  /** Captures the present records for a snapshot of the store. */
+  Frozen snapshot(long index);
+
+  /** Replaces all records by those of a snapshot, without its index. Blocks. */
+  void restore(int format, DataInputStream in) throws IOException;
+
+  /** As {@link OwnMachine#reclaim}. */
+  default CompletableFuture<Boolean> reclaim() {
+    return CompletableFuture.completedFuture(false);
+  }
+
+  /** Releases the files, if any. */
+  default void close() {}
+
+  /** The records at one moment. Close it after use. */
+  interface View extends AutoCloseable {
+    /** As {@link Records#visit}. */
+    void visit(byte[] from, byte[] to, ByteTree.Visitor<? super Record> visitor);
+
+    @Override
+    void close();
+  }
+}

@@ -1,0 +1,205 @@
+package io.quorate.consensus.store.state;
+
+import io.quorate.consensus.replica.Awaited;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * If all conditions hold, then the first changes, else the second; all at one index.
+ *
+ * @param logId the log to which the versions belong, or {@link #ANY_LOG}. The leader checks it
+ *     before it appends the command, since replicas of earlier releases ignore it
+ * @param evenIfFull see {@code Transaction.evenIfFull}
+ */
+public record StoreCommand(
+    List<Condition> conditions,
+    List<Change> changes,
+    List<Change> otherwise,
+    long logId,
+    boolean evenIfFull)
+    implements Awaited {
+  public static final long ANY_LOG = -1;
+
+  private static final long OUTAGE_MILLIS = 60_000;
+  private static final int VERSION = 1;
+  private static final int PUT = 0;
+  private static final int PUT_FOR_A_TIME = 1;
+  private static final int DELETE = 2;
+
+  /**
+   * A version byte, then each list behind its count: a kind, the key, and what the kind needs. A
+   * varint follows unless it is 0, and earlier releases ignore it: the identity of the log plus 1,
+   * times 2, plus 1 for {@link #evenIfFull}.
+   */
+  public static final Codec<StoreCommand> CODEC =
+      new Codec<>() {
+        @Override
+        public void write(ByteWriter out, StoreCommand command) {
+          out.int8(VERSION).varint(command.conditions.size());
+          for (Condition condition : command.conditions) {
+            out.int8(condition.kind().ordinal()).block(condition.key());
+            if (condition.kind() == Condition.Kind.VERSION) {
+              out.varint(condition.version());
+            }
+          }
+          writeChanges(out, command.changes);
+          writeChanges(out, command.otherwise);
+          long extras = (command.logId + 1) << 1 | (command.evenIfFull ? 1 : 0);
+          if (extras != 0) {
+            out.varint(extras);
+          }
+        }
+
+        @Override
+        public StoreCommand read(ByteReader in) {
+          in.expectVersion(VERSION, "store command");
+          List<Condition> conditions = readConditions(in);
+          List<Change> changes = readChanges(in);
+          List<Change> otherwise = readChanges(in);
+          long extras = in.remaining() == 0 ? 0 : in.varint();
+          return new StoreCommand(
+              conditions, changes, otherwise, (extras >>> 1) - 1, (extras & 1) == 1);
+        }
+      };
+
+  /** Changes nothing, and its condition never holds: no value has the version 0. */
+  private static final byte[] VOID =
+      CODEC.encode(
+          new StoreCommand(
+              List.of(new Condition(new byte[0], Condition.Kind.VERSION, 0)),
+              List.of(),
+              List.of()));
+
+  public StoreCommand(List<Condition> conditions, List<Change> changes, List<Change> otherwise) {
+    this(conditions, changes, otherwise, ANY_LOG, false);
+  }
+
+  public StoreCommand(
+      List<Condition> conditions, List<Change> changes, List<Change> otherwise, long logId) {
+    this(conditions, changes, otherwise, logId, false);
+  }
+
+  /** Returns the key of the first condition or change of an encoded command, without a copy. */
+  static ByteReader firstKey(ByteReader command) {
+    command.expectVersion(VERSION, "store command");
+    if (command.varint() == 0 && command.varint() == 0) {
+      return new ByteReader(StoreMachine.lowest());
+    }
+    command.int8();
+    int length = command.varint(command.remaining(), "key");
+    return new ByteReader(command.array(), command.skip(length), length);
+  }
+
+  /** Returns the encoded {@code command}, or one that does not hold if it is for another log. */
+  public static byte[] forLog(byte[] command, long logId) {
+    // Most commands need no decoding: they end with an empty list, and the varint never with 0.
+    if (command[command.length - 1] == 0) {
+      return command;
+    }
+    long wanted = CODEC.decode(command).logId;
+    return wanted == ANY_LOG || wanted == logId ? command : VOID;
+  }
+
+  /**
+   * Returns whether this command deletes values only, or renews a value that has a time to live,
+   * such as a lock. Those must not be lost when there is no room for anything else.
+   */
+  boolean frees() {
+    if (evenIfFull) {
+      return true;
+    }
+    // No streams: this runs for every command.
+    for (Change change : changes) {
+      if (change.value() != null && !renews(change)) {
+        return false;
+      }
+    }
+    return otherwise.isEmpty() || otherwise.stream().allMatch(change -> change.value() == null);
+  }
+
+  /**
+   * A command that takes or renews a lock is awaited while the lock may exist: without the new
+   * version, the lock could not be released. Log time stands still in an outage, hence the extra
+   * minute.
+   */
+  @Override
+  public long extraNanos() {
+    long ttlMillis =
+        logId == ANY_LOG || conditions.isEmpty() || changes.isEmpty()
+            ? 0
+            : changes.get(0).ttlMillis();
+    return ttlMillis == 0 ? 0 : TimeUnit.MILLISECONDS.toNanos(ttlMillis + OUTAGE_MILLIS);
+  }
+
+  private boolean renews(Change change) {
+    return change.ttlMillis() != 0
+        && conditions.stream()
+            .anyMatch(
+                condition ->
+                    condition.kind() == Condition.Kind.VERSION
+                        && Arrays.equals(condition.key(), change.key()));
+  }
+
+  private static List<Condition> readConditions(ByteReader in) {
+    int count = in.count(2, "conditions");
+    if (count == 0) {
+      return List.of();
+    }
+    List<Condition> conditions = new ArrayList<>(count);
+    for (int i = 0; i < count; i++) {
+      int kind = in.uint8();
+      if (kind >= Condition.Kind.values().length) {
+        throw in.malformed("a condition of kind " + kind);
+      }
+      byte[] key = in.block();
+      boolean versioned = kind == Condition.Kind.VERSION.ordinal();
+      conditions.add(
+          new Condition(key, Condition.Kind.values()[kind], versioned ? in.varint() : 0));
+    }
+    return conditions;
+  }
+
+  private static void writeChanges(ByteWriter out, List<Change> changes) {
+    out.varint(changes.size());
+    for (Change change : changes) {
+      boolean delete = change.value() == null;
+      out.int8(delete ? DELETE : change.ttlMillis() == 0 ? PUT : PUT_FOR_A_TIME);
+      out.block(change.key());
+      if (!delete) {
+        out.block(change.value());
+      }
+      if (change.ttlMillis() != 0) {
+        out.varint(change.ttlMillis());
+      }
+    }
+  }
+
+  private static List<Change> readChanges(ByteReader in) {
+    int count = in.count(2, "changes");
+    if (count <= 1) {
+      // By far the most common; a list without an array of its own.
+      return count == 0 ? List.of() : List.of(readChange(in));
+    }
+    List<Change> changes = new ArrayList<>(count);
+    for (int i = 0; i < count; i++) {
+      changes.add(readChange(in));
+    }
+    return changes;
+  }
+
+  private static Change readChange(ByteReader in) {
+    int kind = in.uint8();
+    byte[] key = in.block();
+    return switch (kind) {
+      case PUT -> new Change(key, in.block(), 0);
+      case PUT_FOR_A_TIME -> new Change(key, in.block(), in.varint());
+      case DELETE -> new Change(key, null, 0);
+      default -> throw in.malformed("a change of kind " + kind);
+    };
+  }
+}

@@ -1,0 +1,329 @@
+package io.quorate.consensus.store.state;
+
+import io.quorate.consensus.raft.Applied;
+import io.quorate.consensus.raft.Frozen;
+import io.quorate.consensus.replica.OwnKeys;
+import io.quorate.consensus.replica.OwnMachine;
+import io.quorate.consensus.replica.Replica;
+import io.quorate.core.MemoryBudget;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.MalformedException;
+import io.quorate.core.lsm.ByteTree;
+import io.quorate.core.lsm.RunFile;
+import io.quorate.core.lsm.RunFolder;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** The replica of a store. */
+public final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
+  private static final byte[] EMPTY = {};
+  private static final OwnKeys USER_KEYS = new OwnKeys() {};
+
+  /** The part of the memory for data that one state on disk may use before it is written. */
+  private static final int PARTS_OF_BUDGET = 16;
+
+  /** The heap that a tombstone takes besides its key. */
+  private static final int TOMBSTONE_BYTES = 32;
+
+  private final RecentChanges recent;
+
+  /** Applies commands if the state is on disk; empty if it is in the heap. */
+  private final Optional<Executor> executor;
+
+  private final OwnKeys keys;
+  private Records records = new HeapRecords(Optional.empty());
+
+  /** Kept by the leader, and no part of the replicated state. */
+  private final WaitQueues lines = new WaitQueues();
+
+  /**
+   * The space that a snapshot would free although the log has hardly grown. On disk, each expiry
+   * leaves tombstones in the heap, and removed values stay in their files.
+   */
+  private final AtomicLong removedBytes = new AtomicLong();
+
+  private long index;
+  private long logId;
+  private long timeMillis;
+  private Replica<StoreCommand, StoreResult> replica;
+  private Optional<RunFolder> folder = Optional.empty();
+
+  /**
+   * @param watchBytes how much of the latest changes to keep for watchers, memory permitting
+   * @param executor applies commands and reads the state, which is on disk; if it is empty, the
+   *     state is in the heap
+   */
+  public StoreMachine(long watchBytes, Optional<Executor> executor) {
+    this(watchBytes, executor, USER_KEYS);
+  }
+
+  /** As above, for a store that the library uses for itself. */
+  public StoreMachine(long watchBytes, Optional<Executor> executor, OwnKeys keys) {
+    this.keys = keys;
+    this.recent = new RecentChanges(() -> replica.fitting(watchBytes));
+    this.executor = executor;
+  }
+
+  public Records records() {
+    return records;
+  }
+
+  public RecentChanges recent() {
+    return recent;
+  }
+
+  public WaitQueues lines() {
+    return lines;
+  }
+
+  /** The index of the last command or expiry. */
+  public long index() {
+    return index;
+  }
+
+  /** The identity of the log that {@link #index} belongs to, see {@link Applied#logId}. */
+  public long logId() {
+    return logId;
+  }
+
+  /** The log time of the last entry; 0 before there is one. */
+  public long timeMillis() {
+    return timeMillis;
+  }
+
+  @Override
+  public String kind() {
+    return "store";
+  }
+
+  @Override
+  public void checkCommand(ByteReader command) {
+    StoreCommand.CODEC.read(command);
+    command.expectEnd();
+  }
+
+  @Override
+  public void joined(Replica<StoreCommand, StoreResult> newReplica) {
+    replica = newReplica;
+    folder =
+        replica
+            .files()
+            .map(
+                files ->
+                    new RunFolder(
+                        files,
+                        replica.directory(),
+                        executor.orElse(replica.writer()),
+                        replica.writer(),
+                        replica.environment().random("runs/" + replica.group())::nextLong));
+    folder.ifPresent(files -> files.onDamage(replica::damaged));
+    records =
+        executor.isPresent() && folder.isPresent()
+            ? new DiskRecords(folder.get())
+            : new HeapRecords(folder);
+  }
+
+  @Override
+  public Optional<Executor> executor() {
+    return executor;
+  }
+
+  @Override
+  public boolean readsBlock() {
+    return executor.isPresent();
+  }
+
+  @Override
+  public long snapshotLogBytes(long configured) {
+    long budget = MemoryBudget.of(replica.environment()).limitBytes();
+    return executor.isPresent()
+        ? Math.max(0, Math.min(configured, budget / PARTS_OF_BUDGET) - removedBytes.get())
+        : configured;
+  }
+
+  @Override
+  public long deadBytes(long snapshotBytes, long stateBytes) {
+    return Math.max(removedBytes.get(), executor.isPresent() ? 0 : snapshotBytes - stateBytes);
+  }
+
+  @Override
+  public CompletableFuture<Boolean> reclaim() {
+    return records.reclaim();
+  }
+
+  @Override
+  public void received(List<RunFile> files) {
+    folder.ifPresent(known -> known.beginSnapshot(files.stream().map(RunFile::name).toList()));
+  }
+
+  @Override
+  public void ended() {
+    records.close();
+  }
+
+  public Replica<StoreCommand, StoreResult> replica() {
+    return replica;
+  }
+
+  @Override
+  public void expect(List<ByteReader> commands) {
+    try {
+      commands.replaceAll(StoreCommand::firstKey);
+    } catch (MalformedException e) {
+      // Applying that command reports it.
+      return;
+    }
+    records.prefetch(commands);
+  }
+
+  @Override
+  public StoreResult apply(Applied at, StoreCommand command) {
+    index = at.index();
+    logId = at.logId();
+    timeMillis = at.timeMillis();
+    boolean held = true;
+    for (Condition condition : command.conditions()) {
+      held &= condition.holds(records.get(condition.key()));
+    }
+    int effective = 0;
+    for (Change change : held ? command.changes() : command.otherwise()) {
+      if (change.value() != null) {
+        put(at, change);
+        effective++;
+      } else if (delete(at.index(), change.key(), false)) {
+        effective++;
+      }
+    }
+    settleLines();
+    return new StoreResult(held, at.index(), effective);
+  }
+
+  @Override
+  public long stateBytes() {
+    return records.heapBytes();
+  }
+
+  @Override
+  public boolean frees(StoreCommand command) {
+    return command.frees();
+  }
+
+  @Override
+  public byte[] forLog(byte[] command, long leadersLogId) {
+    return StoreCommand.forLog(command, leadersLogId);
+  }
+
+  @Override
+  public byte[] answer(byte[] question) {
+    return Question.answer(this, question);
+  }
+
+  @Override
+  public void timePassed(Applied at) {
+    logId = at.logId();
+    timeMillis = at.timeMillis();
+    for (byte[] key = records.firstExpired(timeMillis);
+        key != null;
+        key = records.firstExpired(timeMillis)) {
+      index = at.index();
+      delete(at.index(), key, true);
+      removedBytes.addAndGet(2L * (key.length + TOMBSTONE_BYTES));
+    }
+    settleLines();
+  }
+
+  private void settleLines() {
+    if (!lines.isEmpty()) {
+      lines.settle(records, replica.environment().clock().monotonicNanos());
+    }
+  }
+
+  @Override
+  public OptionalLong nextDeadlineMillis() {
+    return records.nextExpiryMillis();
+  }
+
+  @Override
+  public Frozen freeze() {
+    removedBytes.set(0);
+    return records.snapshot(index);
+  }
+
+  @Override
+  public void restore(InputStream in) throws IOException {
+    DataInputStream data = new DataInputStream(in);
+    int format = data.readByte();
+    index = data.readLong();
+    records.restore(format, data);
+    recent.jumpedTo(index);
+    keys.restored().ifPresent(prefix -> reportKeys(executor.isPresent() ? prefix : EMPTY));
+  }
+
+  private void reportKeys(byte[] prefix) {
+    records.visit(
+        prefix,
+        Range.endOf(prefix),
+        (key, record) -> {
+          keys.written(key, record.value(), record.version());
+          return true;
+        });
+  }
+
+  /** As {@link Records#visit}, but looks up single keys on disk where that is possible. */
+  public void visit(byte[] from, byte[] to, ByteTree.Visitor<? super Record> visitor) {
+    List<byte[]> few = executor.isEmpty() || to == null ? List.of() : keys.enumerate(from, to);
+    if (few.isEmpty()) {
+      records.visit(from, to, visitor);
+    }
+    for (byte[] key : few) {
+      Record record = records.get(key);
+      if (record != null && !visitor.visit(key, record)) {
+        return;
+      }
+    }
+  }
+
+  @Override
+  public void restored(Applied at) {
+    logId = at.logId();
+    timeMillis = at.timeMillis();
+  }
+
+  private void put(Applied at, Change change) {
+    long expiry = change.ttlMillis() == 0 ? 0 : at.timeMillis() + change.ttlMillis();
+    if (!lines.isEmpty() && records.get(change.key()) == null) {
+      lines.changed(change.key(), true);
+    }
+    records.put(change.key(), new Record(change.value(), at.index(), expiry));
+    recent.add(at.index(), change.key(), change.value(), false);
+    keys.written(change.key(), change.value(), at.index());
+  }
+
+  /** Returns false if {@code key} has no value. */
+  private boolean delete(long at, byte[] key, boolean expired) {
+    Record removed = records.get(key);
+    if (removed == null) {
+      return false;
+    }
+    removedBytes.addAndGet(removed.value().length);
+    records.remove(key);
+    if (!lines.isEmpty()) {
+      lines.changed(key, false);
+    }
+    recent.add(at, key, null, expired);
+    keys.deleted(key);
+    return true;
+  }
+
+  /** The lowest key of all. */
+  public static byte[] lowest() {
+    return EMPTY;
+  }
+}

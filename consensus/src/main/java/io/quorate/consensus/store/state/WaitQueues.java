@@ -1,0 +1,250 @@
+package io.quorate.consensus.store.state;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+
+/**
+ * The callers that wait for locks and other resources, in the order of their requests. The leader
+ * of a store keeps these lines in memory; they are not part of the replicated state.
+ *
+ * <p>A line only decides the order. A resource belongs to the caller that has written its keys, and
+ * a caller whose turn it is may still find them written by a program that did not queue. So a line
+ * may be lost, or exist on two nodes for a moment, without harm.
+ *
+ * <p>Methods with records are called while the records do not change. Thread-safe.
+ */
+public final class WaitQueues {
+  /** The time that a caller has to write its keys before the next one gets its turn as well. */
+  public static final long GRACE_NANOS = 300_000_000;
+
+  /** Times are subtracted before they are compared, since the clock may wrap around. */
+  private static final Comparator<Waiting> ORDER =
+      (left, right) -> {
+        long laterNanos = left.sinceNanos - right.sinceNanos;
+        return laterNanos != 0 ? Long.signum(laterNanos) : Long.compare(left.number, right.number);
+      };
+
+  private final KeyIndex<Line> lines = new KeyIndex<>();
+
+  /** Lines whose resources have changed since {@link #settle}. */
+  private final Set<Line> changed = new LinkedHashSet<>();
+
+  /** Lines that wait for a caller which may be gone: it has its turn, or needs several keys. */
+  private final Set<Line> polled = new LinkedHashSet<>();
+
+  private long numbers;
+
+  /** True if there are no lines; read without a lock for each command. */
+  private volatile boolean empty = true;
+
+  /** Sends answers to a caller. */
+  public interface Caller {
+    /** Returns whether the caller no longer waits. */
+    boolean isGone();
+
+    void answer(Turn.Answer answer);
+  }
+
+  private static final class Waiting {
+    final Turn turn;
+    final long sinceNanos;
+    final long number;
+    Caller caller;
+
+    Waiting(Turn turn, long sinceNanos, long number, Caller caller) {
+      this.turn = turn;
+      this.sinceNanos = sinceNanos;
+      this.number = number;
+      this.caller = caller;
+    }
+  }
+
+  /** A caller whose turn it is; {@code left} of its keys are not written yet. */
+  private static final class Grant {
+    final long id;
+    final long atNanos;
+    int left;
+
+    Grant(Turn turn, long atNanos) {
+      this.id = turn.id();
+      this.atNanos = atNanos;
+      this.left = turn.size();
+    }
+  }
+
+  private static final class Line {
+    final KeyFilter resource;
+    final TreeSet<Waiting> waiting = new TreeSet<>(ORDER);
+    final Map<Long, Waiting> byId = new HashMap<>();
+    final Deque<Grant> grants = new ArrayDeque<>();
+    int impatient;
+
+    /** The highest capacity that a caller has named; it differs while processes are updated. */
+    int maxCapacity;
+
+    Line(KeyFilter resource) {
+      this.resource = resource;
+    }
+
+    void remove(Waiting caller) {
+      waiting.remove(caller);
+      byId.remove(caller.turn.id());
+      if (!caller.turn.patient()) {
+        impatient--;
+      }
+    }
+
+    int granted() {
+      return grants.stream().mapToInt(grant -> grant.left).sum();
+    }
+  }
+
+  public boolean isEmpty() {
+    return empty;
+  }
+
+  /** Adds a caller to its line, or updates the request of a caller that is in the line. */
+  public synchronized void join(Turn turn, Caller caller, Records records, long nowNanos) {
+    Line line = lines.first(turn.resource());
+    if (line == null) {
+      line = new Line(turn.resource());
+      lines.add(turn.resource(), line);
+      empty = false;
+    }
+    line.grants.removeIf(grant -> grant.id == turn.id());
+    Waiting known = line.byId.get(turn.id());
+    if (known != null) {
+      known.caller = caller;
+    } else {
+      Waiting waiting = new Waiting(turn, nowNanos - turn.waitedNanos(), numbers++, caller);
+      line.waiting.add(waiting);
+      line.byId.put(turn.id(), waiting);
+      line.impatient += turn.patient() ? 0 : 1;
+      line.maxCapacity = Math.max(line.maxCapacity, turn.capacity());
+    }
+    serve(line, records, nowNanos);
+  }
+
+  /** Records that the caller {@code id} will not write the keys of its turn. */
+  public synchronized void decline(KeyFilter resource, long id, Records records, long nowNanos) {
+    Line line = lines.first(resource);
+    if (line != null && line.grants.removeIf(grant -> grant.id == id)) {
+      serve(line, records, nowNanos);
+    }
+  }
+
+  /** Records that {@code key} has got its first value, or has lost its value. */
+  public synchronized void changed(byte[] key, boolean written) {
+    lines.forEach(
+        key,
+        line -> {
+          changed.add(line);
+          Grant first = line.grants.peekFirst();
+          if (written && first != null && --first.left == 0) {
+            line.grants.removeFirst();
+          }
+        });
+  }
+
+  /** Serves the lines whose resources have changed. */
+  public synchronized void settle(Records records, long nowNanos) {
+    if (!changed.isEmpty()) {
+      List<Line> due = List.copyOf(changed);
+      changed.clear();
+      due.forEach(line -> serve(line, records, nowNanos));
+    }
+  }
+
+  /** Skips callers that are gone, or have not written the keys of their turn in time. */
+  public synchronized void tick(Records records, long nowNanos) {
+    List.copyOf(polled).forEach(line -> serve(line, records, nowNanos));
+  }
+
+  /** Removes all lines, since another node leads. */
+  public synchronized void clear() {
+    List<Waiting> all = new ArrayList<>();
+    lines.forEach(line -> all.addAll(line.waiting));
+    lines.clear();
+    empty = true;
+    changed.clear();
+    polled.clear();
+    all.forEach(waiting -> waiting.caller.answer(Turn.Answer.AGAIN));
+  }
+
+  private void serve(Line line, Records records, long nowNanos) {
+    line.grants.removeIf(grant -> nowNanos - grant.atNanos >= GRACE_NANOS);
+    int written = -1;
+    int blockedCapacity = 0;
+    Waiting next = line.waiting.isEmpty() ? null : line.waiting.first();
+    while (next != null && blockedCapacity < line.maxCapacity) {
+      Waiting following = line.waiting.higher(next);
+      Turn turn = next.turn;
+      if (next.caller.isGone()) {
+        line.remove(next);
+      } else if (turn.capacity() > blockedCapacity) {
+        if (written < 0) {
+          written = count(line.resource, records, line.maxCapacity);
+        }
+        if (written + line.granted() + turn.size() > turn.capacity()) {
+          // Only callers with a higher capacity may overtake.
+          blockedCapacity = turn.capacity();
+        } else {
+          line.remove(next);
+          line.grants.add(new Grant(turn, nowNanos));
+          next.caller.answer(Turn.Answer.GO);
+        }
+      }
+      next = following;
+    }
+    if (line.impatient > 0 && line.grants.isEmpty()) {
+      answerImpatient(line);
+    }
+    // A caller that needs several keys may hold up others while some are free.
+    boolean mayHoldUp = !line.waiting.isEmpty() && line.waiting.first().turn.size() > 1;
+    if (line.grants.isEmpty() && !mayHoldUp) {
+      polled.remove(line);
+    } else {
+      polled.add(line);
+    }
+    if (line.waiting.isEmpty() && line.grants.isEmpty()) {
+      lines.remove(line.resource, line);
+      empty = lines.isEmpty();
+    }
+  }
+
+  /**
+   * Answers all callers that do not wait. If others wait, the resource is reserved for them.
+   * Otherwise the callers may try, even if the resource is taken as far as this replica knows: its
+   * holder may have released it just before, and the log determines the order.
+   */
+  private static void answerImpatient(Line line) {
+    boolean kept = line.waiting.size() > line.impatient;
+    for (Waiting waiting : List.copyOf(line.waiting)) {
+      if (!waiting.turn.patient()) {
+        line.remove(waiting);
+        waiting.caller.answer(kept ? Turn.Answer.TAKEN : Turn.Answer.GO);
+      }
+    }
+  }
+
+  /** The number of keys of {@code resource} that have values, counted up to {@code capacity}. */
+  private static int count(KeyFilter resource, Records records, int capacity) {
+    if (resource.whole()) {
+      return records.get(resource.bytes()) == null ? 0 : 1;
+    }
+    int[] count = new int[1];
+    records.visit(
+        resource.bytes(),
+        null,
+        (key, record) -> resource.admits(key, 0, key.length) && ++count[0] < capacity);
+    return count[0];
+  }
+}
