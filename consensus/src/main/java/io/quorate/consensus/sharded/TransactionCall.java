@@ -47,6 +47,9 @@ final class TransactionCall<K, V, T> {
 
   private volatile boolean abandoned;
 
+  /** The reads of the latest attempt; null before the first. */
+  private volatile TransactionReads reads;
+
   TransactionCall(
       Environment environment,
       Transactions transactions,
@@ -62,6 +65,10 @@ final class TransactionCall<K, V, T> {
   /** Begins no further attempt. Thread-safe. */
   void abandon() {
     abandoned = true;
+    TransactionReads latest = reads;
+    if (latest != null) {
+      latest.cancel();
+    }
   }
 
   CompletableFuture<T> run() {
@@ -76,9 +83,8 @@ final class TransactionCall<K, V, T> {
   }
 
   private CompletableFuture<T> attempt(HeldLocks hold) {
-    ShardTransaction<K, V> transaction =
-        new ShardTransaction<>(
-            codecs, new TransactionReads(transactions, MemoryBudget.of(environment)), hold);
+    reads = new TransactionReads(transactions, MemoryBudget.of(environment));
+    ShardTransaction<K, V> transaction = new ShardTransaction<>(codecs, reads, hold);
     return TransactionFunctions.of(environment)
         .<T>run(() -> work.apply(transaction))
         .handle(

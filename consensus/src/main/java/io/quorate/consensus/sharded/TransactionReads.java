@@ -100,6 +100,16 @@ final class TransactionReads {
     return refusal == null;
   }
 
+  /** Fails the transaction and releases its memory, even if its function never ends. */
+  synchronized void cancel() {
+    if (refusal == null && !ended) {
+      refusal =
+          new CompletionException(
+              new RefusedException("the caller has stopped waiting for the transaction"));
+      memory.close();
+    }
+  }
+
   /** The failure of the transaction if its reads did not fit, even if its function ignores that. */
   synchronized Optional<Throwable> refusal() {
     return Optional.ofNullable(refusal).map(Throwable::getCause);

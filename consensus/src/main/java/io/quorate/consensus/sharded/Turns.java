@@ -9,6 +9,7 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -83,11 +84,18 @@ final class Turns {
   }
 
   private Registration hold(byte[] key, Kept turn) {
-    EventLoop.Timer limit = shards.scope().schedule(MAX_TURN.toNanos(), turn::close);
+    AtomicBoolean ended = new AtomicBoolean();
+    Runnable end =
+        () -> {
+          if (ended.compareAndSet(false, true)) {
+            turn.close();
+            count(key, -1);
+          }
+        };
+    EventLoop.Timer limit = shards.scope().schedule(MAX_TURN.toNanos(), end);
     return () -> {
       limit.cancel();
-      turn.close();
-      count(key, -1);
+      end.run();
     };
   }
 

@@ -14,18 +14,18 @@ import io.quorate.consensus.store.state.StoreResult;
 import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.Scope;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
  * Renews values that were written together until it is closed or the values are lost. Its state is
- * owned by the loop.
+ * owned by the scope.
  *
  * <p>Log time does not advance faster than the leader's clock, and stands still without a leader.
  * So a value written by a command submitted at t cannot expire before t plus its time to live on
@@ -50,7 +50,7 @@ final class LeaseRenewal implements Kept, Releasable {
 
   private final Access access;
   private final KeptValues owner;
-  private final EventLoop loop;
+  private final Scope scope;
 
   /** The written changes, which each renewal repeats; all have the same time to live. */
   private final List<Change> changes;
@@ -89,7 +89,12 @@ final class LeaseRenewal implements Kept, Releasable {
       long givenNanos) {
     this.access = access;
     this.owner = owner;
-    this.loop = access.environment().eventLoop(StoreService.LOOP);
+    this.scope =
+        new Scope(
+            access.environment().eventLoop(StoreService.LOOP),
+            access.environment().clock(),
+            "lease",
+            () -> end(false));
     this.changes = changes;
     this.ttlNanos = TimeUnit.MILLISECONDS.toNanos(changes.get(0).ttlMillis());
     this.firstVersion = version;
@@ -161,12 +166,13 @@ final class LeaseRenewal implements Kept, Releasable {
 
   /** Returns whether a new value has been delayed for so long that it would be lost at once. */
   private boolean isTooLate(long givenNanos) {
-    return nowNanos() - givenNanos > Math.max(LATE_NANOS, ttlNanos - ttlNanos / RENEWALS_PER_TTL);
+    return scope.nowNanos() - givenNanos
+        > Math.max(LATE_NANOS, ttlNanos - ttlNanos / RENEWALS_PER_TTL);
   }
 
   private void begin(long givenNanos) {
     owner.add(this);
-    onLoop(
+    scope.execute(
         () -> {
           renewLater(givenNanos);
           checkTime();
@@ -185,7 +191,7 @@ final class LeaseRenewal implements Kept, Releasable {
 
   @Override
   public boolean isKept() {
-    return !ended && nowNanos() - keptUntilNanos < 0;
+    return !ended && scope.nowNanos() - keptUntilNanos < 0;
   }
 
   @Override
@@ -200,7 +206,7 @@ final class LeaseRenewal implements Kept, Releasable {
 
   @Override
   public void renewNow() {
-    onLoop(
+    scope.execute(
         () -> {
           // A renewal in progress finds out as well; two at a time would contradict each other.
           if (pending == 0) {
@@ -222,7 +228,7 @@ final class LeaseRenewal implements Kept, Releasable {
 
   @Override
   public void close() {
-    onLoop(() -> end(true));
+    scope.execute(() -> end(true));
   }
 
   /** Closes {@code values}, all of one store. Deletes them with as few commands as possible. */
@@ -230,9 +236,7 @@ final class LeaseRenewal implements Kept, Releasable {
     if (values.isEmpty()) {
       return;
     }
-    try {
-      values.get(0).loop.execute(() -> endAll(values));
-    } catch (RejectedExecutionException e) {
+    if (!values.get(0).scope.offer(() -> endAll(values))) {
       // The environment has closed: the values will expire.
       values.forEach(value -> value.end(false));
     }
@@ -276,7 +280,7 @@ final class LeaseRenewal implements Kept, Releasable {
         .submit(new StoreCommand(unchanged, deletions, List.of(), first.logId), StoreResult::held)
         .whenComplete(
             (held, error) ->
-                first.onLoop(
+                first.scope.execute(
                     () -> values.forEach(each -> each.deletedTogether(error == null && held))));
   }
 
@@ -292,10 +296,10 @@ final class LeaseRenewal implements Kept, Releasable {
     if (ended) {
       return;
     }
-    long givenNanos = nowNanos();
+    long givenNanos = scope.nowNanos();
     pending++;
     submitIfUnchanged(changes)
-        .whenComplete((result, error) -> onLoop(() -> answered(givenNanos, result, error)));
+        .whenComplete((result, error) -> scope.execute(() -> answered(givenNanos, result, error)));
   }
 
   /** Submits {@code then} on condition that the values still have their version, in their log. */
@@ -349,7 +353,7 @@ final class LeaseRenewal implements Kept, Releasable {
 
   private void renewLater(long givenNanos) {
     // Counted from the request, since the answer may have taken a good part of the time to live.
-    long sinceNanos = nowNanos() - givenNanos;
+    long sinceNanos = scope.nowNanos() - givenNanos;
     goOn(Math.max(ttlNanos / ATTEMPTS_PER_TTL, ttlNanos / RENEWALS_PER_TTL - sinceNanos));
   }
 
@@ -357,7 +361,7 @@ final class LeaseRenewal implements Kept, Releasable {
   private void lookAgain() {
     access
         .get(changes.get(0).key(), Read.LINEARIZABLE, found -> Optional.ofNullable(found))
-        .whenComplete((found, error) -> onLoop(() -> lookedAgain(found, error)));
+        .whenComplete((found, error) -> scope.execute(() -> lookedAgain(found, error)));
   }
 
   private void lookedAgain(Optional<Record> found, Throwable error) {
@@ -382,10 +386,10 @@ final class LeaseRenewal implements Kept, Releasable {
         DeletionSearch.between(access, changes.get(0).key(), version, found);
     renewal = () -> search.cancel(false);
     // A member that does not answer must not cost the lock.
-    later(ttlNanos / ATTEMPTS_PER_TTL, () -> search.complete(false));
+    scope.schedule(ttlNanos / ATTEMPTS_PER_TTL, () -> search.complete(false));
     search.whenComplete(
         (deleted, cancelled) ->
-            onLoop(
+            scope.execute(
                 () -> {
                   if (cancelled != null) {
                     return;
@@ -402,7 +406,7 @@ final class LeaseRenewal implements Kept, Releasable {
 
   private void goOn(long delayNanos) {
     if (!ended) {
-      renewal = later(delayNanos, this::renew);
+      renewal = scope.schedule(delayNanos, this::renew);
     }
   }
 
@@ -410,9 +414,9 @@ final class LeaseRenewal implements Kept, Releasable {
     if (ended) {
       return;
     }
-    long leftNanos = keptUntilNanos - nowNanos();
+    long leftNanos = keptUntilNanos - scope.nowNanos();
     if (leftNanos > 0) {
-      check = later(leftNanos, this::checkTime);
+      check = scope.schedule(leftNanos, this::checkTime);
     } else {
       end(true);
     }
@@ -443,41 +447,20 @@ final class LeaseRenewal implements Kept, Releasable {
   /** Deletes the values; repeats this during an outage, in which they do not expire either. */
   private void release() {
     pending++;
-    submitIfUnchanged(deletions()).whenComplete((result, error) -> onLoop(() -> deleted(error)));
+    submitIfUnchanged(deletions())
+        .whenComplete((result, error) -> scope.execute(() -> deleted(error)));
   }
 
   private void deleted(Throwable error) {
     pending--;
     if (error != null && !Ends.isFinal(error)) {
-      later(RELEASE_RETRY_NANOS, this::release);
+      scope.schedule(RELEASE_RETRY_NANOS, this::release);
     } else {
       settleReleased();
     }
   }
 
-  private EventLoop.Timer later(long delayNanos, Runnable task) {
-    try {
-      return loop.schedule(delayNanos, task);
-    } catch (RejectedExecutionException e) {
-      end(false);
-      return () -> {};
-    }
-  }
-
-  private void onLoop(Runnable task) {
-    try {
-      loop.execute(task);
-    } catch (RejectedExecutionException e) {
-      // The environment has closed: the value will expire.
-      end(false);
-    }
-  }
-
   private long keptUntil(long givenNanos) {
     return givenNanos + ttlNanos - ttlNanos / SPARE_PART;
-  }
-
-  private long nowNanos() {
-    return access.environment().clock().monotonicNanos();
   }
 }

@@ -12,14 +12,14 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Supplier;
 
 /**
- * Waits in line for a resource, then takes it. State is owned by the loop.
+ * Waits in line for a resource, then takes it. State is owned by the scope.
  *
  * <p>While the leader runs a release without lines, callers compete: each tries again when a key of
  * the resource is deleted.
@@ -39,7 +39,7 @@ final class LockAcquisition<T extends Registration> implements Access.PageReader
   private static final int MAX_CHECKS = 10;
 
   private final Access access;
-  private final EventLoop loop;
+  private final Scope scope;
   private final Turn turn;
   private final Supplier<CompletableFuture<Attempt<T>>> attempt;
   private final long beganNanos;
@@ -90,10 +90,15 @@ final class LockAcquisition<T extends Registration> implements Access.PageReader
       Duration patience,
       Supplier<CompletableFuture<Attempt<T>>> attempt) {
     this.access = access;
-    this.loop = access.environment().eventLoop(StoreService.LOOP);
+    this.scope =
+        new Scope(
+            access.environment().eventLoop(StoreService.LOOP),
+            access.environment().clock(),
+            "lock",
+            this::giveUp);
     this.turn = turn;
     this.attempt = attempt;
-    this.beganNanos = nowNanos();
+    this.beganNanos = scope.nowNanos();
     this.deadlineNanos = beganNanos + patience.toNanos();
     this.claim = new Claim<>(access.environment());
   }
@@ -107,11 +112,11 @@ final class LockAcquisition<T extends Registration> implements Access.PageReader
   }
 
   CompletableFuture<Optional<T>> begin() {
-    claim.whenAbandoned(() -> onLoop(this::giveUp));
-    onLoop(
+    claim.whenAbandoned(() -> scope.execute(this::giveUp));
+    scope.execute(
         () -> {
-          long waitNanos = turn.patient() ? deadlineNanos - nowNanos() : CHECK_NANOS;
-          deadline = later(waitNanos, this::checkStore);
+          long waitNanos = turn.patient() ? deadlineNanos - scope.nowNanos() : CHECK_NANOS;
+          deadline = scope.schedule(Math.max(0, waitNanos), this::checkStore);
           ask();
         });
     return claim;
@@ -121,16 +126,16 @@ final class LockAcquisition<T extends Registration> implements Access.PageReader
     if (ended || trying || asking != null) {
       return;
     }
-    askedNanos = nowNanos();
+    askedNanos = scope.nowNanos();
     CompletableFuture<Turn.Answer> next = access.turn(turn.after(askedNanos - beganNanos));
     asking = next;
-    next.whenComplete((answer, error) -> onLoop(() -> answered(next, answer)));
+    next.whenComplete((answer, error) -> scope.execute(() -> answered(next, answer)));
   }
 
   private void askIn(long delayNanos) {
     if (!askPlanned) {
       askPlanned = true;
-      later(
+      scope.schedule(
           delayNanos,
           () -> {
             askPlanned = false;
@@ -167,7 +172,7 @@ final class LockAcquisition<T extends Registration> implements Access.PageReader
   }
 
   private void askAgain() {
-    if (nowNanos() - askedNanos > LEADERLESS_NANOS) {
+    if (scope.nowNanos() - askedNanos > LEADERLESS_NANOS) {
       // The caller has waited in line until the request timed out: repeats it at once, to keep its
       // place.
       leaderlessNanos = 0;
@@ -175,9 +180,9 @@ final class LockAcquisition<T extends Registration> implements Access.PageReader
       return;
     }
     if (leaderlessNanos == 0) {
-      leaderlessNanos = nowNanos();
+      leaderlessNanos = scope.nowNanos();
     }
-    if (nowNanos() - leaderlessNanos < LEADERLESS_NANOS) {
+    if (scope.nowNanos() - leaderlessNanos < LEADERLESS_NANOS) {
       askIn(RETRY_NANOS);
     } else {
       attempt();
@@ -198,7 +203,7 @@ final class LockAcquisition<T extends Registration> implements Access.PageReader
     }
     trying = true;
     freed = false;
-    attempt.get().whenComplete((outcome, error) -> onLoop(() -> tried(outcome, error)));
+    attempt.get().whenComplete((outcome, error) -> scope.execute(() -> tried(outcome, error)));
   }
 
   private void tried(Attempt<T> outcome, Throwable error) {
@@ -208,7 +213,7 @@ final class LockAcquisition<T extends Registration> implements Access.PageReader
       taken(outcome.taken().get());
     } else if (ended
         || claim.isGivenUp()
-        || nowNanos() - deadlineNanos >= 0
+        || scope.nowNanos() - deadlineNanos >= 0
         || error != null && Ends.isFinal(error)) {
       giveUp();
     } else if (error != null) {
@@ -226,13 +231,13 @@ final class LockAcquisition<T extends Registration> implements Access.PageReader
   @Override
   public void change(KeyChange happening) {
     if (happening.value() == null) {
-      onLoop(this::freed);
+      scope.execute(this::freed);
     }
   }
 
   @Override
   public void gap(long resumeIndex) {
-    onLoop(this::freed);
+    scope.execute(this::freed);
   }
 
   private void freed() {
@@ -256,7 +261,7 @@ final class LockAcquisition<T extends Registration> implements Access.PageReader
     if (!ended) {
       access
           .get(turn.resource().bytes(), Read.LINEARIZABLE, found -> true)
-          .whenComplete((answered, error) -> onLoop(() -> checked(error)));
+          .whenComplete((answered, error) -> scope.execute(() -> checked(error)));
     }
   }
 
@@ -273,7 +278,7 @@ final class LockAcquisition<T extends Registration> implements Access.PageReader
     } else if (turn.patient() && !trying && failure == null && leaderlessNanos == 0) {
       giveUp();
     } else {
-      deadline = later(CHECK_NANOS, this::checkStore);
+      deadline = scope.schedule(CHECK_NANOS, this::checkStore);
       if (turn.patient()) {
         // The caller may not have been in the line, so the resource may be free.
         attempt();
@@ -299,27 +304,5 @@ final class LockAcquisition<T extends Registration> implements Access.PageReader
     if (asking != null) {
       asking.cancel(false);
     }
-  }
-
-  private EventLoop.Timer later(long delayNanos, Runnable task) {
-    try {
-      return loop.schedule(Math.max(0, delayNanos), task);
-    } catch (RejectedExecutionException e) {
-      giveUp();
-      return () -> {};
-    }
-  }
-
-  private void onLoop(Runnable task) {
-    try {
-      loop.execute(task);
-    } catch (RejectedExecutionException e) {
-      // The environment has closed, and so has the claim.
-      ended = true;
-    }
-  }
-
-  private long nowNanos() {
-    return access.environment().clock().monotonicNanos();
   }
 }

@@ -3,16 +3,15 @@ package io.quorate.consensus.store;
 import io.quorate.consensus.replica.Ends;
 import io.quorate.consensus.replica.Handover;
 import io.quorate.consensus.store.access.StoreService;
-import io.quorate.core.EventLoop;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.Scope;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 
 /**
  * Keeps a value for as long as this process runs. After an outage, or while another process has a
- * value under the key, it waits until the key is free. State is owned by the loop.
+ * value under the key, it waits until the key is free. State is owned by the scope.
  */
 final class Registered<K, V> implements Registration {
   private static final Duration PATIENCE = Duration.ofMinutes(10);
@@ -22,7 +21,7 @@ final class Registered<K, V> implements Registration {
   private final K key;
   private final V value;
   private final Duration ttl;
-  private final EventLoop loop;
+  private final Scope scope;
   private final Registration environmentEnd;
 
   /** Completes when this process has its turn again, or must wait on; initially null. */
@@ -38,12 +37,17 @@ final class Registered<K, V> implements Registration {
     this.key = key;
     this.value = value;
     this.ttl = ttl;
-    this.loop = store.environment().eventLoop(StoreService.LOOP);
+    this.scope =
+        new Scope(
+            store.environment().eventLoop(StoreService.LOOP),
+            store.environment().clock(),
+            "registration",
+            () -> closed = true);
     this.environmentEnd = store.environment().onClose(this::end);
   }
 
   Registered<K, V> begin() {
-    onLoop(this::write);
+    scope.execute(this::write);
     return this;
   }
 
@@ -55,17 +59,18 @@ final class Registered<K, V> implements Registration {
       // Only the first write replaces a value, such as that of a crashed predecessor.
       store
           .keep(key, value, ttl)
-          .whenComplete((now, error) -> onLoop(() -> written(Optional.ofNullable(now), error)));
+          .whenComplete(
+              (now, error) -> scope.execute(() -> written(Optional.ofNullable(now), error)));
     } else {
       waiting = store.keepIfAbsent(key, value, ttl, PATIENCE);
-      waiting.whenComplete((now, error) -> onLoop(() -> written(now, error)));
+      waiting.whenComplete((now, error) -> scope.execute(() -> written(now, error)));
     }
   }
 
   private void written(Optional<Kept> now, Throwable error) {
     if (error != null) {
       if (!closed && !Ends.isFinal(error)) {
-        loop.schedule(RETRY_NANOS, this::write);
+        scope.schedule(RETRY_NANOS, this::write);
       }
     } else if (now.isEmpty()) {
       write();
@@ -74,7 +79,7 @@ final class Registered<K, V> implements Registration {
       if (closed) {
         kept.close();
       } else {
-        kept.lost().whenComplete((done, failure) -> onLoop(this::write));
+        kept.lost().whenComplete((done, failure) -> scope.execute(this::write));
       }
     }
   }
@@ -88,7 +93,7 @@ final class Registered<K, V> implements Registration {
   /** Deletes the value; completes when it has been deleted. */
   private CompletableFuture<Void> end() {
     CompletableFuture<Void> deleted = new CompletableFuture<>();
-    onLoop(
+    scope.execute(
         () -> {
           closed = true;
           if (waiting != null) {
@@ -99,15 +104,6 @@ final class Registered<K, V> implements Registration {
           }
           Handover.of(kept).whenComplete((nothing, failure) -> deleted.complete(null));
         });
-    return Handover.limit(loop, deleted);
-  }
-
-  private void onLoop(Runnable task) {
-    try {
-      loop.execute(task);
-    } catch (RejectedExecutionException e) {
-      // The environment has closed, and the value expires.
-      closed = true;
-    }
+    return Handover.limit(store.environment().eventLoop(StoreService.LOOP), deleted);
   }
 }

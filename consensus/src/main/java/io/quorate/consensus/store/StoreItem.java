@@ -8,9 +8,9 @@ import io.quorate.core.AgreedValue;
 import io.quorate.core.OperationException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,10 +23,14 @@ final class StoreItem<K, V> implements AgreedValue<V> {
 
   private final ConsistentStore<K, V> store;
   private final K key;
+  private final Scope scope;
 
   StoreItem(ConsistentStore<K, V> store, K key) {
     this.store = store;
     this.key = key;
+    this.scope =
+        new Scope(
+            store.environment().eventLoop(StoreService.LOOP), store.environment().clock(), "item");
   }
 
   @Override
@@ -74,7 +78,7 @@ final class StoreItem<K, V> implements AgreedValue<V> {
                 found.ifPresent(is -> listener.accept(is.value()));
               } else if (!Ends.isHopeless(failure)) {
                 log.debug("newest value not read, trying again key={}", key, failure);
-                later(() -> tellNewest(listener));
+                scope.schedule(RETRY_NANOS, () -> tellNewest(listener));
               }
             })
         .exceptionally(
@@ -84,13 +88,5 @@ final class StoreItem<K, V> implements AgreedValue<V> {
               }
               return null;
             });
-  }
-
-  private void later(Runnable task) {
-    try {
-      store.environment().eventLoop(StoreService.LOOP).schedule(RETRY_NANOS, task);
-    } catch (RejectedExecutionException e) {
-      log.debug("the environment is closed key={}", key);
-    }
   }
 }

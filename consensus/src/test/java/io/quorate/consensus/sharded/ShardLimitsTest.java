@@ -108,6 +108,24 @@ class ShardLimitsTest {
     }
   }
 
+  @Test
+  void a_cancelled_transaction_releases_its_reads_although_its_function_never_ends() {
+    try (ShardCluster cluster = cluster(RaftOptions.defaults())) {
+      MemoryBudget.Account reads =
+          MemoryBudget.of(cluster.nodes.get(0).environment()).account("reads of transactions");
+      CompletableFuture<?> endless =
+          cluster
+              .store(0)
+              .transact(tx -> tx.get("key").thenCompose(found -> new CompletableFuture<>()));
+      cluster.simulation.run(Duration.ofSeconds(1));
+      assertThat(reads.useBytes()).isPositive();
+
+      endless.cancel(false);
+
+      assertThat(reads.useBytes()).isZero();
+    }
+  }
+
   /** Ignores failed reads, as a careless function would. */
   private static CompletableFuture<?> readAndWrite(ShardedStore<String, Long> store, int keys) {
     return store.transact(

@@ -356,6 +356,8 @@ public final class NodeHost {
       return CompletableFuture.completedFuture(null);
     }
     LogicalLog log = wal.log(ClientService.idOf(group), loop);
+    // The next sweep frees the files of the log.
+    committed(0);
     return log.durable(log.delete());
   }
 

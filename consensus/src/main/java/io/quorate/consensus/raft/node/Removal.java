@@ -20,6 +20,7 @@ import org.slf4j.LoggerFactory;
  * clients to other nodes. Owned by the group's loop.
  */
 final class Removal {
+  private static final long WARNING_NANOS = 10_000_000_000L;
   private static final Duration TIMEOUT = Duration.ofSeconds(1);
   private static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(2);
   private static final Logger log = LoggerFactory.getLogger(Removal.class);
@@ -126,7 +127,16 @@ final class Removal {
     remaining = voters;
     if (!certain && witnesses.size() > known.voters().size() / 2) {
       certain = true;
-      log.warn("raft member is inactive reason={}", reason());
+      // After an orderly removal, the owner closes the group before the warning is due.
+      driver
+          .loop()
+          .schedule(
+              WARNING_NANOS,
+              () -> {
+                if (certain && !driver.isStopped()) {
+                  log.warn("raft member is inactive reason={}", reason());
+                }
+              });
     }
   }
 }

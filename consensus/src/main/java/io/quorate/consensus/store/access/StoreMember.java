@@ -18,6 +18,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.transport.Request;
 import java.util.Collections;
@@ -28,14 +29,13 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * A member's part in the waiting lines of its store, and in the watches of processes outside the
- * group. Only the leader keeps lines; other members forward callers. State is owned by the loop.
+ * group. Only the leader keeps lines; other members forward callers. State is owned by the scope.
  */
 public final class StoreMember {
   private static final Logger log = LoggerFactory.getLogger(StoreMember.class);
@@ -48,7 +48,7 @@ public final class StoreMember {
   private final RaftNode<StoreCommand, StoreResult, StoreMachine> node;
   private final StoreMachine machine;
   private final StoreService service;
-  private final EventLoop loop;
+  private final Scope scope;
 
   /** Turns that wait at a leader, with that leader. */
   private final Map<CompletableFuture<byte[]>, NodeId> passedOn = new LinkedHashMap<>();
@@ -69,12 +69,16 @@ public final class StoreMember {
     this.node = node;
     this.machine = machine;
     this.service = StoreService.of(machine.replica().environment());
-    this.loop = machine.replica().environment().eventLoop(StoreService.LOOP);
+    this.scope =
+        new Scope(
+            machine.replica().environment().eventLoop(StoreService.LOOP),
+            machine.replica().environment().clock(),
+            "store");
   }
 
   public StoreMember begin() {
     service.serve(id, this);
-    machine.replica().follow(status -> onLoop(() -> changed(status)));
+    machine.replica().follow(status -> scope.execute(() -> changed(status)));
     return this;
   }
 
@@ -110,7 +114,7 @@ public final class StoreMember {
    */
   Registration reportFailure(Access.PageReader reader) {
     readers.add(reader);
-    onLoop(this::askWhyCutOff);
+    scope.execute(this::askWhyCutOff);
     return () -> readers.remove(reader);
   }
 
@@ -125,7 +129,7 @@ public final class StoreMember {
     }
     askingWhy = true;
     node.read(replica -> true, Read.LINEARIZABLE)
-        .whenComplete((answered, error) -> onLoop(() -> learnedWhy(error)));
+        .whenComplete((answered, error) -> scope.execute(() -> learnedWhy(error)));
   }
 
   private void learnedWhy(Throwable error) {
@@ -137,7 +141,7 @@ public final class StoreMember {
       }
       affected.forEach(reader -> reader.failed(Failures.cause(error)));
     } else {
-      later(TICK_NANOS, this::askWhyCutOff);
+      scope.schedule(TICK_NANOS, this::askWhyCutOff);
     }
   }
 
@@ -153,19 +157,20 @@ public final class StoreMember {
 
           @Override
           public void answer(Turn.Answer answer) {
-            onLoop(() -> future.complete(answer));
+            scope.execute(() -> future.complete(answer));
           }
         };
-    onLoop(() -> route(turn, caller, true));
+    scope.execute(() -> route(turn, caller, true));
     return future;
   }
 
-  /** Requests a turn for another process. Call this on the loop. */
+  /** Requests a turn for another process. Call this on the scope. */
   public void turn(Request request, Turn turn, boolean passedOn) {
     // The connection of a machine that has lost power stays open, and its caller would block
     // others.
     CompletableFuture<byte[]> waiting = service.callers().monitor(request.from());
-    EventLoop.Timer timeout = loop.schedule(request.remainingNanos(), () -> waiting.complete(null));
+    EventLoop.Timer timeout =
+        scope.schedule(request.remainingNanos(), () -> waiting.complete(null));
     waiting.whenComplete(
         (nothing, silence) -> {
           timeout.cancel();
@@ -196,7 +201,7 @@ public final class StoreMember {
       caller.answer(Turn.Answer.COMPETE);
     } else if (status.role() == Role.LEADER) {
       withState(
-          replica -> replica.lines().join(turn, caller, replica.records(), nowNanos()),
+          replica -> replica.lines().join(turn, caller, replica.records(), scope.nowNanos()),
           () -> caller.answer(Turn.Answer.COMPETE));
       tickLater();
     } else if (mayPassOn && status.leader().isPresent()) {
@@ -235,7 +240,7 @@ public final class StoreMember {
     if (caller.isGone()) {
       answer.cancel(false);
     } else if (!answer.isDone()) {
-      later(TICK_NANOS, () -> cancelWhenGone(answer, caller));
+      scope.schedule(TICK_NANOS, () -> cancelWhenGone(answer, caller));
     }
   }
 
@@ -256,7 +261,7 @@ public final class StoreMember {
 
   /** Declines a turn that the caller does not use. Thread-safe. */
   public void decline(Turn turn, boolean mayPassOn) {
-    onLoop(
+    scope.execute(
         () -> {
           RaftStatus status = node.status();
           if (status.role() == Role.LEADER) {
@@ -264,7 +269,7 @@ public final class StoreMember {
                 replica ->
                     replica
                         .lines()
-                        .decline(turn.resource(), turn.id(), replica.records(), nowNanos()),
+                        .decline(turn.resource(), turn.id(), replica.records(), scope.nowNanos()),
                 () -> {});
           } else if (mayPassOn) {
             status.leader().ifPresent(leader -> declineAt(leader, turn));
@@ -280,7 +285,7 @@ public final class StoreMember {
   private void tickLater() {
     if (!ticking) {
       ticking = true;
-      later(TICK_NANOS, this::tick);
+      scope.schedule(TICK_NANOS, this::tick);
     }
   }
 
@@ -293,9 +298,9 @@ public final class StoreMember {
     }
     withState(
         replica -> {
-          replica.lines().tick(replica.records(), nowNanos());
+          replica.lines().tick(replica.records(), scope.nowNanos());
           if (!replica.lines().isEmpty()) {
-            onLoop(this::tickLater);
+            scope.execute(this::tickLater);
           }
         },
         () -> {});
@@ -303,7 +308,7 @@ public final class StoreMember {
 
   /**
    * Sends the changes from {@code fromIndex} on to a process outside the group, as soon as there
-   * are any. Call this on the loop.
+   * are any. Call this on the scope.
    *
    * @param knownLog the identity of the log to which {@code fromIndex} belongs; -1 if unknown
    */
@@ -318,7 +323,7 @@ public final class StoreMember {
       watch.look(true);
     } else {
       watch.look(false);
-      later((long) (request.remainingNanos() * IDLE_PART), () -> watch.look(true));
+      scope.schedule((long) (request.remainingNanos() * IDLE_PART), () -> watch.look(true));
     }
   }
 
@@ -360,11 +365,11 @@ public final class StoreMember {
       Question.Changes changes = recent.after(otherLog ? 0 : fromIndex, filter, replica.index());
       if (last || changes.gap() > 0 || changes.more() || !changes.changes().isEmpty()) {
         request.respond(new ByteWriter().varint(log).bytes(Question.write(changes)).toByteArray());
-        onLoop(this::end);
+        scope.execute(this::end);
         return;
       }
       if (watcher == null) {
-        watcher = recent.watch(replica.index() + 1, filter, () -> onLoop(() -> look(false)));
+        watcher = recent.watch(replica.index() + 1, filter, () -> scope.execute(() -> look(false)));
       }
       while (!recent.rest(watcher)) {
         recent.next(watcher);
@@ -403,28 +408,8 @@ public final class StoreMember {
                 if (!(error instanceof OperationException)) {
                   log.error("request to a store failed group={}", id, error);
                 }
-                onLoop(stopped);
+                scope.execute(stopped);
               }
             });
-  }
-
-  private void later(long delayNanos, Runnable task) {
-    try {
-      loop.schedule(delayNanos, task);
-    } catch (RejectedExecutionException e) {
-      log.debug("the environment is closed group={}", id);
-    }
-  }
-
-  private void onLoop(Runnable task) {
-    try {
-      loop.execute(task);
-    } catch (RejectedExecutionException e) {
-      log.debug("the environment is closed group={}", id);
-    }
-  }
-
-  private long nowNanos() {
-    return machine.replica().environment().clock().monotonicNanos();
   }
 }

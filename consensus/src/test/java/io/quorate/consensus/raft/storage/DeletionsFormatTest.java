@@ -1,4 +1,4 @@
-package io.quorate.consensus.raft.node;
+package io.quorate.consensus.raft.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
