@@ -190,7 +190,9 @@ final class Pipeline {
     if (failure instanceof RejectedException || Guard.isNobodyWaiting(failure)) {
       return false;
     }
-    return retry.isWorth(failure, outcome)
+    // An invalid request would fail again, and would use up the budget for real failures.
+    boolean isInvalid = classifier == null && failure instanceof IllegalArgumentException;
+    return retry.isWorth(failure, isInvalid ? Outcome.IGNORED : outcome)
         && (retry.idempotent() || !retry.mayHaveTakenEffect().test(failure));
   }
 

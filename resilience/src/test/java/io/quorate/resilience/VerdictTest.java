@@ -68,6 +68,16 @@ class VerdictTest {
   }
 
   @Test
+  void an_invalid_request_is_not_retried() {
+    Guard guard = Guard.named("ranker").time(clock, clock).retry(Retry.idempotent(3)).build();
+    CompletableFuture<String> call =
+        guard.callAsync(
+            attempt -> CompletableFuture.failedFuture(new IllegalArgumentException("shape")));
+    assertThat(guard.stats().retries()).isZero();
+    assertThat(Verdict.of(call)).isEqualTo(Verdict.INVALID);
+  }
+
+  @Test
   void a_closed_response_is_never_returned() {
     Guard guard = guard().build();
     assertThatThrownBy(

@@ -28,6 +28,8 @@ final class Outliers {
   /** So many calls that their rate has no uncertainty: the required rate has its own margin. */
   private static final double EXACT = 1e7;
 
+  private static final int PROBATION_CALLS = 3;
+
   private Outliers() {}
 
   /**
@@ -52,6 +54,18 @@ final class Outliers {
     return failures >= failuresThatEject
         && (median(member, members.stream()).map(isBetter::test).orElse(true)
             || median(member, near).filter(isBetter).isPresent());
+  }
+
+  /**
+   * Counts a failed call on probation, and returns whether the replica is to blame. One call
+   * decides, or three if requests often fail everywhere.
+   */
+  static <T> boolean hasFailedProbation(Member<T> member, Collection<Member<T>> members) {
+    boolean isCommon =
+        median(member, members.stream())
+            .filter(peer -> rate(peer) > USUAL_FAILURE_RATE)
+            .isPresent();
+    return !isCommon || member.consecutiveFailures.incrementAndGet() >= PROBATION_CALLS;
   }
 
   /** The peer with the median failure rate, which stays low when up to half of them are down. */

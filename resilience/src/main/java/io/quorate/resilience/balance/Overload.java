@@ -6,27 +6,26 @@ import java.util.Collection;
  * Detects that a fleet lacks capacity, so that an ejection would only move the failures to other
  * replicas. Guarded by the balancer's lock.
  *
- * <p>An overload begins when most replicas in service time out or refuse calls. It lasts while
- * their backlog drains: until no replica has been congested for 10 s, but for no more than 20 times
- * its own duration, the time that a fleet at 95 % load needs. If ejections have caused it, it also
- * lasts while any replica keeps failing, for up to 5 min: another ejection would bring it back.
+ * <p>An overload begins when most replicas in service time out or refuse calls. It ends when no
+ * replica has failed for 10 s, but at most 30 s after the majority has recovered: a replica that
+ * still fails may be broken. If the overload then returns, ejections have caused it, and that limit
+ * is 5 min.
  */
 final class Overload {
   /** Time-outs or refusals since its last answer that make a replica congested. */
   private static final int CONGESTED = 3;
 
   private static final long CALM_NANOS = 10_000_000_000L;
-  private static final long DRAIN_FACTOR = 20;
-  private static final long LONGEST_DRAIN_NANOS = 600_000_000_000L;
-
-  private static final long LONGEST_HOLD_NANOS = 300_000_000_000L;
+  private static final long FIRST_HOLD_NANOS = 30_000_000_000L;
+  private static final long LONG_HOLD_NANOS = 300_000_000_000L;
 
   private boolean isOn;
-  private boolean isCausedByEjections;
-  private long anyDownNanos;
-  private long beganNanos;
+
+  /** The limit of the present or last overload; 0 before the first. */
+  private long holdNanos;
+
   private long mostCongestedNanos;
-  private long anyCongestedNanos;
+  private long anyFailingNanos;
 
   /** Updates the state from the members' latest calls; returns whether the fleet is overloaded. */
   <T> boolean update(Collection<Member<T>> members, long nowNanos) {
@@ -34,31 +33,27 @@ final class Overload {
     int congested = 0;
     boolean hasEjected = false;
     for (Member<T> member : members) {
-      boolean isCongested = member.congestion.get() >= CONGESTED;
-      boolean isDown = !isCongested && member.consecutiveFailures.get() >= CONGESTED;
-      hasEjected |= member.ejected && member.healthy;
-      anyDownNanos = isDown && member.healthy ? nowNanos : anyDownNanos;
-      if (member.healthy && !member.ejected && !member.draining && !isDown) {
-        serving++;
+      hasEjected |= member.ejected;
+      if (member.healthy && !member.ejected && !member.draining) {
+        boolean isCongested = member.congestion.get() >= CONGESTED;
+        boolean isFailing = isCongested || member.consecutiveFailures.get() >= CONGESTED;
+        anyFailingNanos = isFailing ? nowNanos : anyFailingNanos;
+        // A replica that fails at once has no queue and does no work.
+        serving += isCongested || !isFailing ? 1 : 0;
         congested += isCongested ? 1 : 0;
       }
     }
-    anyCongestedNanos = congested > 0 ? nowNanos : anyCongestedNanos;
+    long sinceNanos = nowNanos - mostCongestedNanos;
     if (2 * congested > serving) {
-      isCausedByEjections = hasEjected || isOn && isCausedByEjections;
-      beganNanos = isOn ? beganNanos : nowNanos;
+      if (!isOn) {
+        boolean isRelapse =
+            hasEjected && holdNanos > 0 && sinceNanos < holdNanos + 2 * FIRST_HOLD_NANOS;
+        holdNanos = isRelapse ? LONG_HOLD_NANOS : FIRST_HOLD_NANOS;
+      }
       mostCongestedNanos = nowNanos;
       isOn = true;
-    } else if (isOn) {
-      long drainNanos =
-          Math.min(LONGEST_DRAIN_NANOS, DRAIN_FACTOR * (mostCongestedNanos - beganNanos));
-      long sinceNanos = nowNanos - mostCongestedNanos;
-      boolean isDraining = sinceNanos < drainNanos && nowNanos - anyCongestedNanos < CALM_NANOS;
-      boolean wouldRecur =
-          isCausedByEjections
-              && sinceNanos < LONGEST_HOLD_NANOS
-              && nowNanos - anyDownNanos < CALM_NANOS;
-      isOn = sinceNanos >= 0 && (isDraining || wouldRecur);
+    } else {
+      isOn &= sinceNanos >= 0 && sinceNanos < holdNanos && nowNanos - anyFailingNanos < CALM_NANOS;
     }
     return isOn;
   }

@@ -111,6 +111,18 @@ final class Pause {
     end(mayEnd(nowNanos) ? nowNanos : untilNanos - nanos + firstNanos);
   }
 
+  /**
+   * Returns whether the last pause took a minute or more, so that a needless next one is costly.
+   */
+  boolean isLong() {
+    return nanos >= 60_000_000_000L;
+  }
+
+  /** Returns whether there was a pause that ended after {@code timeNanos}. */
+  boolean hasLastedUntil(long timeNanos) {
+    return nanos > 0 && !isOver(timeNanos);
+  }
+
   /** Returns whether {@code timeNanos} is after the last pause. */
   boolean isOver(long timeNanos) {
     return timeNanos - untilNanos >= 0;

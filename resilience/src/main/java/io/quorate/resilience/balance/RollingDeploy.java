@@ -183,15 +183,7 @@ public final class RollingDeploy<T> {
         good.complete(null);
         return good;
       }
-      Set<T> targets = new LinkedHashSet<>();
-      watched(target, before).forEach(stats -> targets.add(stats.replica().target()));
-      Soak<T> soak = balancer.beginSoak(targets);
-      endSoak = () -> balancer.endSoak(soak);
-      good.whenComplete((done, failure) -> balancer.endSoak(soak));
-      if (result.isDone()) {
-        endSoak.run();
-      }
-      new Watch(target, before, soak, good).look(0);
+      new Watch(target, before, good).look(0);
       return good;
     }
 
@@ -199,16 +191,27 @@ public final class RollingDeploy<T> {
     private final class Watch {
       private final T target;
       private final Set<T> before;
-      private final Soak<T> soak;
       private final CompletableFuture<Void> good;
+      private final Set<T> targets;
+      private final Soak<T> soak;
       private final long picksBefore;
 
-      Watch(T target, Set<T> before, Soak<T> soak, CompletableFuture<Void> good) {
+      Watch(T target, Set<T> before, CompletableFuture<Void> good) {
         this.target = target;
         this.before = before;
-        this.soak = soak;
         this.good = good;
+        this.targets = targets();
         this.picksBefore = picks();
+        this.soak = balancer.beginSoak(targets);
+        endSoak = () -> balancer.endSoak(soak);
+        if (result.isDone()) {
+          endSoak.run();
+        }
+      }
+
+      private Set<T> targets() {
+        return Set.copyOf(
+            watched(target, before).stream().map(stats -> stats.replica().target()).toList());
       }
 
       private long picks() {
@@ -216,6 +219,12 @@ public final class RollingDeploy<T> {
       }
 
       void look(long elapsedNanos) {
+        if (!targets().equals(targets)) {
+          // The resolver has named the replica's new address only now.
+          endSoak.run();
+          new Watch(target, before, good).look(elapsedNanos);
+          return;
+        }
         long overNanos = elapsedNanos - options.soak().toNanos();
         boolean isLast = overNanos >= options.stepTimeout().toNanos();
         Optional<Comparison.Result> found = soak.result(picks() - picksBefore, isLast);
@@ -229,6 +238,7 @@ public final class RollingDeploy<T> {
         } else if (overNanos >= 0
             && problem.isEmpty()
             && (isLast || found.orElse(Comparison.Result.GOOD) == Comparison.Result.GOOD)) {
+          endSoak.run();
           good.complete(null);
         } else {
           long nanos = overNanos < 0 ? Math.min(LOOK_NANOS, -overNanos) : LOOK_NANOS;

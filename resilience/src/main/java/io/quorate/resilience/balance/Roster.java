@@ -16,6 +16,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 
 /**
  * The members of a balancer and what is known of their health: the slow half of it. Every change is
@@ -457,15 +458,23 @@ final class Roster<T> {
               readmit(member, nowNanos);
             }
             member.onProbation = false;
+            member.consecutiveFailures.set(0);
             comeBack(member, nowNanos);
             // After a wider outage the fleet needs the capacity at once.
-            member.ramping &= all().stream().noneMatch(other -> other.ejected || other.onProbation);
+            member.ramping &=
+                all().stream().noneMatch(other -> other != member && wasOutLately(other, nowNanos));
           } else if (member.ejected) {
             endTrial(member, tookNanos, nowNanos);
-          } else {
+          } else if (!member.pause.isLong() || Outliers.hasFailedProbation(member, all())) {
             ejectOrTryOthers(member, true, tookNanos, nowNanos);
           }
         });
+  }
+
+  private boolean wasOutLately(Member<T> member, long nowNanos) {
+    return member.ejected
+        || member.onProbation
+        || member.pause.hasLastedUntil(nowNanos - options.slowStart().toNanos());
   }
 
   private static void endTrial(Member<?> member, long tookNanos, long nowNanos) {
@@ -495,8 +504,12 @@ final class Roster<T> {
       return;
     }
     member.spared = ejection.maxEjectedShare() > 0;
+    readmitAll(other -> other.pause.mayEnd(nowNanos), nowNanos);
+  }
+
+  private void readmitAll(Predicate<Member<T>> isDue, long nowNanos) {
     for (Member<T> other : members.values()) {
-      if (other.ejected && other.pause.mayEnd(nowNanos)) {
+      if (other.ejected && isDue.test(other)) {
         other.pause.end(nowNanos);
         readmit(other, nowNanos);
       }
@@ -572,7 +585,7 @@ final class Roster<T> {
           member.spared = false;
           if (!member.ejected) {
             // Replicas that failed together often recover together.
-            all().stream().filter(m -> m.ejected).forEach(m -> m.pause.cutShort(nowNanos));
+            readmitAll(other -> true, nowNanos);
           }
           changed = true;
         }

@@ -32,6 +32,9 @@ public final class Comparison {
   /** Each answer adds this number of failures to the longest run that may be an outage. */
   private static final int CREDIT = 16;
 
+  /** Scattered failures pass for one burst only after this many answers for each of them. */
+  private static final int ANSWERS_PER_EVENT = 32;
+
   private static final int MIN_INDEPENDENT_EVENTS = 4;
 
   /** A good candidate has shown, at these odds, that it does not lose this share of the calls. */
@@ -112,7 +115,8 @@ public final class Comparison {
     }
     // A clock that stands still shows no closeness in time.
     long sinceNanos = nowNanos - groupNanos;
-    if (group == BURST || sinceNanos <= 0 || sinceNanos >= SECOND_NANOS) {
+    double largestGroup = run > 1 ? BURST : Math.min(BURST, 1 + answers / ANSWERS_PER_EVENT);
+    if (group >= largestGroup || sinceNanos <= 0 || sinceNanos >= SECOND_NANOS) {
       group = 0;
       groupNanos = nowNanos;
     }

@@ -228,6 +228,55 @@ class ReleasesTest {
   }
 
   @Test
+  void a_bad_replica_is_found_although_its_new_address_is_named_late() {
+    EventTime time = new EventTime();
+    LoadBalancer<String> balancer =
+        LoadBalancer.<String>builder()
+            .time(time, time)
+            .seed(1)
+            .build(REPLICAS.stream().map(Replica::of).toList());
+    Guard guard = Guard.named("ranker").time(time, time).build();
+    time.repeat(
+        50,
+        new Random(1),
+        () ->
+            guard.callAsync(
+                balancer,
+                (replica, attempt) -> time.answer(0.02, replica.equals("new") ? RESET : 200)));
+    CompletableFuture<Void> done =
+        new RollingDeploy<>(
+                balancer, replica -> time.answer(1, true), RollingDeploy.Options.defaults(), time)
+            .run(REPLICAS);
+    time.pass(3);
+    balancer.set(Stream.of("new", "b", "c", "d").map(Replica::of).toList());
+    time.pass(120);
+    assertThatThrownBy(() -> done.getNow(null)).hasMessageContaining("worse than its peers");
+  }
+
+  @Test
+  void a_replica_that_still_hangs_after_an_outage_of_all_is_ejected() {
+    EventTime time = new EventTime();
+    LoadBalancer<String> balancer =
+        LoadBalancer.<String>builder()
+            .time(time, time)
+            .policy(Policy.roundRobin())
+            .build(REPLICAS.stream().map(Replica::of).toList());
+    Guard guard = Guard.named("ranker").time(time, time).timeout(Duration.ofMillis(100)).build();
+    time.repeat(
+        50,
+        new Random(1),
+        () ->
+            guard.callAsync(
+                balancer,
+                (replica, attempt) ->
+                    time.answer(replica.equals("a") || time.seconds() < 60 ? 1 : 0.01, 200)));
+    time.pass(100);
+    long failures = guard.stats().failures();
+    time.pass(60);
+    assertThat(guard.stats().failures() - failures).isLessThan(20);
+  }
+
+  @Test
   void a_hanging_canary_is_rolled_back_wherever_the_time_out_is_set() {
     for (boolean isDerived : new boolean[] {false, true}) {
       EventTime time = new EventTime();
@@ -302,7 +351,7 @@ class ReleasesTest {
                       return time.answer(freeAt[replica] - now, 200);
                     })
                 .exceptionally(failure -> failures.addAndGet(time.seconds() > 40 ? 1 : 0)));
-    time.pass(400);
+    time.pass(120);
     return failures.get();
   }
 
@@ -313,13 +362,13 @@ class ReleasesTest {
     for (double load : new double[] {0.7, 0.8, 0.89, 0.95}) {
       int with = 0;
       int without = 0;
-      for (int seed = 0; seed < 5; seed++) {
+      for (int seed = 0; seed < 30; seed++) {
         with += failuresAfterOutage(load, EjectionOptions.defaults(), seed);
         without += failuresAfterOutage(load, EjectionOptions.none(), seed);
       }
       System.out.println(
           "load " + load + ": " + with + " failed calls, " + without + " without ejection");
-      all.assertThat(with).as("load " + load).isLessThanOrEqualTo(without + without / 10 + 50);
+      all.assertThat(with).as("load " + load).isLessThanOrEqualTo(without + 10);
     }
     all.assertAll();
   }

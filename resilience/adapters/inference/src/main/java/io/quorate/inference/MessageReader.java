@@ -38,6 +38,7 @@ final class MessageReader {
   private long timeoutMicros;
   private boolean isBinary;
   private long tensorBytes;
+  private boolean hasTexts;
 
   /** The offset of the next binary tensor. */
   private int binaryAt;
@@ -334,6 +335,11 @@ final class MessageReader {
           413, "all tensors must take at most " + maxBytes + " bytes in memory");
     }
     reserve.accept(bytes);
+    if (fields.type == Tensor.Type.BYTES && !hasTexts) {
+      // The characters of all texts together, at two bytes each.
+      hasTexts = true;
+      reserve.accept(2L * body.length());
+    }
     return (int) count;
   }
 
