@@ -1,0 +1,120 @@
+package io.quorate.examples.inference;
+
+import io.quorate.inference.InferenceOptions;
+import io.quorate.inference.InferenceServer;
+import io.quorate.onnx.Layer;
+import io.quorate.onnx.OnnxExport;
+import io.quorate.resilience.serving.ModelServer;
+import io.quorate.resilience.serving.ServingOptions;
+import io.quorate.resilience.serving.Tensors;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Random;
+import java.util.stream.IntStream;
+
+/** Measures {@link InferenceServer} beside {@link SpringServer}, and prints a table. */
+public final class ServerBenchmark {
+  private static final List<String> FLAGS = List.of("-Xms512m", "-Xmx512m");
+  private static final int INPUTS = 16;
+
+  /** The warm-up counts requests, since the compiler needs longer on a busy machine. */
+  private static final int WARM_UP = Integer.getInteger("warmUp", 100_000);
+
+  private static final Duration TURN = Duration.ofSeconds(3);
+
+  private ServerBenchmark() {}
+
+  /**
+   * A server whose model returns its input, so that only the protocol and the batcher cost time.
+   */
+  public static final class Echo {
+    private Echo() {}
+
+    /** Prints the port once it listens. */
+    public static void main(String[] arguments) throws IOException {
+      try (ModelServer<Tensors, Tensors> models =
+              ModelServer.open((name, version) -> inputs -> inputs, ServingOptions.memory(1));
+          InferenceServer server = InferenceServer.open(models, InferenceOptions.port(0))) {
+        System.out.println(server.address().getPort());
+        System.in.transferTo(OutputStream.nullOutputStream());
+      }
+    }
+  }
+
+  /** Takes a folder for the model files. */
+  public static void main(String[] arguments) throws IOException {
+    Random random = new Random(1);
+    float[] x = new float[INPUTS];
+    IntStream.range(0, INPUTS).forEach(i -> x[i] = random.nextFloat());
+    String json =
+        "{\"inputs\":[{\"name\":\"x\",\"shape\":[1,"
+            + INPUTS
+            + "],\"datatype\":\"FP32\",\"data\":"
+            + Arrays.toString(x)
+            + "}]}";
+    Path folder = Files.createDirectories(Path.of(arguments[0]));
+    System.out.println(
+        "| parameters | Quorate, requests/s | Spring MVC, requests/s | ratio | Quorate, µs of CPU |"
+            + " Spring MVC, µs of CPU |");
+    for (int width : new int[] {32, 1024}) {
+      List<Layer> layers =
+          List.of(
+              new Layer(INPUTS, width, Layer.Activation.RELU),
+              new Layer(width, width, Layer.Activation.RELU),
+              new Layer(width, 10, Layer.Activation.SOFTMAX));
+      float[] parameters = new float[layers.stream().mapToInt(Layer::parameters).sum()];
+      IntStream.range(0, parameters.length)
+          .forEach(i -> parameters[i] = (float) (random.nextGaussian() / Math.sqrt(width)));
+      Path file = Files.write(folder.resolve("ranker.onnx"), OnnxExport.dense(parameters, layers));
+      try (ServerProcess ours =
+              ServerProcess.start(FLAGS, FolderServer.class, folder.toString(), "0");
+          ServerProcess peer = ServerProcess.start(FLAGS, SpringServer.class, file.toString())) {
+        List<ClosedLoad.Result> best = best(List.of(ours, peer), json);
+        System.out.printf(
+            Locale.ROOT,
+            "| %,d | %,.0f | %,.0f | %.1f | %.0f | %.0f |%n",
+            parameters.length,
+            best.get(0).perSecond(),
+            best.get(1).perSecond(),
+            best.get(0).perSecond() / best.get(1).perSecond(),
+            best.get(0).cpuMicros(),
+            best.get(1).cpuMicros());
+      }
+    }
+    try (ServerProcess echo = ServerProcess.start(FLAGS, Echo.class)) {
+      System.out.printf(
+          Locale.ROOT,
+          "without a model: %.0f µs of CPU for each request%n",
+          best(List.of(echo), json).get(0).cpuMicros());
+    }
+  }
+
+  /** The highest rate of each server with a p99 of at most 100 ms. The servers take turns. */
+  private static List<ClosedLoad.Result> best(List<ServerProcess> servers, String json)
+      throws IOException {
+    List<ClosedLoad.Result> best = new ArrayList<>();
+    for (ServerProcess server : servers) {
+      for (double sent = 0; sent < WARM_UP; ) {
+        sent += ClosedLoad.run(server, json, 64, TURN).perSecond() * (double) TURN.toSeconds();
+      }
+      best.add(new ClosedLoad.Result(0, Double.NaN, Double.NaN));
+    }
+    for (int connections : new int[] {4, 16, 64, 256}) {
+      for (int i = 0; i < servers.size(); i++) {
+        ClosedLoad.Result result = ClosedLoad.run(servers.get(i), json, connections, TURN);
+        System.err.println("server " + i + ", " + connections + " connections: " + result);
+        if (result.p99Millis() <= 100 && result.perSecond() > best.get(i).perSecond()) {
+          best.set(i, result);
+        }
+      }
+    }
+    return best;
+  }
+}
