@@ -87,7 +87,8 @@ public record StoreCommand(
   /** Returns the key of the first condition or change of an encoded command, without a copy. */
   static ByteReader firstKey(ByteReader command) {
     command.expectVersion(VERSION, "store command");
-    if (command.varint() == 0 && command.varint() == 0) {
+    long conditions = command.varint();
+    if (conditions == 0 && command.varint() == 0) {
       return new ByteReader(StoreMachine.lowest());
     }
     command.int8();
