@@ -1,10 +1,10 @@
 package io.quorate.core.membership;
 
 import io.quorate.core.Metrics;
+import io.quorate.core.callback.ProcessEnded;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -63,7 +63,8 @@ final class Listening implements Membership.Subscription {
   private void begin() {
     try {
       executor.execute(this::tellSome);
-    } catch (RejectedExecutionException e) {
+    } catch (RuntimeException e) {
+      // The executor is the user's code too: its failure must not reach other listeners.
       giveUp("its executor rejects tasks", e);
     }
   }
@@ -88,14 +89,12 @@ final class Listening implements Membership.Subscription {
   private void tellOne(MembershipEvent event) {
     try {
       listener.onEvent(event);
-    } catch (RuntimeException e) {
-      // The listener's mistake: it goes on with the next event, and nobody else is affected.
+    } catch (ProcessEnded e) {
+      throw e;
+    } catch (Throwable e) {
+      // A direct executor runs this on the protocol's loop, so not even an error may escape.
       failures.increment();
       log.error("membership listener failed event={}", event.kind(), e);
-    } catch (Error e) {
-      // The remaining events of this run will not be delivered: stop here rather than leave a gap.
-      giveUp("it failed with an error", e);
-      throw e;
     }
   }
 

@@ -83,8 +83,9 @@ public interface Membership extends AutoCloseable {
   /**
    * Tells {@code listener} first of every present member as {@link MembershipEvent.Kind#JOINED},
    * then of every change, in order, none left out, one at a time on {@code executor}. A listener
-   * that throws an exception goes on with the next event. One that throws an {@link Error} or falls
-   * {@link #MAX_WAITING_EVENTS} behind is given up. All this is logged and counted.
+   * that throws an exception or an {@link Error} still receives the next event. A listener is
+   * removed if it falls {@link #MAX_WAITING_EVENTS} behind, or if its executor refuses a task.
+   * These failures are logged and counted, and affect no other listener.
    *
    * @param executor an event loop for a listener that is quick; for one that may block a {@link
    *     Environment#blockingExecutor blocking executor}, so that it delays nobody but itself

@@ -245,24 +245,47 @@ class MembershipSimulationTest {
   }
 
   @Test
-  void a_listener_that_dies_of_an_error_is_given_up_and_counted() {
+  void an_error_of_a_listener_on_a_direct_executor_costs_no_listener_an_event() {
+    startNodes(2);
+    List<String> heardByFailing = new ArrayList<>();
+    Membership membership = nodes.get(0).service();
+    membership.listen(
+        Runnable::run,
+        event -> {
+          heardByFailing.add(event.kind() + " " + event.member().id());
+          if (event.kind() == Kind.UPDATED) {
+            throw new NoClassDefFoundError("a broken listener");
+          }
+        });
+    membership.listen(Runnable::run, event -> heard.add(event.kind() + " " + event.member().id()));
+    sim.run(Duration.ofMillis(100));
+
+    nodes.get(1).service().setMetadata(Map.of("zone", "b"));
+    sim.run(Duration.ofSeconds(2));
+    nodes.get(1).service().leave();
+    sim.run(Duration.ofSeconds(3));
+
+    assertThat(heard).containsExactly("JOINED n0", "JOINED n1", "UPDATED n1", "LEFT n1");
+    assertThat(heardByFailing).isEqualTo(heard);
+    MetricsRegistry metrics = (MetricsRegistry) nodes.get(0).environment().metrics();
+    assertThat(metrics.value("membership_failed_listeners")).isEqualTo(1);
+  }
+
+  @Test
+  void a_failing_executor_costs_no_other_listener_an_event() {
     startNodes(1);
-    MetricsRegistry metrics = new MetricsRegistry();
-    List<Runnable> later = new ArrayList<>();
-    AssertionError error = new AssertionError("a broken listener");
-    Listening listening =
-        new Listening(
-            later::add,
-            event -> {
-              throw error;
-            },
-            metrics.counter("membership_failed_listeners"));
-    View view = nodes.get(0).service().view();
-    listening.tell(new MembershipEvent(Kind.UPDATED, view.present().get(0), view));
+    Membership membership = nodes.get(0).service();
+    membership.listen(
+        task -> {
+          throw new IllegalStateException("a broken executor");
+        },
+        event -> heard.add("never"));
+    membership.listen(Runnable::run, event -> heard.add(event.kind() + " " + event.member().id()));
 
-    assertThatThrownBy(() -> later.remove(0).run()).isSameAs(error);
+    sim.run(Duration.ofMillis(100));
 
-    assertThat(listening.isClosed()).isTrue();
+    assertThat(heard).containsExactly("JOINED n0");
+    MetricsRegistry metrics = (MetricsRegistry) nodes.get(0).environment().metrics();
     assertThat(metrics.value("membership_failed_listeners")).isEqualTo(1);
   }
 
