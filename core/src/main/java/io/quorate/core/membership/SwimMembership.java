@@ -10,6 +10,7 @@ import io.quorate.core.callback.Reply;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Datagrams;
+import io.quorate.core.transport.Transport;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -33,6 +34,7 @@ final class SwimMembership implements Membership {
 
   private final Environment environment;
   private final EventLoop loop;
+  private final Transport transport;
   private final DatagramCodec codec;
   private final Datagrams.Socket socket;
   private final SwimCore core;
@@ -42,6 +44,11 @@ final class SwimMembership implements Membership {
   private final CompletableFuture<Void> stopped = new CompletableFuture<>();
   private final Set<Listening> listeners = new LinkedHashSet<>();
   private EventLoop.Timer timer;
+
+  /** The user's metadata and the transport's address, as last announced. */
+  private SortedMap<String, String> ownMetadata;
+
+  private Address announced;
 
   /** When dropped gossip is worth a warning again. */
   private long nextDropNanos = Long.MIN_VALUE;
@@ -53,6 +60,9 @@ final class SwimMembership implements Membership {
       Environment environment, MembershipOptions options, Lifeguard lifeguard) {
     this.environment = environment;
     this.loop = environment.eventLoop("membership");
+    this.transport = environment.transport();
+    this.ownMetadata = options.metadata();
+    this.announced = transport.advertised();
     this.codec = new DatagramCodec(options.cluster(), options.key());
     describe(environment.metrics());
     this.dropped = environment.metrics().counter("membership_dropped_datagrams");
@@ -76,7 +86,7 @@ final class SwimMembership implements Membership {
             1,
             boot,
             MemberState.ALIVE,
-            TransportNote.in(options.metadata(), environment.transport()));
+            TransportNote.in(ownMetadata, announced));
     this.core =
         new SwimCore(
             self,
@@ -158,8 +168,13 @@ final class SwimMembership implements Membership {
   @Override
   public void setMetadata(Map<String, String> metadata) {
     SortedMap<String, String> checked = Member.checked(metadata);
-    SortedMap<String, String> noted = TransportNote.in(checked, environment.transport());
-    executeOrEnd(() -> step(new SwimCore.SetMetadata(noted)));
+    executeOrEnd(() -> announce(checked));
+  }
+
+  private void announce(SortedMap<String, String> metadata) {
+    ownMetadata = metadata;
+    announced = transport.advertised();
+    step(new SwimCore.SetMetadata(TransportNote.in(metadata, announced)));
   }
 
   @Deprecated
@@ -219,6 +234,10 @@ final class SwimMembership implements Membership {
   }
 
   private void tick() {
+    // A transport that listens on all interfaces corrects its address once it has met a peer.
+    if (!transport.advertised().equals(announced)) {
+      announce(ownMetadata);
+    }
     step(new SwimCore.Tick(nowNanos()));
   }
 
@@ -270,7 +289,7 @@ final class SwimMembership implements Membership {
     }
     view = new View(view.version() + 1, members.get());
     if (changed.member().state().isPresent()) {
-      TransportNote.heed(changed.member(), environment.transport());
+      TransportNote.heed(changed.member(), transport);
     }
     MembershipEvent event =
         new MembershipEvent(changed.kind(), TransportNote.without(changed.member()), view);

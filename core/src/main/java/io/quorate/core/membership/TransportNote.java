@@ -17,9 +17,9 @@ final class TransportNote {
   private TransportNote() {}
 
   /** Returns {@code metadata} with the address, if there is room for it. */
-  static SortedMap<String, String> in(SortedMap<String, String> metadata, Transport transport) {
+  static SortedMap<String, String> in(SortedMap<String, String> metadata, Address address) {
     TreeMap<String, String> noted = new TreeMap<>(metadata);
-    noted.put(NAME, transport.advertised().toString());
+    noted.put(NAME, address.toString());
     try {
       return Member.checked(noted);
     } catch (IllegalArgumentException e) {

@@ -1,5 +1,6 @@
 package io.quorate.core.transport;
 
+import io.quorate.core.transport.AdvertisedAddress.Local;
 import java.io.UncheckedIOException;
 import java.net.DatagramSocket;
 import java.net.Inet4Address;
@@ -8,6 +9,7 @@ import java.net.InetSocketAddress;
 import java.net.NetworkInterface;
 import java.net.SocketException;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Optional;
 
 /** The names and addresses of this machine in its networks. */
@@ -44,24 +46,29 @@ final class LocalHosts {
     return !host.isLoopbackAddress() && !host.isLinkLocalAddress() && !host.isAnyLocalAddress();
   }
 
-  /**
-   * The host by which others reach a socket that listens at {@code local}, configured as {@code
-   * address}. For a wildcard address, the first one that is not a loopback address.
-   */
-  static String nameOf(InetAddress local, Address address) {
-    if (!local.isAnyLocalAddress()) {
-      return address.host();
-    }
+  /** The addresses at which other machines may reach this one, those of IPv4 first. */
+  static List<Local> candidates() {
     try {
       return NetworkInterface.networkInterfaces()
           .flatMap(NetworkInterface::inetAddresses)
           .filter(LocalHosts::isForOthers)
-          .min(Comparator.comparing(host -> !(host instanceof Inet4Address)))
-          .map(InetAddress::getHostAddress)
-          .orElse(address.host());
+          .sorted(Comparator.comparing(host -> !(host instanceof Inet4Address)))
+          .map(LocalHosts::describe)
+          .toList();
     } catch (SocketException e) {
       NettyLoops.log.debug("addresses of this machine not listed", e);
-      return address.host();
+      return List.of();
+    }
+  }
+
+  /** Finds the interface of {@code host}, an address of this machine; its name may be empty. */
+  static Local describe(InetAddress host) {
+    try {
+      NetworkInterface device = NetworkInterface.getByInetAddress(host);
+      return new Local(host.getHostAddress(), device == null ? "" : device.getName());
+    } catch (SocketException e) {
+      NettyLoops.log.debug("interface of an address not found host={}", host, e);
+      return new Local(host.getHostAddress(), "");
     }
   }
 }

@@ -62,12 +62,7 @@ final class TcpTransport implements Transport, Carrier, Link.Dialer, AcceptedCon
 
   private final Channel server;
   private final Address address;
-
-  /** Where others reach this node, for certain or by a guess. */
-  private volatile Address advertised;
-
-  /** True if {@link #advertised} is a guess, because this node listens at all addresses. */
-  private volatile boolean guessed;
+  private final AdvertisedAddress advertised;
 
   private boolean closed;
 
@@ -108,16 +103,30 @@ final class TcpTransport implements Transport, Carrier, Link.Dialer, AcceptedCon
     int port = ((InetSocketAddress) server.localAddress()).getPort();
     this.address = new Address(options.listen().host(), port);
     this.advertised =
-        new Address(options.advertise().orElseGet(() -> LocalHosts.nameOf(local, address)), port);
-    this.guessed = options.advertise().isEmpty() && local.isAnyLocalAddress();
+        options.advertise().isEmpty() && local.isAnyLocalAddress()
+            ? AdvertisedAddress.guessed(LocalHosts.candidates(), address)
+            : AdvertisedAddress.fixed(
+                new Address(options.advertise().orElse(address.host()), port));
   }
 
   /** Other nodes and this one reach each other by {@code host}, an address of this machine. */
   private void advertise(InetAddress host) {
-    if (guessed && LocalHosts.isForOthers(host)) {
-      guessed = false;
-      advertised = new Address(host.getHostAddress(), address.port());
-      NettyLoops.log.info("advertised address chosen node={} advertised={}", self(), advertised);
+    if (advertised.isProvisional() && LocalHosts.isForOthers(host)) {
+      Address former = advertised.current();
+      advertised.usedWithPeer(LocalHosts.describe(host));
+      Address chosen = advertised.current();
+      if (!chosen.equals(former)) {
+        NettyLoops.log.info("advertised address chosen node={} advertised={}", self(), chosen);
+      }
+    }
+  }
+
+  /** Advertises the local end of the route to {@code hosts}, unless the address is certain. */
+  private void advertiseRouteTo(List<InetAddress> hosts, int port) {
+    for (InetAddress host : hosts) {
+      if (advertised.isProvisional() && !host.isLoopbackAddress()) {
+        LocalHosts.towards(new InetSocketAddress(host, port)).ifPresent(this::advertise);
+      }
     }
   }
 
@@ -180,7 +189,7 @@ final class TcpTransport implements Transport, Carrier, Link.Dialer, AcceptedCon
 
   @Override
   public Address advertised() {
-    return advertised;
+    return advertised.current();
   }
 
   @Override
@@ -194,13 +203,7 @@ final class TcpTransport implements Transport, Carrier, Link.Dialer, AcceptedCon
                   address.host(),
                   loop,
                   (resolved, problem) -> {
-                    if (guessed) {
-                      resolved.stream()
-                          .map(host -> new InetSocketAddress(host, address.port()))
-                          .flatMap(place -> LocalHosts.towards(place).stream())
-                          .findFirst()
-                          .ifPresent(this::advertise);
-                    }
+                    advertiseRouteTo(resolved, address.port());
                     if (!problem.isEmpty()) {
                       shared.failedVisits().failed(address, problem);
                     }
@@ -418,6 +421,10 @@ final class TcpTransport implements Transport, Carrier, Link.Dialer, AcceptedCon
         loop,
         (resolved, problem) -> {
           InetAddress host = resolved.isEmpty() ? null : resolved.get(attempt % resolved.size());
+          // A peer may have guessed the address of its bridge, which this machine has too.
+          if (host != null && advertised.isProvisional() && !LocalHosts.isOwn(host)) {
+            advertiseRouteTo(List.of(host), to.port());
+          }
           String trouble = host == null ? problem : shared.options().security().dialProblem(host);
           if (trouble.isEmpty()) {
             connect(new InetSocketAddress(host, to.port()), loop, connection, failed);
