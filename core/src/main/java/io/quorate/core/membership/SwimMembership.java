@@ -7,6 +7,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Datagrams;
@@ -19,7 +20,6 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 import org.slf4j.Logger;
@@ -33,7 +33,7 @@ final class SwimMembership implements Membership {
   private static final long REMINDER_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   private final Environment environment;
-  private final EventLoop loop;
+  private final Scope scope;
   private final Transport transport;
   private final DatagramCodec codec;
   private final Datagrams.Socket socket;
@@ -43,7 +43,7 @@ final class SwimMembership implements Membership {
   private final CompletableFuture<Void> joined = new CompletableFuture<>();
   private final CompletableFuture<Void> stopped = new CompletableFuture<>();
   private final Set<Listening> listeners = new LinkedHashSet<>();
-  private EventLoop.Timer timer;
+  private EventLoop.Timer timer = () -> {};
 
   /** The user's metadata and the transport's address, as last announced. */
   private SortedMap<String, String> ownMetadata;
@@ -59,7 +59,8 @@ final class SwimMembership implements Membership {
   private SwimMembership(
       Environment environment, MembershipOptions options, Lifeguard lifeguard) {
     this.environment = environment;
-    this.loop = environment.eventLoop("membership");
+    EventLoop loop = environment.eventLoop("membership");
+    this.scope = new Scope(loop, environment.clock(), "membership", this::end);
     this.transport = environment.transport();
     this.ownMetadata = options.metadata();
     this.announced = transport.advertised();
@@ -95,7 +96,7 @@ final class SwimMembership implements Membership {
             lifeguard,
             codec,
             random,
-            nowNanos());
+            scope.nowNanos());
     this.view = new View(0, TransportNote.without(core.members()));
     environment.metrics().gauge("membership_present", () -> view.present().size());
   }
@@ -114,14 +115,14 @@ final class SwimMembership implements Membership {
     options.requireAdvertised();
     options.requireAuthenticated();
     SwimMembership membership = new SwimMembership(environment, options, lifeguard);
-    membership.loop.execute(membership::tick);
+    membership.scope.execute(membership::tick);
     if (!options.seeds().isEmpty()) {
       membership.remindLater(FIRST_REMINDER_NANOS, options.seeds());
     }
     Registration closing =
         environment.onClose(
             () -> {
-              membership.executeOrEnd(() -> membership.step(new SwimCore.Close()));
+              membership.scope.execute(() -> membership.step(new SwimCore.Close()));
               return membership.stopped;
             });
     membership.stopped.whenComplete((nothing, problem) -> closing.close());
@@ -130,22 +131,18 @@ final class SwimMembership implements Membership {
 
   /** Names the seeds while none of them answers: {@link #ready} does not end by itself. */
   private void remindLater(long nanos, List<Address> seeds) {
-    try {
-      loop.schedule(
-          nanos,
-          () -> {
-            if (!joined.isDone()) {
-              log.warn(
-                  "no seed answers yet: it is down, or has another cluster name or key node={}"
-                      + " seeds={}",
-                  self(),
-                  seeds);
-              remindLater(REMINDER_NANOS, seeds);
-            }
-          });
-    } catch (RejectedExecutionException e) {
-      log.debug("membership ended before it joined node={}", self(), e);
-    }
+    scope.later(
+        nanos,
+        () -> {
+          if (!joined.isDone()) {
+            log.warn(
+                "no seed answers yet: it is down, or has another cluster name or key node={}"
+                    + " seeds={}",
+                self(),
+                seeds);
+            remindLater(REMINDER_NANOS, seeds);
+          }
+        });
   }
 
   @Deprecated
@@ -168,7 +165,7 @@ final class SwimMembership implements Membership {
   @Override
   public void setMetadata(Map<String, String> metadata) {
     SortedMap<String, String> checked = Member.checked(metadata);
-    executeOrEnd(() -> announce(checked));
+    scope.execute(() -> announce(checked));
   }
 
   private void announce(SortedMap<String, String> metadata) {
@@ -181,7 +178,7 @@ final class SwimMembership implements Membership {
   @Override
   public Subscription subscribe(Executor executor, MembershipListener listener) {
     Listening listening = new Listening(executor, listener, failedListeners);
-    loop.execute(
+    scope.execute(
         () -> {
           View now = view;
           now.present().forEach(
@@ -191,13 +188,13 @@ final class SwimMembership implements Membership {
         });
     return () -> {
       listening.close();
-      executeOrEnd(() -> listeners.remove(listening));
+      scope.execute(() -> listeners.remove(listening));
     };
   }
 
   @Override
   public CompletableFuture<Void> leave() {
-    executeOrEnd(() -> step(new SwimCore.Leave(nowNanos())));
+    scope.execute(() -> step(new SwimCore.Leave(scope.nowNanos())));
     return ended();
   }
 
@@ -205,16 +202,7 @@ final class SwimMembership implements Membership {
   public void close() {
     // Not on the loop, so that the caller can bind the port again.
     socket.close();
-    executeOrEnd(() -> stop(null));
-  }
-
-  private void executeOrEnd(Runnable task) {
-    try {
-      loop.execute(task);
-    } catch (RejectedExecutionException e) {
-      // The environment has closed, and the socket with it.
-      end();
-    }
+    scope.execute(() -> stop(null));
   }
 
   private void receive(Address from, byte[] payload) {
@@ -224,13 +212,13 @@ final class SwimMembership implements Membership {
     } catch (MalformedException e) {
       // Anybody can send us anything: counted, and not worth a line each.
       dropped.increment();
-      if (nowNanos() >= nextDropNanos) {
-        nextDropNanos = nowNanos() + REMINDER_NANOS;
+      if (scope.nowNanos() >= nextDropNanos) {
+        nextDropNanos = scope.nowNanos() + REMINDER_NANOS;
         log.warn("gossip dropped node={} from={} reason={}", self(), from, e.getMessage());
       }
       return;
     }
-    step(new SwimCore.Received(from, datagram, nowNanos()));
+    step(new SwimCore.Received(from, datagram, scope.nowNanos()));
   }
 
   private void tick() {
@@ -238,7 +226,7 @@ final class SwimMembership implements Membership {
     if (!transport.advertised().equals(announced)) {
       announce(ownMetadata);
     }
-    step(new SwimCore.Tick(nowNanos()));
+    step(new SwimCore.Tick(scope.nowNanos()));
   }
 
   private void step(SwimCore.Input input) {
@@ -255,10 +243,8 @@ final class SwimMembership implements Membership {
       view = new View(view.version() + 1, TransportNote.without(core.members()));
     }
     if (!stopped.isDone()) {
-      if (timer != null) {
-        timer.cancel();
-      }
-      timer = loop.schedule(Math.max(0, core.dueNanos() - nowNanos()), this::tick);
+      timer.cancel();
+      timer = scope.later(Math.max(0, core.dueNanos() - scope.nowNanos()), this::tick);
     }
   }
 
@@ -307,9 +293,8 @@ final class SwimMembership implements Membership {
     if (stopped.isDone()) {
       return;
     }
-    if (timer != null) {
-      timer.cancel();
-    }
+    timer.cancel();
+    scope.close();
     socket.close();
     if (reason == null) {
       end();
@@ -327,9 +312,5 @@ final class SwimMembership implements Membership {
 
   private NodeId self() {
     return environment.self();
-  }
-
-  private long nowNanos() {
-    return environment.clock().monotonicNanos();
   }
 }

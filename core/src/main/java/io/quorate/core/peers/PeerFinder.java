@@ -3,6 +3,7 @@ package io.quorate.core.peers;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Address;
@@ -16,9 +17,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeSet;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
@@ -82,6 +83,7 @@ public final class PeerFinder {
   private final Environment environment;
   private final List<Address> places;
   private final EventLoop loop;
+  private final Scope scope;
   private final RandomGenerator random;
   private final Optional<PeerFile> file;
 
@@ -120,6 +122,7 @@ public final class PeerFinder {
     this.blocking = environment.blockingExecutor("peers");
     this.places = places;
     this.loop = environment.eventLoop("peers");
+    this.scope = new Scope(loop, environment.clock(), "search for peers");
     this.random = environment.random("peers");
     this.nextPlace = places.size() > FEW ? random.nextInt(places.size()) : 0;
     this.self =
@@ -144,7 +147,7 @@ public final class PeerFinder {
   static PeerFinder begin(
       Environment environment, List<Address> places, Optional<Storage> storage) {
     PeerFinder finder = new PeerFinder(environment, places, storage);
-    finder.loop.execute(finder::begin);
+    finder.scope.execute(finder::begin);
     environment.onClose(finder::leave);
     return finder;
   }
@@ -168,28 +171,27 @@ public final class PeerFinder {
                     read(from, payload, PeerFinder.this::departed);
                   }
                 });
-    file.ifPresent(
-        stored ->
-            onDisk(
-                () -> {
-                  List<Address> read = stored.read();
-                  later(() -> remembered = read);
-                }));
+    file.ifPresent(stored -> onDisk(stored::read, read -> remembered = read));
     look();
   }
 
-  private void onDisk(Runnable task) {
-    try {
-      blocking.execute(task);
-    } catch (RejectedExecutionException e) {
-      log.debug("addresses of peers not stored after close node={}", environment.self(), e);
-    }
+  private <T> void onDisk(Callable<T> access, Consumer<T> next) {
+    CompletableFuture<T> done = scope.blocking(blocking, access);
+    scope.then(
+        done,
+        (result, failure) -> {
+          if (failure == null) {
+            next.accept(result);
+          } else if (!scope.isClosed()) {
+            log.warn("file of peers not accessed node={}", environment.self(), failure);
+          }
+        });
   }
 
   private void save() {
     if (file.isPresent() && !saving) {
       saving = true;
-      loop.schedule(
+      scope.later(
           SAVE_DELAY_NANOS,
           () -> {
             saving = false;
@@ -197,7 +199,12 @@ public final class PeerFinder {
                 some(directory.all(), PeerFile.MAX_NODES).stream()
                     .map(Whereabouts::address)
                     .toList();
-            onDisk(() -> file.get().write(some));
+            onDisk(
+                () -> {
+                  file.get().write(some);
+                  return some;
+                },
+                written -> {});
           });
     }
   }
@@ -205,15 +212,14 @@ public final class PeerFinder {
   /** Announces to the others that this node leaves. */
   private CompletableFuture<Void> leave() {
     CompletableFuture<Void> told = new CompletableFuture<>();
-    try {
-      loop.execute(
-          () -> {
-            byte[] message = Whereabouts.MESSAGE.encode(List.of(self));
-            some(connected, FANOUT).forEach(peer -> departing.send(peer, message));
-            told.complete(null);
-          });
-    } catch (RejectedExecutionException e) {
-      log.debug("departure not announced to peers node={}", environment.self(), e);
+    Runnable announce =
+        () -> {
+          byte[] message = Whereabouts.MESSAGE.encode(List.of(self));
+          some(connected, FANOUT).forEach(peer -> departing.send(peer, message));
+          scope.close();
+          told.complete(null);
+        };
+    if (!scope.offer(announce)) {
       told.complete(null);
     }
     return told;
@@ -227,7 +233,7 @@ public final class PeerFinder {
       searched.addAll(some(remembered, FEW));
     }
     for (Address place : searched) {
-      environment.transport().meet(place).thenAccept(met -> later(() -> met(met)));
+      environment.transport().meet(place).thenAccept(met -> scope.execute(() -> met(met)));
     }
     if (attempts == PATIENCE && connected.isEmpty() && !places.isEmpty()) {
       log.warn("no other node answers yet node={} at={}", environment.self(), places);
@@ -239,7 +245,7 @@ public final class PeerFinder {
     doubt();
     long most = connected.isEmpty() ? ALONE_DELAY_NANOS : DELAY_NANOS;
     long delay = Math.min(most, FIRST_DELAY_NANOS << Math.min(attempts, 10));
-    next = loop.schedule(delay - random.nextLong(delay / 4), this::look);
+    next = scope.later(delay - random.nextLong(delay / 4), this::look);
   }
 
   /** A few of the configured addresses, in turn: a single one that answers is found soon. */
@@ -257,7 +263,7 @@ public final class PeerFinder {
     if (!places.isEmpty() && attempts > FIRST_LOOKS) {
       attempts = FIRST_LOOKS;
       next.cancel();
-      next = loop.schedule(FIRST_DELAY_NANOS, this::look);
+      next = scope.later(FIRST_DELAY_NANOS, this::look);
     }
   }
 
@@ -297,7 +303,8 @@ public final class PeerFinder {
                 environment
                     .transport()
                     .meet(node.address())
-                    .thenAccept(met -> later(() -> answered(node, met.contains(node.id())))));
+                    .thenAccept(
+                        met -> scope.execute(() -> answered(node, met.contains(node.id())))));
   }
 
   private void answered(Whereabouts node, boolean isThere) {
@@ -309,14 +316,6 @@ public final class PeerFinder {
         && directory.forget(node)) {
       log.info("peer removed after hours without contact node={} peer={}", self.id(), node.id());
       environment.transport().forgetPeer(node.id());
-    }
-  }
-
-  private void later(Runnable task) {
-    try {
-      loop.execute(task);
-    } catch (RejectedExecutionException e) {
-      log.debug("peers found after close node={}", environment.self(), e);
     }
   }
 
@@ -437,7 +436,7 @@ public final class PeerFinder {
     what.put(entry.id(), entry);
     if (!gathering) {
       gathering = true;
-      loop.schedule(GATHER_NANOS, this::spreadNow);
+      scope.later(GATHER_NANOS, this::spreadNow);
     }
   }
 
@@ -466,7 +465,7 @@ public final class PeerFinder {
     if (!outdated) {
       outdated = true;
       // Delayed: if another live node has the same name, the two would otherwise send without end.
-      loop.schedule(
+      scope.later(
           ALONE_DELAY_NANOS,
           () -> {
             outdated = false;

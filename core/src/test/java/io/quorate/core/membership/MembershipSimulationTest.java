@@ -290,6 +290,20 @@ class MembershipSimulationTest {
   }
 
   @Test
+  void no_call_throws_after_the_environment_has_closed() {
+    startNodes(1);
+    Membership membership = nodes.get(0).service();
+    nodes.get(0).stop();
+
+    membership.listen(Runnable::run, event -> heard.add("never")).close();
+    membership.setMetadata(Map.of("zone", "b"));
+    membership.close();
+
+    assertThat(membership.leave()).isCompleted();
+    assertThat(heard).isEmpty();
+  }
+
+  @Test
   void of_two_live_nodes_with_one_id_the_newcomer_is_told_and_the_first_stays() {
     startNodes(3);
     Membership second =
