@@ -15,6 +15,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class SharedLimitTest {
@@ -219,11 +220,22 @@ class SharedLimitTest {
 
   @Test
   void a_rare_caller_is_not_refused_while_the_limit_is_free() {
+    callRarely(7);
+  }
+
+  @Tag("campaign")
+  @Test
+  void a_caller_that_pauses_for_minutes_is_not_refused_while_the_limit_is_free() {
+    callRarely(20);
+  }
+
+  /** Each pause is 13 s longer than the one before; the sixth exceeds the limit's period. */
+  private void callRarely(int calls) {
     List<SharedLimit> limits = open(200_000, Duration.ofMinutes(1));
     simulation.run(SECOND);
     assertThat(limits.get(3).tryAcquire(1_850)).isTrue();
     assertThat(limits.get(4).tryAcquire(50_000)).isFalse();
-    for (int i = 0; i < 20; i++) {
+    for (int i = 0; i < calls; i++) {
       simulation.run(Duration.ofSeconds(13 * i));
       assertThat(limits.get(i % 5).tryAcquire(1_850)).isTrue();
     }
@@ -316,7 +328,17 @@ class SharedLimitTest {
 
   @Test
   void processes_that_crash_soon_after_their_start_use_up_few_permits() {
-    for (int i = 0; i < 40; i++) {
+    crashAndAcquire(8);
+  }
+
+  @Tag("campaign")
+  @Test
+  void forty_processes_that_crash_soon_after_their_start_use_up_few_permits() {
+    crashAndAcquire(40);
+  }
+
+  private void crashAndAcquire(int crashes) {
+    for (int i = 0; i < crashes; i++) {
       SimNode<Coordination> node = nodes.get(4);
       node.service().limit("calls", 1_000, Duration.ofDays(1));
       simulation.run(Duration.ofSeconds(20));
@@ -325,8 +347,8 @@ class SharedLimitTest {
     }
     SharedLimit limit = nodes.get(0).service().limit("calls", 1_000, Duration.ofDays(1));
 
-    assertThat(simulation.await(limit.acquire(950, SECOND.multipliedBy(5)), SECOND.multipliedBy(9)))
-        .isTrue();
+    CompletableFuture<Boolean> rest = limit.acquire(950, SECOND.multipliedBy(5));
+    assertThat(simulation.await(rest, SECOND.multipliedBy(9))).isTrue();
   }
 
   @Test

@@ -9,15 +9,26 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Runs each program in its own process, which must end by itself. */
+/** Runs the programs in another process, which must end by itself. Short programs share one. */
 class FirstProgramsTest {
+  @TempDir static Path hostDirectory;
+  private static ProgramHost host;
+
   @TempDir Path directory;
+
+  @AfterAll
+  static void requireEndOfHost() throws Exception {
+    if (host != null && host.isAlive()) {
+      host.requireEnd();
+    }
+  }
 
   @Test
   void the_counter_counts_on_whichever_node_is_asked() throws Exception {
@@ -140,9 +151,12 @@ class FirstProgramsTest {
     assertThat(Files.readAllLines(JavaProcess.sourceOf(program))).hasSizeBetween(10, 39);
   }
 
-  /** The output of {@code program}; its files are deleted after the test. */
+  /** The output of {@code program}; its files are deleted after the last test. */
   private List<String> run(Class<?> program, String... arguments) throws Exception {
-    return run(JavaProcess.QUICK, program, arguments);
+    if (host == null || !host.isAlive()) {
+      host = new ProgramHost(hostDirectory);
+    }
+    return host.run(program, arguments);
   }
 
   private List<String> runIn128Megabytes(Class<?> program, String argument) throws Exception {

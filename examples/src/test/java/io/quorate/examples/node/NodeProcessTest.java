@@ -10,31 +10,57 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The node program as real processes, with real kills. */
+/**
+ * The node program as real processes, with real kills. The tests share one cluster. They pass in
+ * any order, but the given order needs the fewest restarts.
+ */
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class NodeProcessTest {
   private static final int NODES = 3;
 
-  @TempDir private Path directory;
+  @TempDir private static Path directory;
 
-  private NodeCluster cluster;
+  private static NodeCluster cluster;
 
-  @BeforeEach
-  void startCluster() throws Exception {
+  @BeforeAll
+  static void startCluster() throws Exception {
     cluster = NodeCluster.started(directory, NODES);
   }
 
-  @AfterEach
-  void killAll() throws IOException {
-    cluster.close();
+  @AfterAll
+  static void killAll() throws IOException {
+    if (cluster != null) {
+      cluster.close();
+    }
+  }
+
+  private static void restartStoppedNodes() throws Exception {
+    for (int node = 1; node <= NODES; node++) {
+      if (!cluster.process(node).isAlive()) {
+        cluster.start(node);
+      }
+    }
+    for (int node = 1; node <= NODES; node++) {
+      cluster.awaitReady(node);
+    }
+    for (int node = 1; node <= NODES; node++) {
+      cluster.awaitStatus(node, "GET", "/quorum/warm-up", "", 404);
+      cluster.awaitStatus(node, "GET", "/strong/warm-up", "", 404);
+    }
   }
 
   @Test
+  @Order(1)
   void acknowledged_writes_survive_the_kill_of_one_and_then_of_all() throws Exception {
+    restartStoppedNodes();
     for (String store : List.of("strong", "quorum", "eventual")) {
       assertThat(cluster.send(1, "PUT", "/" + store + "/before", "1").statusCode()).isEqualTo(204);
     }
@@ -70,7 +96,9 @@ class NodeProcessTest {
   }
 
   @Test
+  @Order(3)
   void a_minority_refuses_strong_operations_and_goes_on_with_eventual_ones() throws Exception {
+    restartStoppedNodes();
     cluster.awaitStatus(1, "PUT", "/strong/k", "1", 204);
     // A linearizable read on node 1 returns only once node 1 itself has the write.
     assertThat(cluster.awaitStatus(1, "GET", "/strong/k", "", 200).body()).isEqualTo("1");
@@ -90,7 +118,9 @@ class NodeProcessTest {
   }
 
   @Test
+  @Order(2)
   void status_names_the_leader_and_a_told_node_stops_with_exit_code_0() throws Exception {
+    restartStoppedNodes();
     cluster.awaitStatus(1, "PUT", "/strong/k", "1", 204);
 
     JsonObject status = JsonParser.parseString(cluster.send(1, "GET", "/status", "").body())
@@ -107,6 +137,7 @@ class NodeProcessTest {
   }
 
   @Test
+  @Order(4)
   void another_nodes_directory_is_refused_with_exit_code_3_and_bad_arguments_with_2()
       throws Exception {
     cluster.kill(1);

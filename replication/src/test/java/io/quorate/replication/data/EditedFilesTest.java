@@ -71,7 +71,9 @@ class EditedFilesTest {
   void a_file_that_was_sorted_after_it_was_counted_is_refused() {
     MemoryFolder folder = new MemoryFolder().with("rows", String.join("\n", rows()));
     FileBatches<String> batches = open(folder, ExampleFormat.lines(line -> line));
-    assertThat(epoch(batches, 0)).containsExactlyInAnyOrderElementsOf(rows());
+    // Sorted, because AssertJ needs quadratic time to compare in any order.
+    assertThat(epoch(batches, 0).stream().sorted().toList())
+        .isEqualTo(rows().stream().sorted().toList());
 
     folder.with("rows", String.join("\n", new TreeSet<>(rows())));
 
