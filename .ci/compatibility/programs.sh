@@ -34,6 +34,51 @@ compare_classes() { # compare_classes VERSION REPORT: the newest release with th
     --only-incompatible --error-on-binary-incompatibility --error-on-source-incompatibility >"$2" 2>&1
 }
 
+# The types and methods that a program may name, one on each line: "package.Type" or "package.Type#method".
+api() { # api JARS
+  local jar packages
+  packages=$(described "$1" exports | awk '{ print $3 }' | paste -sd '|')
+  for jar in "$1"/*.jar; do
+    # Sorted, so that each type precedes the types within it.
+    jar --list --file "$jar" | sed -n '/-info\|[$][0-9]/d; s/\.class$//p' | tr / . |
+      grep -E "^($packages)\.[^.]+$" | LC_ALL=C sort | xargs javap -protected -cp "$jar"
+  done | awk '
+    /^[^ ].*[{]$/ {
+      match($0, /(class|interface) [^ <]+/)
+      type = substr($0, RSTART, RLENGTH); sub(/^[a-z]+ /, "", type)
+      outer = type; nested = sub(/[$][^$]*$/, "", outer)
+      visible[type] = $1 == "public" && (!nested || visible[outer])
+      if (visible[type]) print type
+    }
+    # The name of a constructor follows a dot or a dollar sign, and that of a method a space.
+    /^ / && visible[type] && match($0, / [A-Za-z0-9_]+[(]/) {
+      method = substr($0, RSTART + 1, RLENGTH - 2)
+      if (method !~ /^(equals|hashCode|toString|compareTo|values|valueOf)$/) print type "#" method
+    }' | LC_ALL=C sort -u
+}
+
+# The types and methods that were added after the newest release, and whose names occur in no page, example or adapter.
+# Tests and the changelog are no users. Only names are compared, so a new overload or a common word is not found.
+unused_api() { # unused_api VERSION
+  git grep --untracked -hoE '[A-Za-z0-9_]+' -- '*.md' 'examples/*.java' '*/adapters/*/src/main/*.java' \
+    ':!*Test.java' ':!examples/src/test/java/io/quorate/examples/calls' ':!.github' | LC_ALL=C sort -u >"$work/words.txt"
+  api "$newest/jars" >"$work/released-api.txt"
+  api "$1/jars" | LC_ALL=C comm -13 "$work/released-api.txt" - |
+    awk -F '[.$#]' 'NR == FNR { named[$0] = 1; next } !($NF in named)' "$work/words.txt" -
+}
+
+check_new_api() {
+  local unused control
+  unused=$(unused_api "$work")
+  [ -z "$unused" ] || fail "no page, example or adapter names this new API; use it, or do not export it:"$'\n'"$unused"
+
+  control=$(changed core Clock 's/long wallMillis();/& default void unusedMethod() {} interface UnusedType {}/')
+  unused=$(unused_api "$control" | paste -sd ' ')
+  [ "$unused" = 'io.quorate.core.Clock#unusedMethod io.quorate.core.Clock$UnusedType' ] ||
+    fail "control: expected an unused method and an unused type of Clock, found '$unused'"
+  say "programs: each new public type and method has a user; control: an unused type and method are found"
+}
+
 check_programs() {
   # Every release was compared with the one before it in the same way, so the newest one stands for all.
   say "programs: exported packages of ${modules[*]}"
@@ -51,6 +96,7 @@ check_programs() {
     { cat "$work/control.txt"; fail "control: another complaint"; }
   say "programs: control: a method that is gone is found, a new default method is allowed"
 
+  check_new_api
   each examples_of "${releases[@]}"
 }
 
