@@ -239,9 +239,10 @@ final class EventualNode {
       throw new IllegalArgumentException("members must not be empty");
     }
     members.forEach(member -> required("member", member));
+    List<NodeId> wanted = List.copyOf(members);
     return calls.begin(
         Calls.NO_LIMIT,
-        result -> Calls.pipe(agreed.change(members, () -> calls.takesEffect(result)), result));
+        result -> Calls.pipe(agreed.change(wanted, () -> calls.takesEffect(result)), result));
   }
 
   /** The others go on without this member, and this member alone. */

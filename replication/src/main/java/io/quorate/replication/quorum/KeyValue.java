@@ -7,9 +7,12 @@ import io.quorate.replication.Versioned;
 import io.quorate.replication.calls.Bulk;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.util.AbstractMap.SimpleImmutableEntry;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -64,11 +67,10 @@ public interface KeyValue<K, V> extends AutoCloseable {
    * Completes when all are written. After a failed write no further one is started, and the future
    * fails with its exception: the others may have taken effect.
    *
-   * @param entries must not change until the future completes
+   * @param entries is copied, but its keys and values must not change until the future completes
    */
   default CompletableFuture<Void> putAll(Map<? extends K, ? extends V> entries) {
-    return Bulk.each(
-        required("entries", entries).entrySet(), entry -> put(entry.getKey(), entry.getValue()));
+    return Bulk.each(copyOf(entries), entry -> put(entry.getKey(), entry.getValue()));
   }
 
   /**
@@ -78,9 +80,13 @@ public interface KeyValue<K, V> extends AutoCloseable {
   default CompletableFuture<Void> putAll(
       Map<? extends K, ? extends V> entries, WriteOptions options) {
     required("options", options);
-    return Bulk.each(
-        required("entries", entries).entrySet(),
-        entry -> put(entry.getKey(), entry.getValue(), options));
+    return Bulk.each(copyOf(entries), entry -> put(entry.getKey(), entry.getValue(), options));
+  }
+
+  private List<Map.Entry<K, V>> copyOf(Map<? extends K, ? extends V> entries) {
+    List<Map.Entry<K, V>> copy = new ArrayList<>(required("entries", entries).size());
+    entries.forEach((key, value) -> copy.add(new SimpleImmutableEntry<>(key, value)));
+    return copy;
   }
 
   /**
@@ -88,8 +94,9 @@ public interface KeyValue<K, V> extends AutoCloseable {
    */
   default CompletableFuture<Map<K, Versioned<V>>> getAll(Collection<? extends K> keys) {
     Map<K, Versioned<V>> found = Collections.synchronizedMap(new LinkedHashMap<>());
-    required("keys", keys).forEach(key -> found.put(key, Versioned.absent()));
-    return Bulk.each(keys, (K key) -> get(key).thenAccept(its -> found.put(key, its)))
+    List<K> wanted = new ArrayList<>(required("keys", keys));
+    wanted.forEach(key -> found.put(key, Versioned.absent()));
+    return Bulk.each(wanted, (K key) -> get(key).thenAccept(its -> found.put(key, its)))
         .thenApply(read -> found);
   }
 

@@ -116,7 +116,7 @@ public final class BrokerBus implements MessageBus {
     this.subscriptions = new Subscriptions(this, environment, loop, options.name());
     this.suspects = new Suspects(this, loop);
     this.closing = new Closing(environment, scope);
-    loop.execute(session::open);
+    scope.execute(session::open);
     Registration registration =
         environment.onClose(
             () -> {
@@ -234,6 +234,14 @@ public final class BrokerBus implements MessageBus {
     return future;
   }
 
+  private CompletableFuture<List<Outcome>> submitWhileOpen(BrokerCommand command) {
+    return closed ? refusedAsClosed() : submit(command);
+  }
+
+  private static <T> CompletableFuture<T> refusedAsClosed() {
+    return CompletableFuture.failedFuture(new RefusedException("bus is closed"));
+  }
+
   /** Converts {@code failure} to an exception that says whether there was an effect. */
   static OperationException problem(Throwable failure) {
     return Failures.ofOperation("broker failed", failure);
@@ -314,7 +322,7 @@ public final class BrokerBus implements MessageBus {
   @Override
   public CompletableFuture<Void> create(String topic, TopicOptions topicOptions) {
     Reply<Void> future = newReply();
-    submit(new BrokerCommand.Create(topic, topicOptions))
+    submitWhileOpen(new BrokerCommand.Create(topic, topicOptions))
         .whenComplete(
             (outcomes, failure) -> {
               if (failure == null && outcomes.get(0) == Outcome.DONE) {
@@ -399,6 +407,9 @@ public final class BrokerBus implements MessageBus {
 
   /** Asks the broker, whose own time-out may be longer than that of this bus. */
   private CompletableFuture<List<TopicStatus>> statusOf(TopicPattern pattern) {
+    if (closed) {
+      return refusedAsClosed();
+    }
     CompletableFuture<List<TopicStatus>> status = broker.topics(pattern).copy();
     Runnable expire =
         () ->
@@ -462,7 +473,7 @@ public final class BrokerBus implements MessageBus {
   @Override
   public CompletableFuture<Void> dropGroup(String topic, String group) {
     Reply<Void> future = newReply();
-    submit(new BrokerCommand.DropGroup(topic, group))
+    submitWhileOpen(new BrokerCommand.DropGroup(topic, group))
         .whenComplete((outcomes, failure) -> finish(future, outcomes, failure));
     return future;
   }
