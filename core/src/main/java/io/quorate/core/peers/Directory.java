@@ -33,14 +33,14 @@ final class Directory {
       };
 
   /** A node, the time of the last contact, and the attempts to connect since then. */
-  private record Entry(Whereabouts where, long seenNanos, int tries) {}
+  private record Entry(AnnouncedAddress where, long seenNanos, int tries) {}
 
   Directory(int maxNodes) {
     this.maxNodes = maxNodes;
   }
 
   /** Stores the address of a node; returns false if it is known already, or outdated. */
-  boolean learn(Whereabouts heard, long nowNanos) {
+  boolean learn(AnnouncedAddress heard, long nowNanos) {
     Entry former = present.get(heard.id());
     long lastEnd = ended.getOrDefault(heard.id(), Long.MIN_VALUE);
     if (heard.start() <= lastEnd || former != null && heard.start() <= former.where.start()) {
@@ -55,7 +55,7 @@ final class Directory {
   }
 
   /** Removes a node that has left; returns false if it was known to have left. */
-  boolean forget(Whereabouts left) {
+  boolean forget(AnnouncedAddress left) {
     long lastEnd = ended.getOrDefault(left.id(), Long.MIN_VALUE);
     Entry entry = present.get(left.id());
     if (left.start() <= lastEnd || entry != null && left.start() < entry.where.start()) {
@@ -88,12 +88,12 @@ final class Directory {
   }
 
   /** All nodes, sorted. */
-  List<Whereabouts> all() {
+  List<AnnouncedAddress> all() {
     return present.values().stream().map(Entry::where).toList();
   }
 
   /** The node without contact for the longest time, apart from {@code connected} ones. */
-  Optional<Whereabouts> longestUnseen(Collection<NodeId> connected, long nowNanos) {
+  Optional<AnnouncedAddress> longestUnseen(Collection<NodeId> connected, long nowNanos) {
     return present.values().stream()
         .filter(entry -> !connected.contains(entry.where.id()))
         .max(Comparator.comparingLong(entry -> nowNanos - entry.seenNanos))

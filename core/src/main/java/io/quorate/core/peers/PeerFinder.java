@@ -98,12 +98,12 @@ public final class PeerFinder {
   private final TreeSet<NodeId> connected = new TreeSet<>();
 
   /** Entries to be forwarded, by node. */
-  private final Map<NodeId, Whereabouts> news = new LinkedHashMap<>();
+  private final Map<NodeId, AnnouncedAddress> news = new LinkedHashMap<>();
 
-  private final Map<NodeId, Whereabouts> departures = new LinkedHashMap<>();
+  private final Map<NodeId, AnnouncedAddress> departures = new LinkedHashMap<>();
   private EventLoop.Timer next;
   private boolean gathering;
-  private Whereabouts self;
+  private AnnouncedAddress self;
   private Endpoint endpoint;
   private Endpoint departing;
   private int attempts;
@@ -126,7 +126,7 @@ public final class PeerFinder {
     this.random = environment.random("peers");
     this.nextPlace = places.size() > FEW ? random.nextInt(places.size()) : 0;
     this.self =
-        new Whereabouts(
+        new AnnouncedAddress(
             environment.self(),
             environment.clock().wallMillis(),
             environment.transport().advertised());
@@ -154,7 +154,7 @@ public final class PeerFinder {
 
   /** The other nodes that this one knows. Call this on the loop. */
   List<NodeId> known() {
-    return directory.all().stream().map(Whereabouts::id).toList();
+    return directory.all().stream().map(AnnouncedAddress::id).toList();
   }
 
   private void begin() {
@@ -197,7 +197,7 @@ public final class PeerFinder {
             saving = false;
             List<Address> some =
                 some(directory.all(), PeerFile.MAX_NODES).stream()
-                    .map(Whereabouts::address)
+                    .map(AnnouncedAddress::address)
                     .toList();
             onDisk(
                 () -> {
@@ -214,7 +214,7 @@ public final class PeerFinder {
     CompletableFuture<Void> told = new CompletableFuture<>();
     Runnable announce =
         () -> {
-          byte[] message = Whereabouts.MESSAGE.encode(List.of(self));
+          byte[] message = AnnouncedAddress.MESSAGE.encode(List.of(self));
           some(connected, FANOUT).forEach(peer -> departing.send(peer, message));
           scope.close();
           told.complete(null);
@@ -276,7 +276,7 @@ public final class PeerFinder {
   private void readvertise() {
     Address advertised = environment.transport().advertised();
     if (!advertised.equals(self.address())) {
-      self = new Whereabouts(self.id(), self.start() + 1, advertised);
+      self = new AnnouncedAddress(self.id(), self.start() + 1, advertised);
       spread(news, self);
     }
   }
@@ -307,7 +307,7 @@ public final class PeerFinder {
                         met -> scope.execute(() -> answered(node, met.contains(node.id())))));
   }
 
-  private void answered(Whereabouts node, boolean isThere) {
+  private void answered(AnnouncedAddress node, boolean isThere) {
     long now = environment.clock().monotonicNanos();
     if (isThere) {
       directory.seen(node.id(), now);
@@ -338,7 +338,7 @@ public final class PeerFinder {
    */
   private void greet(NodeId peer) {
     readvertise();
-    List<Whereabouts> greeting = new ArrayList<>(List.of(self));
+    List<AnnouncedAddress> greeting = new ArrayList<>(List.of(self));
     some(directory.all(), 1).forEach(greeting::add);
     send(endpoint, peer, greeting);
   }
@@ -348,15 +348,15 @@ public final class PeerFinder {
   }
 
   /** This node and {@code others}; if there are none, this node twice, since it wants no answer. */
-  private List<Whereabouts> withSelf(Collection<Whereabouts> others) {
-    List<Whereabouts> all = new ArrayList<>(List.of(self));
+  private List<AnnouncedAddress> withSelf(Collection<AnnouncedAddress> others) {
+    List<AnnouncedAddress> all = new ArrayList<>(List.of(self));
     all.addAll(others.isEmpty() ? List.of(self) : others);
     return all;
   }
 
   /** Delivery is not confirmed; lost entries are repeated later. */
-  private static void send(Endpoint endpoint, NodeId peer, List<Whereabouts> all) {
-    endpoint.send(peer, Whereabouts.MESSAGE.encode(all));
+  private static void send(Endpoint endpoint, NodeId peer, List<AnnouncedAddress> all) {
+    endpoint.send(peer, AnnouncedAddress.MESSAGE.encode(all));
   }
 
   /** Handles connections and messages about live nodes. */
@@ -380,17 +380,17 @@ public final class PeerFinder {
 
     @Override
     public void onMessage(NodeId from, byte[] payload) {
-      List<Whereabouts> heard = read(from, payload, PeerFinder.this::learn);
+      List<AnnouncedAddress> heard = read(from, payload, PeerFinder.this::learn);
       if (heard.size() == 1 && heard.get(0).id().equals(from)) {
         tellAll(from);
       }
     }
   }
 
-  private static List<Whereabouts> read(
-      NodeId from, byte[] payload, Consumer<Whereabouts> consumer) {
+  private static List<AnnouncedAddress> read(
+      NodeId from, byte[] payload, Consumer<AnnouncedAddress> consumer) {
     try {
-      List<Whereabouts> all = Whereabouts.MESSAGE.decode(payload);
+      List<AnnouncedAddress> all = AnnouncedAddress.MESSAGE.decode(payload);
       all.forEach(consumer);
       return all;
     } catch (MalformedException e) {
@@ -399,7 +399,7 @@ public final class PeerFinder {
     }
   }
 
-  private void learn(Whereabouts heard) {
+  private void learn(AnnouncedAddress heard) {
     if (heard.id().equals(self.id())) {
       outdo(heard);
       return;
@@ -415,12 +415,12 @@ public final class PeerFinder {
       // The node is alive, so its clock was ahead when it left: it has to announce a later start.
       directory
           .endOf(heard.id())
-          .map(start -> new Whereabouts(heard.id(), start, heard.address()))
+          .map(start -> new AnnouncedAddress(heard.id(), start, heard.address()))
           .ifPresent(last -> send(endpoint, heard.id(), List.of(self, last)));
     }
   }
 
-  private void departed(Whereabouts left) {
+  private void departed(AnnouncedAddress left) {
     if (!left.id().equals(self.id()) && directory.forget(left)) {
       log.info("peer has left node={} peer={}", environment.self(), left.id());
       environment.transport().forgetPeer(left.id());
@@ -432,7 +432,7 @@ public final class PeerFinder {
     }
   }
 
-  private void spread(Map<NodeId, Whereabouts> what, Whereabouts entry) {
+  private void spread(Map<NodeId, AnnouncedAddress> what, AnnouncedAddress entry) {
     what.put(entry.id(), entry);
     if (!gathering) {
       gathering = true;
@@ -444,11 +444,11 @@ public final class PeerFinder {
     gathering = false;
     List<NodeId> peers = some(connected, FANOUT);
     if (!news.isEmpty()) {
-      List<Whereabouts> all = withSelf(news.values());
+      List<AnnouncedAddress> all = withSelf(news.values());
       peers.forEach(peer -> send(endpoint, peer, all));
     }
     if (!departures.isEmpty()) {
-      List<Whereabouts> all = List.copyOf(departures.values());
+      List<AnnouncedAddress> all = List.copyOf(departures.values());
       peers.forEach(peer -> send(departing, peer, all));
     }
     news.clear();
@@ -456,12 +456,12 @@ public final class PeerFinder {
   }
 
   /** Announces a start after {@code earlier}, which came from a clock that was ahead. */
-  private void outdo(Whereabouts earlier) {
+  private void outdo(AnnouncedAddress earlier) {
     boolean same = earlier.start() == self.start() && earlier.address().equals(self.address());
     if (earlier.start() < self.start() || same) {
       return;
     }
-    self = new Whereabouts(self.id(), earlier.start() + 1, self.address());
+    self = new AnnouncedAddress(self.id(), earlier.start() + 1, self.address());
     if (!outdated) {
       outdated = true;
       // Delayed: if another live node has the same name, the two would otherwise send without end.

@@ -10,8 +10,8 @@ import io.quorate.core.MemoryShares;
 import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Belongings;
 import io.quorate.core.callback.OpenReplies;
+import io.quorate.core.callback.OwnedComponents;
 import io.quorate.core.callback.Uninterrupted;
 import io.quorate.core.callback.Waits;
 import io.quorate.core.peers.PeerFinder;
@@ -54,7 +54,7 @@ public final class RealEnvironment implements Environment {
   private final CallbackThreads callbacks;
   private final LoopWatchdog watchdog;
   private final Optional<Storage> storage;
-  private final Belongings belongings = new Belongings();
+  private final OwnedComponents components = new OwnedComponents();
   private final AtomicBoolean closing = new AtomicBoolean();
   private final AtomicBoolean closed = new AtomicBoolean();
   private volatile Thread closingThread;
@@ -91,8 +91,8 @@ public final class RealEnvironment implements Environment {
     this.fatal = reason("an event loop of node " + options.self() + " has failed");
     this.emergencyCloser =
         new Thread(null, this::close, "quorate-" + options.self() + "-close", 0, false);
-    belongings.shared(MemoryShares.class, () -> shares);
-    belongings.shared(MemoryBudget.class, () -> budget);
+    components.shared(MemoryShares.class, () -> shares);
+    components.shared(MemoryBudget.class, () -> budget);
     this.storage = options.dataDirectory().map(Storage::directory);
     String threadPrefix = "quorate-" + options.self() + "-";
     this.network =
@@ -202,12 +202,12 @@ public final class RealEnvironment implements Environment {
 
   @Override
   public <T> T shared(Class<T> type, Supplier<? extends T> maker) {
-    return belongings.shared(type, maker);
+    return components.shared(type, maker);
   }
 
   @Override
   public Registration onClose(Supplier<? extends CompletionStage<?>> ending) {
-    return belongings.onClose(ending);
+    return components.onClose(ending);
   }
 
   /** On the watchdog's thread. */
@@ -280,7 +280,7 @@ public final class RealEnvironment implements Environment {
       return;
     }
     long endNanos = clock.monotonicNanos() + COMPONENTS_NANOS;
-    if (inEventLoop() && !belongings.isDone()) {
+    if (inEventLoop() && !components.isDone()) {
       // Components need this very thread to end.
       Thread closer = new Thread(() -> close(endNanos), "quorate-" + self() + "-close");
       closer.setDaemon(false);
@@ -320,15 +320,15 @@ public final class RealEnvironment implements Environment {
   }
 
   private void endComponents(long endNanos) {
-    while (!belongings.isDone()) {
-      Optional<Belongings.Ending> ending = belongings.endNewest();
+    while (!components.isDone()) {
+      Optional<OwnedComponents.Ending> ending = components.endNewest();
       long leftNanos = endNanos - clock.monotonicNanos();
       // One that hangs leaves time to those before it.
-      ending.ifPresent(one -> await(one, belongings.isEmpty() ? leftNanos : leftNanos / 2));
+      ending.ifPresent(one -> await(one, components.isEmpty() ? leftNanos : leftNanos / 2));
     }
   }
 
-  private void await(Belongings.Ending ending, long nanos) {
+  private void await(OwnedComponents.Ending ending, long nanos) {
     if (!Uninterrupted.await(nanos, left -> hasEnded(ending, left))) {
       log.warn(
           "component not closed in time, closing the environment node={} component={}",
@@ -337,7 +337,7 @@ public final class RealEnvironment implements Environment {
     }
   }
 
-  private boolean hasEnded(Belongings.Ending ending, long nanos) throws InterruptedException {
+  private boolean hasEnded(OwnedComponents.Ending ending, long nanos) throws InterruptedException {
     try {
       ending.ended().get(nanos, TimeUnit.NANOSECONDS);
     } catch (TimeoutException e) {

@@ -9,7 +9,7 @@ import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
-import io.quorate.core.callback.Belongings;
+import io.quorate.core.callback.OwnedComponents;
 import io.quorate.core.callback.OpenReplies;
 import io.quorate.core.callback.Waits;
 import io.quorate.core.storage.Storage;
@@ -36,7 +36,7 @@ final class SimEnvironment implements Environment {
   private final Metrics metrics = new MetricsRegistry();
   private final Executor callbacks = new SimCallbacks(this);
   private final Executor urgentCallbacks = new SimCallbacks(this);
-  private final Belongings belongings = new Belongings();
+  private final OwnedComponents components = new OwnedComponents();
   private SimTransport transport;
   private boolean alive = true;
   private boolean closing;
@@ -50,7 +50,7 @@ final class SimEnvironment implements Environment {
     this.storage = node.disk().storage(this::requireAlive);
     this.faults = new ChaosFaults(simulation, stream("buggify"));
     this.datagrams = new SimDatagrams(this);
-    belongings.shared(Waits.class, () -> new Waits(simulation::waitProblem));
+    components.shared(Waits.class, () -> new Waits(simulation::waitProblem));
   }
 
   Simulation simulation() {
@@ -180,12 +180,12 @@ final class SimEnvironment implements Environment {
 
   @Override
   public <T> T shared(Class<T> type, Supplier<? extends T> maker) {
-    return belongings.shared(type, maker);
+    return components.shared(type, maker);
   }
 
   @Override
   public Registration onClose(Supplier<? extends CompletionStage<?>> ending) {
-    return belongings.onClose(ending);
+    return components.onClose(ending);
   }
 
   @Override
@@ -199,7 +199,7 @@ final class SimEnvironment implements Environment {
       return;
     }
     closing = true;
-    if (simulation.currentLoop() != null && !belongings.isDone()) {
+    if (simulation.currentLoop() != null && !components.isDone()) {
       // Components need this very loop to end.
       simulation.schedule(simulation.stampNanos(), this, Event.Kind.WORK, this::endInOrder);
     } else {
@@ -208,8 +208,8 @@ final class SimEnvironment implements Environment {
   }
 
   private void endInOrder() {
-    while (alive && !belongings.isDone()) {
-      belongings
+    while (alive && !components.isDone()) {
+      components
           .endNewest()
           .ifPresent(one -> simulation.hurry(this, one.ended()::isDone));
     }

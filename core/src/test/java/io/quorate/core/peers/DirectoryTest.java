@@ -12,8 +12,9 @@ import org.junit.jupiter.api.Test;
 class DirectoryTest {
   private final Directory directory = new Directory(100);
 
-  private static Whereabouts node(int number, long start) {
-    return new Whereabouts(NodeId.of("n" + number), start, new Address("10.0.0.1", 7_000 + number));
+  private static AnnouncedAddress node(int number, long start) {
+    return new AnnouncedAddress(
+        NodeId.of("n" + number), start, new Address("10.0.0.1", 7_000 + number));
   }
 
   @Test

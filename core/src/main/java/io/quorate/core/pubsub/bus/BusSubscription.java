@@ -51,7 +51,7 @@ final class BusSubscription implements Subscription {
   private final Executor executor;
 
   private final Places places = new Places();
-  private final Upkeep upkeep;
+  private final DeliveryRenewal renewals;
 
   private final DeliveryQueue queue = new DeliveryQueue();
 
@@ -110,7 +110,7 @@ final class BusSubscription implements Subscription {
     this.subscriber = subscriber;
     this.executor = executor;
     this.rewinds = new Rewinds(bus, this);
-    this.upkeep = new Upkeep(bus, this, loop, options);
+    this.renewals = new DeliveryRenewal(bus, this, loop, options);
     this.failing = new FailingMember(bus, this, loop);
   }
 
@@ -126,14 +126,14 @@ final class BusSubscription implements Subscription {
   }
 
   private void dropDeliveries(String reason) {
-    upkeep.over(reason);
+    renewals.over(reason);
     queue.takeBack(delivery -> true, HeldDelivery::forget);
     rewinds.clear();
   }
 
   /** On the loop: has left its group for a while, and returns to it with {@code nextNumber}. */
   void hasLeft(long nextNumber) {
-    List<BrokerEffect.Assign> none = upkeep.withoutPartitions();
+    List<BrokerEffect.Assign> none = renewals.withoutPartitions();
     dropDeliveries("the member has left its group for a while");
     number = nextNumber;
     none.forEach(this::heard);
@@ -164,12 +164,12 @@ final class BusSubscription implements Subscription {
   /** On the loop: the broker has created the subscription, which begins at this position. */
   void begin(StartPosition.Resume said) {
     places.begin(said);
-    upkeep.promise(true);
+    renewals.promise(true);
   }
 
   /** On the loop: the broker has added the subscription to its new session. */
   void isThereAgain() {
-    upkeep.promise(true);
+    renewals.promise(true);
   }
 
   /** On the loop: queues a delivery. Call {@link #schedule} afterwards. */
@@ -189,16 +189,16 @@ final class BusSubscription implements Subscription {
               Long.MAX_VALUE,
               Gap.Reason.BROKER_LOST));
     }
-    if (upkeep.handedAgain(effect, now)) {
+    if (renewals.handedAgain(effect, now)) {
       return;
     }
-    rewinds.heard(new HeldDelivery(this, effect, upkeep.attemptOf(effect), now));
-    upkeep.watch(effect);
+    rewinds.heard(new HeldDelivery(this, effect, renewals.attemptOf(effect), now));
+    renewals.watch(effect);
   }
 
   /** On the loop. */
   void heard(Gap gap) {
-    upkeep.passed(gap);
+    renewals.passed(gap);
     places.passed(gap);
     if (gap.reason() == Gap.Reason.GIVEN_UP) {
       failing.givenUp(gap);
@@ -212,11 +212,11 @@ final class BusSubscription implements Subscription {
         delivery ->
             delivery.topic().equals(assign.topic())
                 && !assign.partitions().contains(delivery.partition());
-    if (!upkeep.assigned(assign) || options.group().isEmpty()) {
+    if (!renewals.assigned(assign) || options.group().isEmpty()) {
       return;
     }
     failing.assigned(assign);
-    queue.takeBack(gone, upkeep.isStuck() ? upkeep::withhold : HeldDelivery::release);
+    queue.takeBack(gone, renewals.isStuck() ? renewals::withhold : HeldDelivery::release);
     rewinds.release(gone);
     synchronized (assignments) {
       if (assignments.put(assign.topic(), assign) != null) {
@@ -241,18 +241,18 @@ final class BusSubscription implements Subscription {
 
   /** Any thread: the subscriber has asked for more time. */
   void prolonged(HeldDelivery delivery) {
-    upkeep.keep(delivery);
-    bus.onLoop(upkeep::scheduleLook);
+    renewals.keep(delivery);
+    bus.onLoop(renewals::scheduleLook);
   }
 
   /** On the loop: whether the subscriber may continue with {@code delivery}. */
   boolean isWithinItsTime(HeldDelivery delivery, long nowNanos) {
-    return upkeep.isWithinItsTime(delivery, nowNanos);
+    return renewals.isWithinItsTime(delivery, nowNanos);
   }
 
   /** Any thread: {@code delivery} is returned without an attempt. */
   void notTried(HeldDelivery delivery) {
-    upkeep.notTried(delivery);
+    renewals.notTried(delivery);
   }
 
   /** Any thread: the subscriber has settled {@code delivery}. */
@@ -267,7 +267,7 @@ final class BusSubscription implements Subscription {
   }
 
   private void forgetSuspicion(HeldDelivery delivery) {
-    if (delivery == admitted || upkeep.mayBeDeadly(delivery)) {
+    if (delivery == admitted || renewals.mayBeDeadly(delivery)) {
       bus.onLoop(() -> bus.suspects().done(delivery));
     }
   }
@@ -277,7 +277,7 @@ final class BusSubscription implements Subscription {
     BrokerEffect.Deliver effect = delivery.effect();
     if (settlement.verdict() == Verdict.ACK || settlement.verdict() == Verdict.REJECT) {
       places.settled(effect);
-      upkeep.settled(effect);
+      renewals.settled(effect);
     }
     boolean isRewind =
         (settlement.verdict() == Verdict.NACK || settlement.verdict() == Verdict.RELEASE)
@@ -334,7 +334,7 @@ final class BusSubscription implements Subscription {
       if (open
           && item instanceof HeldDelivery delivery
           && admitted != delivery
-          && upkeep.mayBeDeadly(delivery)) {
+          && renewals.mayBeDeadly(delivery)) {
         bus.onLoop(() -> bus.suspects().admit(delivery, () -> goOnWith(delivery)));
         return;
       }
@@ -372,15 +372,15 @@ final class BusSubscription implements Subscription {
     } else if (item instanceof HeldDelivery delivery && failing.isAway() && delivery.comesAgain()) {
       forgetSuspicion(delivery);
     } else if (item instanceof HeldDelivery delivery) {
-      upkeep.begin(delivery);
+      renewals.begin(delivery);
       if (delivery.take(bus.nowNanos())) {
         inHand.incrementAndGet();
-        upkeep.tried(delivery);
+        renewals.tried(delivery);
         bring(delivery);
       } else {
         forgetSuspicion(delivery);
       }
-      upkeep.end();
+      renewals.end();
     } else if (item instanceof Gap gap) {
       guard("onGap", () -> subscriber.onGap(gap));
     } else if (item instanceof Assigned assigned) {
@@ -448,12 +448,12 @@ final class BusSubscription implements Subscription {
    * broker.
    */
   void whenQuiet(Runnable task) {
-    upkeep.whenQuiet(task);
+    renewals.whenQuiet(task);
   }
 
   /** On the loop: ignores all further answers of the broker. */
   void forget(String reason) {
-    upkeep.over(reason);
+    renewals.over(reason);
   }
 
   /** On the loop: whether the bus still has this subscription. */

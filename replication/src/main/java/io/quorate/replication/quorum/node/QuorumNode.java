@@ -94,7 +94,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
 
   private final Calls calls;
   private final QuorumPages pages;
-  private final Silences silences;
+  private final SilentReplicas silences;
   private final ClockComparison comparison;
   private final Registration environmentEnd;
 
@@ -185,7 +185,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
                 new Placing(
                     environment, loop, table, repair, identity, its, options, this::replan));
     this.pages = new QuorumPages(environment, loop, name, this, table, options);
-    this.silences = new Silences(environment.clock(), pages::ping);
+    this.silences = new SilentReplicas(environment.clock(), pages::ping);
     this.comparison =
         new ClockComparison(clock, scope, this::topology, frames::request, this::newOperation);
     Metrics metrics = environment.metrics();

@@ -12,7 +12,7 @@ import java.util.function.Function;
  * Determines why replicas do not answer. Operations are one-way messages, which a node without the
  * store drops. Owned by the event loop.
  */
-final class Silences {
+final class SilentReplicas {
   private static final long REPEAT_NANOS = 1_000_000_000;
   private static final long VALID_NANOS = 10_000_000_000L;
 
@@ -32,7 +32,7 @@ final class Silences {
    *
    * @param question sends a small request to a replica; completes on the loop
    */
-  Silences(Clock clock, Function<NodeId, CompletableFuture<?>> question) {
+  SilentReplicas(Clock clock, Function<NodeId, CompletableFuture<?>> question) {
     this.clock = clock;
     this.question = question;
   }

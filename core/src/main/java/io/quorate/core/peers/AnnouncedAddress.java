@@ -18,25 +18,25 @@ import java.util.List;
  * varint  port
  * </pre>
  */
-record Whereabouts(NodeId id, long start, Address address) {
+record AnnouncedAddress(NodeId id, long start, Address address) {
   private static final int VERSION = 1;
   private static final int MAX_TEXT_BYTES = 255;
   private static final int MIN_BYTES = 13;
 
   /** A message: the version, the number of entries as a varint, the entries. */
-  static final Codec<List<Whereabouts>> MESSAGE =
+  static final Codec<List<AnnouncedAddress>> MESSAGE =
       new Codec<>() {
         @Override
-        public void write(ByteWriter out, List<Whereabouts> all) {
+        public void write(ByteWriter out, List<AnnouncedAddress> all) {
           out.int8(VERSION).varint(all.size());
           all.forEach(each -> each.write(out));
         }
 
         @Override
-        public List<Whereabouts> read(ByteReader in) {
+        public List<AnnouncedAddress> read(ByteReader in) {
           in.expectVersion(VERSION, "whereabouts");
           int count = in.count(MIN_BYTES, "whereabouts");
-          Whereabouts[] all = new Whereabouts[count];
+          AnnouncedAddress[] all = new AnnouncedAddress[count];
           for (int i = 0; i < count; i++) {
             all[i] = readOne(in);
           }
@@ -48,9 +48,9 @@ record Whereabouts(NodeId id, long start, Address address) {
     out.text(id.value()).int64(start).text(address.host()).varint(address.port());
   }
 
-  private static Whereabouts readOne(ByteReader in) {
+  private static AnnouncedAddress readOne(ByteReader in) {
     try {
-      return new Whereabouts(
+      return new AnnouncedAddress(
           NodeId.of(in.text(MAX_TEXT_BYTES, "id")),
           in.int64(),
           new Address(in.text(MAX_TEXT_BYTES, "host"), in.varint(65_535, "port")));

@@ -11,13 +11,13 @@ import java.util.HexFormat;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-class WhereaboutsTest {
-  private static final List<Whereabouts> ALL =
+class AnnouncedAddressTest {
+  private static final List<AnnouncedAddress> ALL =
       List.of(
-          new Whereabouts(NodeId.of("a"), 1, new Address("10.0.0.1", 7_400)),
-          new Whereabouts(NodeId.of("b"), 2, new Address("::1", 1)));
+          new AnnouncedAddress(NodeId.of("a"), 1, new Address("10.0.0.1", 7_400)),
+          new AnnouncedAddress(NodeId.of("b"), 2, new Address("::1", 1)));
 
-  /** {@link #ALL} in the format described in {@link Whereabouts}. */
+  /** {@link #ALL} in the format described in {@link AnnouncedAddress}. */
   private static final String BYTES =
       "01"
           + "02"
@@ -32,8 +32,8 @@ class WhereaboutsTest {
 
   @Test
   void the_bytes_are_those_that_are_drawn() {
-    assertThat(HexFormat.of().formatHex(Whereabouts.MESSAGE.encode(ALL))).isEqualTo(BYTES);
-    assertThat(Whereabouts.MESSAGE.decode(HexFormat.of().parseHex(BYTES))).isEqualTo(ALL);
+    assertThat(HexFormat.of().formatHex(AnnouncedAddress.MESSAGE.encode(ALL))).isEqualTo(BYTES);
+    assertThat(AnnouncedAddress.MESSAGE.decode(HexFormat.of().parseHex(BYTES))).isEqualTo(ALL);
   }
 
   @Test
@@ -41,11 +41,11 @@ class WhereaboutsTest {
     byte[] bytes = HexFormat.of().parseHex(BYTES);
     for (int length = 0; length < bytes.length; length++) {
       byte[] cut = Arrays.copyOf(bytes, length);
-      assertThatThrownBy(() -> Whereabouts.MESSAGE.decode(cut))
+      assertThatThrownBy(() -> AnnouncedAddress.MESSAGE.decode(cut))
           .isInstanceOf(MalformedException.class);
     }
     for (String bad : List.of("0200", "01010161000000000000000101" + "20" + "01")) {
-      assertThatThrownBy(() -> Whereabouts.MESSAGE.decode(HexFormat.of().parseHex(bad)))
+      assertThatThrownBy(() -> AnnouncedAddress.MESSAGE.decode(HexFormat.of().parseHex(bad)))
           .isInstanceOf(MalformedException.class);
     }
   }

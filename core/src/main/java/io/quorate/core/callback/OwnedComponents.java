@@ -17,8 +17,8 @@ import org.slf4j.LoggerFactory;
  * The components that belong to one environment: its singletons, and the components to close before
  * the environment closes. Thread-safe.
  */
-public final class Belongings {
-  private static final Logger log = LoggerFactory.getLogger(Belongings.class);
+public final class OwnedComponents {
+  private static final Logger log = LoggerFactory.getLogger(OwnedComponents.class);
 
   /** Only looked up, never iterated. */
   private final Map<Class<?>, Object> shared = new ConcurrentHashMap<>();
@@ -42,7 +42,7 @@ public final class Belongings {
 
     @Override
     public void close() {
-      synchronized (Belongings.this) {
+      synchronized (OwnedComponents.this) {
         hooks.remove(this);
       }
     }

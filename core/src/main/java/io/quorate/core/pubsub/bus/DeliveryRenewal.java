@@ -34,7 +34,7 @@ import java.util.function.Predicate;
  *
  * <p>Owned by the bus's loop, unless stated otherwise.
  */
-final class Upkeep {
+final class DeliveryRenewal {
   /** Checks per acknowledgement time limit. */
   private static final int LOOKS = 8;
 
@@ -109,7 +109,8 @@ final class Upkeep {
   /** Deliveries marked as returned; the broker is notified when the subscriber responds again. */
   private final Queue<HeldDelivery> withheld = new ConcurrentLinkedQueue<>();
 
-  Upkeep(BrokerBus bus, BusSubscription subscription, EventLoop loop, SubscribeOptions options) {
+  DeliveryRenewal(
+      BrokerBus bus, BusSubscription subscription, EventLoop loop, SubscribeOptions options) {
     this.bus = bus;
     this.subscription = subscription;
     this.loop = loop;
