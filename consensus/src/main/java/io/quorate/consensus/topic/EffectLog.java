@@ -30,6 +30,11 @@ final class EffectLog {
   /** A session that has not asked for this long reads from another member, or has died. */
   private static final long IDLE_MILLIS = 60_000;
 
+  /** Replies need no credits, so a session that has stopped asking may collect only this much. */
+  private static final long MAX_REPLY_BYTES = 16 << 20;
+
+  private static final long STOPPED_MILLIS = 1_000;
+
   /** The result of a request for effects. */
   sealed interface Result {}
 
@@ -78,6 +83,7 @@ final class EffectLog {
     Position latest = Position.NOW;
 
     long askedMillis;
+    long replyBytes;
 
     /** The request that waits for an effect; null if there is none. */
     CompletableFuture<Result> waiting;
@@ -90,13 +96,14 @@ final class EffectLog {
       latest = new Position(index, index == latest.index() ? latest.count() + 1 : 1);
       if (latest.compareTo(received) > 0) {
         items.add(new Item(latest, translation.apply(effect)));
+        replyBytes += replyBytesOf(effect);
       }
     }
 
     void confirm(Position position) {
       received = position;
       while (!items.isEmpty() && items.peek().end().compareTo(position) <= 0) {
-        items.remove();
+        replyBytes -= replyBytesOf(items.remove().effect());
       }
     }
 
@@ -162,6 +169,9 @@ final class EffectLog {
         outbox.add(latestIndex, effect);
         if (wasEmpty && !outbox.items.isEmpty()) {
           woken.add(outbox);
+        } else if (outbox.replyBytes > MAX_REPLY_BYTES
+            && timeMillis - outbox.askedMillis > STOPPED_MILLIS) {
+          outboxes.remove(effect.session());
         }
       }
     }
@@ -204,9 +214,13 @@ final class EffectLog {
     if (effect instanceof BrokerEffect.Deliver delivery) {
       return EFFECT_BYTES + delivery.message().sizeBytes();
     }
+    return Math.max(EFFECT_BYTES, replyBytesOf(effect));
+  }
+
+  private static long replyBytesOf(BrokerEffect effect) {
     return effect instanceof BrokerEffect.Answered answer
         ? EFFECT_BYTES + answer.message().sizeBytes()
-        : EFFECT_BYTES;
+        : 0;
   }
 
   /** Completes with the effects after {@code after}: once there are some, or at {@link #flush}. */

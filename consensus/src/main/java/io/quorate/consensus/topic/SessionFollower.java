@@ -27,6 +27,7 @@ import java.util.function.Supplier;
  */
 final class SessionFollower {
   private static final long MIN_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(400);
+  private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(3);
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
   /** Ends a request that nothing else has ended. Other members are asked much earlier. */
@@ -54,8 +55,10 @@ final class SessionFollower {
   /** The members that have failed since the last answer. */
   private final Set<NodeId> failed = new TreeSet<>();
 
-  /** True if one of {@link #failed} has said that it lacks the effects, or has no feed. */
-  private boolean lacking;
+  /** The members of {@link #failed} that lack the effects or have no feed, and since when. */
+  private final Set<NodeId> lacking = new TreeSet<>();
+
+  private long lackingSinceNanos;
 
   /** Counts the answers that were used; requests of earlier rounds are ignored. */
   private long round;
@@ -157,7 +160,7 @@ final class SessionFollower {
     round++;
     asked.clear();
     failed.clear();
-    lacking = false;
+    lacking.clear();
     position = news.end();
     turn = Math.max(0, members.get().indexOf(member));
     started.complete(Start.FOLLOWING);
@@ -169,14 +172,25 @@ final class SessionFollower {
 
   private void failed(NodeId member, boolean lacks) {
     failed.add(member);
-    lacking |= lacks;
-    if (!lacking || !failed.containsAll(members.get())) {
+    if (lacks && lacking.add(member) && lacking.size() == 1) {
+      lackingSinceNanos = scope.nowNanos();
+    }
+    if (!isHopeless()) {
       askNextAfter(RETRY_NANOS, false);
     } else if (started.complete(Start.UNSUPPORTED)) {
       close();
     } else {
       lost("no member has the messages that this session has missed");
     }
+  }
+
+  /** A member that fails for another reason, such as an election, gets time to recover. */
+  private boolean isHopeless() {
+    List<NodeId> present = members.get();
+    return lacking.containsAll(present)
+        || (!lacking.isEmpty()
+            && failed.containsAll(present)
+            && scope.nowNanos() - lackingSinceNanos > GRACE_NANOS);
   }
 
   /** Stops, and notifies the listener that the session is over. */

@@ -143,6 +143,38 @@ class BrokerOverTimeTest {
   }
 
   @Test
+  void no_snapshot_begins_that_would_use_up_the_room_for_a_smaller_one() {
+    publish(200);
+    node.disk().freeBytes(12 * MIB);
+    assertThatThrownBy(() -> publish(100)).hasMessageContaining("lower its retention");
+    keepAtMost(160);
+    simulation.run(ofSeconds(30));
+
+    keepAtMost(60);
+    simulation.run(ofSeconds(30));
+    publish(10);
+
+    assertThat(stored()).isEqualTo(60);
+  }
+
+  private void keepAtMost(int messages) {
+    await(
+        bus()
+            .change(
+                "t",
+                HALF_AN_HOUR.withRetention(HALF_AN_HOUR.retention().withMaxMessages(messages))));
+  }
+
+  @Test
+  void a_snapshot_replaces_a_command_that_earlier_releases_cannot_read() {
+    publish(3);
+    keepAtMost(1);
+    simulation.run(ofSeconds(1));
+
+    assertThat(simulation.probes().count("broker.snapshot")).isEqualTo(1);
+  }
+
+  @Test
   void drain_waits_for_acknowledgements_by_hand_for_up_to_its_patience() {
     List<Delivery> jobs = new ArrayList<>();
     SubscribeOptions byHand = SubscribeOptions.group("g").acknowledgedByHand();

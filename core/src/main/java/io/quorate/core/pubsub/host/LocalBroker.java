@@ -370,6 +370,11 @@ public final class LocalBroker implements Broker {
     messages.set(core.heapBytes());
     held.add(new Held(batch, steps));
     durable.whenComplete((done, failure) -> release(failure));
+    for (Waiting each : batch) {
+      if (each.command() instanceof BrokerCommand.Trim) {
+        journal.snapshotSoon();
+      }
+    }
     journal.carriedOut();
   }
 

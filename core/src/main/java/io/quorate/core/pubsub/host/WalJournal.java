@@ -88,6 +88,10 @@ final class WalJournal implements Journal {
 
   private long unmeasuredBytes = MEASURE_BYTES;
   private boolean measuring;
+  private boolean measured;
+
+  /** The index after the latest command that a snapshot must replace, whatever the log's size. */
+  private long replaceBefore;
 
   private WalJournal(
       Environment environment, String name, WriteAheadLog wal, long logId, long snapshotBytes) {
@@ -217,10 +221,12 @@ final class WalJournal implements Journal {
           } else {
             log.debug("free disk space unknown", failure);
           }
+          measured = true;
           measuring = isShortOfRoom();
           if (measuring) {
             scope.later(SHORTAGE_CHECK_NANOS, this::measureAgain);
           }
+          snapshotIfWanted();
         });
   }
 
@@ -234,6 +240,15 @@ final class WalJournal implements Journal {
     if (unmeasuredBytes >= MEASURE_BYTES || isShortOfRoom()) {
       measure();
     }
+    snapshotIfWanted();
+  }
+
+  @Override
+  public void snapshotSoon() {
+    replaceBefore = commands.nextIndex();
+  }
+
+  private void snapshotIfWanted() {
     if (snapshotting || scope.isClosed() || !wantsSnapshot()) {
       return;
     }
@@ -264,9 +279,14 @@ final class WalJournal implements Journal {
     if (commands.isFull()) {
       return liveBytes <= MAX_RESERVED_BYTES && deadBytes >= MIN_URGENT_DEAD_BYTES;
     }
+    if (!measured || (isShortOfRoom() && liveBytes > MAX_RESERVED_BYTES)) {
+      // A snapshot that does not fit would use up the room for a later, smaller one.
+      return false;
+    }
     // Early enough that messages need not be refused while the snapshot is written.
     boolean tight = roomBytes < 2 * liveBytes + MIN_DEAD_BYTES;
-    return commands.sizeBytes() >= snapshotBytes
+    return commands.firstIndex() < replaceBefore
+        || commands.sizeBytes() >= snapshotBytes
         || deadBytes >= liveBytes + MIN_DEAD_BYTES
         || (tight && deadBytes >= Math.max(MIN_URGENT_DEAD_BYTES, liveBytes / 8));
   }
