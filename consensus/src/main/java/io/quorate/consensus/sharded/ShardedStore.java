@@ -500,6 +500,9 @@ public final class ShardedStore<K, V> implements AutoCloseable {
 
   /** Calls {@code operation} with the newest layout, once there is one. Completes on a loop. */
   private <T> CompletableFuture<T> on(Function<ShardLayout, CompletableFuture<T>> operation) {
+    if (scope.isClosed()) {
+      return CompletableFuture.failedFuture(new RefusedException("the store is closed"));
+    }
     return layout.known().thenApply(layout::requireCurrent).thenCompose(operation);
   }
 }

@@ -299,7 +299,7 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
 
   /** One key, for parts of the library that need something on which all nodes agree. */
   public AgreedValue<V> item(K key) {
-    return new StoreItem<>(this, Objects.requireNonNull(key, "key"));
+    return new StoreItem<>(encoded(values), encode(key));
   }
 
   /**
@@ -374,7 +374,12 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
    */
   public Registration register(K key, V value, Duration ttl) {
     kept(key, value, ttl);
-    return new Registered<>(this, key, value, ttl).begin();
+    return new Registered<>(encoded(Codec.BYTES), encode(key), encodeValue(value), ttl).begin();
+  }
+
+  /** This store with encoded keys, for callers that use an argument after the call has returned. */
+  private <W> ConsistentStore<byte[], W> encoded(Codec<W> otherValues) {
+    return new ConsistentStore<>(access, kept, Codec.BYTES, otherValues);
   }
 
   /**

@@ -21,6 +21,7 @@ final class MutableInputs {
   private final List<byte[]> arrays = new ArrayList<>();
   private final List<AssertionError> lateReads = new ArrayList<>();
   private int changes;
+  private boolean arraysMayBeReadLate;
 
   /** A new key or value. All keys belong to one group of a sharded store. */
   byte[] array() {
@@ -34,7 +35,7 @@ final class MutableInputs {
     return new Codec<>() {
       @Override
       public void write(ByteWriter out, byte[] value) {
-        recordIf(value.length > 0 && value[0] == OVERWRITTEN, "an array");
+        recordIf(!arraysMayBeReadLate && (value.length > 0 && value[0] == OVERWRITTEN), "an array");
         Codec.BYTES.write(out, value);
       }
 
@@ -86,6 +87,11 @@ final class MutableInputs {
   void change() {
     changes++;
     arrays.forEach(array -> Arrays.fill(array, OVERWRITTEN));
+  }
+
+  /** Checks only collections from now on. */
+  void allowLateReadsOfArrays() {
+    arraysMayBeReadLate = true;
   }
 
   void clearLateReads() {

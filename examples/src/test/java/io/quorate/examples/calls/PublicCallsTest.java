@@ -80,7 +80,12 @@ class PublicCallsTest {
           "leave",
           "CheckpointStore.whenArchived",
           "LeaderElection.resign",
+          // Only creates a topic on the caller's bus.
+          "ParameterStore.announce",
           "SharedLimit.acquire");
+
+  /** Calls that encode some hundred items at a time, to bound their memory, and say so. */
+  private static final Set<String> BULK = Set.of("putAll", "getAll");
 
   private record Component(String name, Class<?> type, Function<Node, Object> open) {
     Stream<Method> methods() {
@@ -223,6 +228,9 @@ class PublicCallsTest {
     try (Node node = new Node()) {
       Object target = component.open().apply(node);
       node.inputs.clearLateReads();
+      if (BULK.contains(method.getName())) {
+        node.inputs.allowLateReadsOfArrays();
+      }
 
       Object result =
           call(method, target, new ValidArguments(node, component.type(), target).of(method));

@@ -91,6 +91,8 @@ public interface KeyValue<K, V> extends AutoCloseable {
 
   /**
    * Reads many keys, some hundreds at a time, with the store's defaults. Fails if one read fails.
+   *
+   * @param keys is copied, but the keys themselves must not change until the future completes
    */
   default CompletableFuture<Map<K, Versioned<V>>> getAll(Collection<? extends K> keys) {
     Map<K, Versioned<V>> found = Collections.synchronizedMap(new LinkedHashMap<>());

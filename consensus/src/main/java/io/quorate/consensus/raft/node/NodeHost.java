@@ -317,11 +317,13 @@ public final class NodeHost {
     }
     int random = environment.random("raft-deletion").nextInt();
     CompletableFuture<Void> deleted =
-        opened
-            // Before any data is gone, so that a half deleted group has no vote either.
-            .thenRunAsync(() -> recordDeletion(group, random), blocking())
-            .thenComposeAsync(done -> deleteLog(group), loop)
-            .thenRunAsync(() -> new SnapshotFiles(storage, group).deleteAll(), blocking());
+        scope.call(
+            () ->
+                opened
+                    // Before any data is gone, so that a half deleted group has no vote either.
+                    .thenRunAsync(() -> recordDeletion(group, random), blocking())
+                    .thenComposeAsync(done -> deleteLog(group), loop)
+                    .thenRunAsync(() -> new SnapshotFiles(storage, group).deleteAll(), blocking()));
     deleted.whenComplete((done, error) -> deleting.remove(group));
     return Reply.of(environment, deleted);
   }
@@ -339,16 +341,15 @@ public final class NodeHost {
   /** The groups with data on this node, open or not. */
   public CompletableFuture<SortedSet<String>> stored() {
     return Reply.of(
-        environment,
-        opened.thenApplyAsync(
-            done -> {
-              SortedSet<String> stored = new TreeSet<>(new Home(storage).groups());
-              if (new SnapshotFiles(storage, Home.FIRST_LOG).ownFiles().isEmpty()) {
-                stored.remove(Home.FIRST_LOG);
-              }
-              return stored;
-            },
-            blocking()));
+        environment, scope.call(() -> opened.thenApplyAsync(done -> listGroups(), blocking())));
+  }
+
+  private SortedSet<String> listGroups() {
+    SortedSet<String> stored = new TreeSet<>(new Home(storage).groups());
+    if (new SnapshotFiles(storage, Home.FIRST_LOG).ownFiles().isEmpty()) {
+      stored.remove(Home.FIRST_LOG);
+    }
+    return stored;
   }
 
   private CompletableFuture<Void> deleteLog(String group) {

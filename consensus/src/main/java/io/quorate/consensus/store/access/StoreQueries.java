@@ -47,8 +47,12 @@ public final class StoreQueries {
 
   private static <T> CompletableFuture<T> repeated(
       Supplier<CompletableFuture<T>> query, BooleanSupplier givenUp) {
-    return query
-        .get()
+    CompletableFuture<T> asked = query.get();
+    if (asked.isDone()) {
+      // A call that is refused at once, as after a close, would be refused again at once.
+      return asked;
+    }
+    return asked
         .handle(
             (answer, error) ->
                 error == null || Ends.isHopeless(error) || givenUp.getAsBoolean()

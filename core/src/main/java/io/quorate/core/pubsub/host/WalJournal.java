@@ -90,6 +90,9 @@ final class WalJournal implements Journal {
   private boolean measuring;
   private boolean measured;
 
+  /** True if the last measurement has found a shortage, which is then logged already. */
+  private boolean refusing;
+
   /** The index after the latest command that a snapshot must replace, whatever the log's size. */
   private long replaceBefore;
 
@@ -223,6 +226,10 @@ final class WalJournal implements Journal {
           }
           measured = true;
           measuring = isShortOfRoom();
+          if (measuring && !refusing) {
+            log.warn("disk nearly full, messages refused usableBytes={}", roomBytes);
+          }
+          refusing = measuring;
           if (measuring) {
             scope.later(SHORTAGE_CHECK_NANOS, this::measureAgain);
           }
