@@ -285,6 +285,7 @@ class ArchitectureTest {
           Map.entry(
               "io.quorate.resilience.balance.InterruptibleCall", "interrupts user code that hangs"),
           Map.entry("io.quorate.resilience.Interrupter", "interrupts a caller that waits"),
+          Map.entry("io.quorate.resilience.judge.Discarded", "passes on an interrupt"),
           Map.entry(
               "io.quorate.resilience.serving.SerialSteps", "notices executors that run in place"),
           Map.entry("io.quorate.resilience.SyncCall", "passes on an interrupt"));

@@ -106,7 +106,7 @@ public final class ServerBenchmark {
       }
       best.add(new ClosedLoad.Result(0, Double.NaN, Double.NaN));
     }
-    for (int connections : new int[] {4, 16, 64, 256}) {
+    for (int connections : new int[] {1, 4, 16, 64, 256}) {
       for (int i = 0; i < servers.size(); i++) {
         ClosedLoad.Result result = ClosedLoad.run(servers.get(i), json, connections, TURN);
         System.err.println("server " + i + ", " + connections + " connections: " + result);

@@ -97,7 +97,9 @@ class GrpcInterceptorTest {
         LoadBalancer.<ManagedChannel>builder()
             .policy(Policy.roundRobin())
             .build(channels.stream().map(Replica::of).toList());
-    return ClientInterceptors.intercept(channels.get(0), GrpcInterceptor.of(replicas, guard));
+    Channel anyChannel = channels.get(0);
+    Channel channel = ClientInterceptors.intercept(anyChannel, GrpcInterceptor.of(replicas, guard));
+    return channel;
   }
 
   @AfterEach

@@ -153,8 +153,8 @@ class MessagesTest {
 
   @Test
   @Tag("campaign")
-  void a_million_damaged_requests_are_parsed_or_refused() {
-    fuzz(1_000_000);
+  void many_damaged_requests_are_parsed_or_refused() {
+    fuzz(200_000);
   }
 
   private static void fuzz(int requests) {

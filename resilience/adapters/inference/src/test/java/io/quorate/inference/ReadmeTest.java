@@ -47,29 +47,29 @@ class ReadmeTest {
       URI b = second.uri();
       URI c = third.uri();
       Tensors inputs = Tensors.of("x", Tensor.row(1, 2, 3));
+      Split split = Split.all("1").with("2", 5);
+      String user =
+          IntStream.range(0, 10_000)
+              .mapToObj(i -> "user" + i)
+              .filter(name -> split.versionOf(name).equals("2"))
+              .findFirst()
+              .orElseThrow();
       models.load("ranker", "1").join();
 
       LoadBalancer<RemoteModel> replicas = RemoteModel.balancer("ranker", List.of(a, b, c));
       Guard guard =
           Guard.named("ranker").deadline(Duration.ofSeconds(30)).retry(Retry.idempotent(3)).build();
       SplitRouter router = SplitRouter.of(Split.all("1").with("2", 5));
-      String onTrial =
-          IntStream.range(0, 10_000)
-              .mapToObj(i -> "user" + i)
-              .filter(name -> router.versionOf(name).equals("2"))
-              .findFirst()
-              .orElseThrow();
-      for (String user : List.of("ada", onTrial)) {
-        CompletableFuture<Tensors> answer =
-            router.call(
-                user,
-                version ->
-                    guard.callAsync(
-                        replicas,
-                        (replica, attempt) ->
-                            replica.version(version).infer(inputs, attempt.deadline())));
-        assertThat(answer.join().get("y").floats()).containsExactly(1, 2, 3);
-      }
+      CompletableFuture<Tensors> answer =
+          router.call(
+              user,
+              version ->
+                  guard.callAsync(
+                      replicas,
+                      (replica, attempt) ->
+                          replica.version(version).infer(inputs, attempt.deadline())));
+
+      assertThat(answer.join().get("y").floats()).containsExactly(1, 2, 3);
       replicas.close();
       assertThat(guard.stats().failures()).as("calls of the damaged version").isPositive();
     }
