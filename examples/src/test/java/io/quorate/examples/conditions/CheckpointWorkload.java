@@ -17,7 +17,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
-/** The last member saves checkpoints, each with a copy on one of its peers. */
+/** The last member saves checkpoints, and waits for a copy on one of its peers. */
 final class CheckpointWorkload extends Workload implements Workload.Bulk, Workload.Filling {
   private static final String SHARD = "weights";
   private static final int ITEM_BYTES = 2_000_000;
@@ -72,8 +72,21 @@ final class CheckpointWorkload extends Workload implements Workload.Bulk, Worklo
 
   @Override
   public Transfer beginTransfer() {
-    CompletableFuture<Boolean> copied = save(TRANSFER_BYTES).thenApply(saved -> true);
-    return new Transfer(TRANSFER_BYTES, () -> copied);
+    // A checkpoint goes to every peer, so the link of the saver carries it once for each.
+    int members = cluster.members().size();
+    CompletableFuture<Boolean> everywhere = new CompletableFuture<>();
+    SaveProgress progress =
+        new SaveProgress() {
+          @Override
+          public void copied(NodeId peer, int copies) {
+            if (copies == members) {
+              everywhere.complete(true);
+            }
+          }
+        };
+    CompletableFuture<Boolean> copied =
+        save(TRANSFER_BYTES, progress).thenCompose(saved -> everywhere);
+    return new Transfer((members - 1L) * TRANSFER_BYTES, () -> copied);
   }
 
   @Override
@@ -104,11 +117,15 @@ final class CheckpointWorkload extends Workload implements Workload.Bulk, Worklo
   }
 
   private CompletableFuture<CheckpointInfo> save(int size) {
+    return save(size, SaveProgress.NONE);
+  }
+
+  private CompletableFuture<CheckpointInfo> save(int size, SaveProgress progress) {
     int step = sizes.size();
     sizes.add(size);
     Map<String, ShardSource> shards = Map.of(SHARD, ShardSource.of(payload(step, size)));
     return saver()
-        .save(step, Map.of(), shards, SaveProgress.NONE)
+        .save(step, Map.of(), shards, progress)
         .thenApply(
             saved -> {
               acknowledgedStep = step;

@@ -23,7 +23,6 @@ class ConditionsTest {
           "quorum full-disk",
           "eventual narrow",
           "eventual full-disk",
-          "checkpoints narrow",
           "training far",
           "parameters long",
           "parameters order",
