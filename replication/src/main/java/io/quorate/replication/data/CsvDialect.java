@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -27,6 +28,10 @@ record CsvDialect(char separator, int titles, boolean header, boolean decimalCom
 
   private static final Pattern NUMBER =
       Pattern.compile("[+-]?(\\d++([.,]\\d*+)?|[.,]\\d++)([eE][+-]?\\d++)?");
+
+  /** The texts that R, pandas, spreadsheets and databases write for a missing number. */
+  private static final List<String> MISSING =
+      List.of("", "na", "n/a", "#n/a", "nan", "null", "none");
 
   /** A number whose mark may separate thousands. */
   private static final Pattern AMBIGUOUS = Pattern.compile("[+-]?[1-9]\\d{0,2}[.,]\\d{3}");
@@ -99,7 +104,7 @@ record CsvDialect(char separator, int titles, boolean header, boolean decimalCom
     return row.stream().filter(cell -> !cell.isBlank()).toList();
   }
 
-  /** Returns whether the row has only names, which may be column numbers after the first. */
+  /** Returns whether the row begins with a name, or continues with names or column numbers. */
   private static boolean isHeader(List<String> row) {
     List<String> rest = texts(row.subList(1, row.size())).stream().map(CsvDialect::bare).toList();
     boolean counts =
@@ -108,7 +113,9 @@ record CsvDialect(char separator, int titles, boolean header, boolean decimalCom
                 first ->
                     IntStream.range(0, rest.size())
                         .allMatch(i -> rest.get(i).equals(Integer.toString(first + i))));
-    return !isNumber(row.get(0)) && (counts || rest.stream().noneMatch(CsvDialect::isNumber));
+    boolean named = !isMissing(bare(row.get(0)));
+    return !isNumber(row.get(0))
+        && (named || counts || rest.stream().noneMatch(CsvDialect::isNumber));
   }
 
   private static boolean hasMark(List<List<String>> rows, char mark) {
@@ -119,6 +126,10 @@ record CsvDialect(char separator, int titles, boolean header, boolean decimalCom
                 cell.indexOf(mark) >= 0
                     && isNumber(cell)
                     && !AMBIGUOUS.matcher(bare(cell)).matches());
+  }
+
+  static boolean isMissing(String text) {
+    return MISSING.contains(text.toLowerCase(Locale.ROOT));
   }
 
   static boolean isNumber(String cell) {

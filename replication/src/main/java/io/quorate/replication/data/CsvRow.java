@@ -1,16 +1,11 @@
 package io.quorate.replication.data;
 
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.OptionalDouble;
 
 /** A row of a table with named columns. Immutable. */
 public final class CsvRow {
-  /** The texts that R, pandas, spreadsheets and databases write for a missing number. */
-  private static final List<String> MISSING =
-      List.of("", "na", "n/a", "#n/a", "nan", "null", "none");
-
   private final Map<String, Integer> columns;
   private final List<String> cells;
   private final CsvDialect dialect;
@@ -76,7 +71,7 @@ public final class CsvRow {
    */
   public OptionalDouble optionalNumber(String column) {
     String text = dialect.normalize(text(column));
-    if (MISSING.contains(text.toLowerCase(Locale.ROOT))) {
+    if (CsvDialect.isMissing(text)) {
       return OptionalDouble.empty();
     }
     if (!CsvDialect.isNumber(text)) {

@@ -157,7 +157,7 @@ class RowFilesTest {
 
   @Test
   void rows_are_imported_as_a_spreadsheet_saves_them() {
-    begin(TableRuns.ITEMS, "Vectors;;;\rkey;0;1;\r5;1,5;-2;\r;;;\r6;1,234;2;\r");
+    begin(TableRuns.ITEMS, "Vectors;;;\rkey;10;20;\r5;1,5;-2;\r;;;\r6;1,234;2;\r");
     runs.train(10);
 
     assertThat(export(TableRuns.ITEMS)).contains("5,1.5,-2.0", "6,1.234,2.0");

@@ -41,6 +41,7 @@ final class Fleet implements AutoCloseable, TrainingListener {
   Optimizer optimizer = Optimizer.momentum(0.01, 0.9);
   Function<StepContext, Duration> computing = context -> Duration.ZERO;
   float magnitude = 1;
+  int lanes = 1;
   CheckpointStore store;
   private Environment environment;
   private int term;
@@ -66,6 +67,7 @@ final class Fleet implements AutoCloseable, TrainingListener {
               environment.transport().setPeer(MASTER, SimNode.addressOf(MASTER));
               return TrainingWorker.builder(environment, options, this::gradient, SHARDS)
                   .parameters(parameters)
+                  .parallelism(lanes)
                   .master(MASTER)
                   .open();
             });
