@@ -48,6 +48,7 @@ public final class DigitsProgram implements Callable<Integer> {
   private static final int FIRST_VERSION = 10;
 
   private static final int CALIBRATION_BATCHES = 8;
+  private static final int MIN_CALLS = 2_000;
 
   @Spec private CommandSpec spec;
 
@@ -215,6 +216,10 @@ public final class DigitsProgram implements Callable<Integer> {
       }
       deployment.tryVersion("v3", 10);
       out.println("v3, which was corrupted, answers 10 % of the users");
+      // A verdict needs more failures than a short outage causes, so few users call repeatedly.
+      for (int asked = unseen.size(); asked < MIN_CALLS; asked += unseen.size()) {
+        deployment.ask(unseen);
+      }
       var after = report(deployment.ask(unseen));
       boolean rolledBack = deployment.split().rolledBack().contains("v3");
       int answers = after.values().stream().mapToInt(Deployment.Tally::calls).sum();

@@ -8,8 +8,12 @@ package io.quorate.replication.training.core;
  * @param length the entries of each segment but the last; a multiple of the codecs' blocks
  */
 public record Segments(int parameters, int owners, int length) {
-  /** The requests in flight to each owner. */
-  public static final int DEPTH = 3;
+  private static final int MIN_DEPTH = 3;
+
+  /** The bytes in flight fill a link of 1 Gbit/s, up to a limit that slower links can drain. */
+  private static final int NANOS_A_BYTE = 8;
+
+  private static final long MAX_FLYING_BYTES = 8 << 20;
 
   /** The alignment of segments. */
   public static final int BLOCK = 256;
@@ -26,6 +30,17 @@ public record Segments(int parameters, int owners, int length) {
     int round = Math.min(parameters / ROUNDS, MAX_ROUND_LENGTH);
     int length = Math.max(MIN_LENGTH, Math.min(MAX_LENGTH, round / owners));
     return new Segments(parameters, owners, length / BLOCK * BLOCK);
+  }
+
+  /**
+   * The requests to keep in flight to an owner.
+   *
+   * @param roundTripNanos the time that a request takes without queues
+   * @param copies the number of times that the owner receives a segment from each member
+   */
+  public int depth(long roundTripNanos, int copies) {
+    long bytes = Math.min(roundTripNanos / NANOS_A_BYTE, MAX_FLYING_BYTES / copies);
+    return (int) Math.max(MIN_DEPTH, bytes / ((long) Float.BYTES * length * owners));
   }
 
   public int count() {

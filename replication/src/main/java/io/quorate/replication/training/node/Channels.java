@@ -34,6 +34,8 @@ final class Channels {
   private final long maxTimeoutNanos;
   private final Map<NodeId, RoundTrip> roundTrips = new TreeMap<>();
 
+  private final Map<NodeId, Long> shortestNanos = new TreeMap<>();
+
   /** The other members of the newest roster. */
   private Set<NodeId> suggested = new TreeSet<>();
 
@@ -56,6 +58,11 @@ final class Channels {
     return transport.advertised().toString();
   }
 
+  /** The shortest round trip to {@code peer} so far; 0 before its first answer. */
+  long shortestNanos(NodeId peer) {
+    return shortestNanos.getOrDefault(peer, 0L);
+  }
+
   /** Makes the members of {@code roster} reachable, in place of those of the last roster. */
   void meet(PeerMessage.Roster roster) {
     Set<NodeId> members = new TreeSet<>();
@@ -68,6 +75,7 @@ final class Channels {
     suggested.removeAll(members);
     suggested.forEach(transport::forgetPeer);
     roundTrips.keySet().removeAll(suggested);
+    shortestNanos.keySet().removeAll(suggested);
     suggested = members;
   }
 
@@ -87,6 +95,7 @@ final class Channels {
               long nanos = scope.nowNanos() - sentNanos;
               if (failure == null) {
                 roundTrip.answered(nanos);
+                shortestNanos.merge(to, nanos, Math::min);
               } else if (nanos >= roundTrip.timeoutNanos()) {
                 roundTrip.timedOut();
               }

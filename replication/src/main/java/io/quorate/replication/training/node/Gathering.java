@@ -37,6 +37,10 @@ final class Gathering {
   private final int[] next;
 
   private final int[] substitutes;
+
+  /** For each owner, the number of its segments that were requested and have not arrived. */
+  private final int[] flying;
+
   private int missing;
   private boolean stopped;
 
@@ -56,13 +60,18 @@ final class Gathering {
     this.sink = sink;
     this.next = IntStream.range(0, segments.owners()).toArray();
     this.substitutes = next.clone();
+    this.flying = new int[next.length];
     this.missing = segments.count();
   }
 
   void begin() {
     channels.meet(gather.roster());
-    for (int i = 0; i < Segments.DEPTH * segments.owners(); i++) {
-      askNext(i % segments.owners());
+    // Round by round, so that all owners progress alike.
+    for (boolean more = true; more; ) {
+      more = false;
+      for (int owner = 0; owner < segments.owners(); owner++) {
+        more |= askNext(owner);
+      }
     }
   }
 
@@ -70,12 +79,19 @@ final class Gathering {
     stopped = true;
   }
 
-  private void askNext(int owner) {
+  /** Requests the next segment of an owner; returns false if there is none, or no room for it. */
+  private boolean askNext(int owner) {
     int index = next[owner];
-    if (index < segments.count()) {
-      next[owner] += segments.owners();
-      ask(index, OptionalLong.empty());
+    NodeId id = gather.roster().members().get(substitutes[owner]).id();
+    int copies = (gather.holders().size() - 1) / segments.owners() + 1;
+    if (index >= segments.count()
+        || flying[owner] >= segments.depth(channels.shortestNanos(id), copies)) {
+      return false;
     }
+    next[owner] += segments.owners();
+    flying[owner]++;
+    ask(index, OptionalLong.empty());
+    return true;
   }
 
   private void ask(int index, OptionalLong failedNanos) {
@@ -119,7 +135,11 @@ final class Gathering {
     if (--missing == 0) {
       sink.complete();
     } else {
-      askNext(owner);
+      flying[owner]--;
+      // A second request lets the depth grow once the round trip is known.
+      if (askNext(owner)) {
+        askNext(owner);
+      }
     }
   }
 }

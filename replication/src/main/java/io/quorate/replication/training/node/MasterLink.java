@@ -268,6 +268,11 @@ final class MasterLink {
     return found;
   }
 
+  /** The shortest round trip to the master. */
+  long shortestNanos() {
+    return joinedTo.map(channels::shortestNanos).orElse(0L);
+  }
+
   boolean hasModelAfter(long version) {
     return model.isAfter(term, version);
   }

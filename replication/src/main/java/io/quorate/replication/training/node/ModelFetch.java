@@ -53,7 +53,16 @@ final class ModelFetch {
                 .toList()
                 .indexOf(channels.self()));
     List<CompletableFuture<Void>> chains = new ArrayList<>();
-    for (int i = 0; i < Segments.DEPTH * segments.owners(); i++) {
+    // A relayed segment takes two round trips.
+    long nanos =
+        roster.members().stream()
+            .mapToLong(member -> channels.shortestNanos(member.id()))
+            .max()
+            .orElseThrow();
+    int depth = segments.depth(link.shortestNanos() + Math.max(nanos, link.shortestNanos()), 1);
+    for (int i = 0;
+        i < Math.min(segments.count() + segments.owners(), depth * segments.owners());
+        i++) {
       CompletableFuture<Void> chain = new CompletableFuture<>();
       chains.add(chain);
       fetchNext((self + i) % segments.owners(), chain);
