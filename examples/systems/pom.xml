@@ -58,6 +58,17 @@
       <groupId>io.quorate</groupId>
       <artifactId>quorate-kafka</artifactId>
       <version>${project.version}</version>
+      <!-- Parquet brings newer versions. -->
+      <exclusions>
+        <exclusion>
+          <groupId>com.github.luben</groupId>
+          <artifactId>zstd-jni</artifactId>
+        </exclusion>
+        <exclusion>
+          <groupId>org.xerial.snappy</groupId>
+          <artifactId>snappy-java</artifactId>
+        </exclusion>
+      </exclusions>
     </dependency>
     <dependency>
       <groupId>io.quorate</groupId>
