@@ -2,6 +2,7 @@ package io.quorate.consensus.sharded;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.Registration;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
@@ -21,6 +22,9 @@ final class Heartbeat implements Registration {
   /** Limits the heartbeats to about a minute, since a function may block for ever. */
   private static final int MAX_BEATS = 120;
 
+  /** Begins the id of a transaction whose caller sends heartbeats; earlier releases send none. */
+  private static final int MARK = 0x62656174;
+
   private final Shards shards;
   private final int home;
   private final byte[] id;
@@ -31,6 +35,16 @@ final class Heartbeat implements Registration {
     this.shards = shards;
     this.home = home;
     this.id = id;
+  }
+
+  /** Turns random bytes into the id of a transaction with heartbeats. */
+  static void mark(byte[] id) {
+    ByteBuffer.wrap(id).putInt(MARK);
+  }
+
+  /** Returns whether the absence of a heartbeat shows that the caller of {@code id} is dead. */
+  static boolean isExpected(byte[] id) {
+    return ByteBuffer.wrap(id).getInt() == MARK;
   }
 
   /** Begins the heartbeats of the transaction {@code id}. */

@@ -150,15 +150,15 @@ final class LockBreaker {
    * Ends the locks on {@code keys} if their transaction has ended.
    *
    * @param version the version of the locks, which one command has taken
-   * @param overdue whether to abort the transaction first, unless it has a {@link Heartbeat}
+   * @param age the age of the locks; an old transaction without a {@link Heartbeat} is aborted
    */
-  CompletableFuture<?> resolve(int shard, long version, List<byte[]> keys, boolean overdue) {
+  CompletableFuture<?> resolve(int shard, long version, List<byte[]> keys, Duration age) {
     return lock(shard, keys.get(0))
         .thenCompose(
             found ->
                 found.isEmpty() || found.get().version() != version
                     ? CompletableFuture.completedFuture(false)
-                    : hasEnded(ShardLock.CODEC.decode(found.get().value()), overdue))
+                    : hasEnded(ShardLock.CODEC.decode(found.get().value()), age))
         .thenCompose(
             ended ->
                 ended
@@ -166,7 +166,10 @@ final class LockBreaker {
                     : CompletableFuture.completedFuture(null));
   }
 
-  private CompletableFuture<Boolean> hasEnded(ShardLock lock, boolean overdue) {
+  private CompletableFuture<Boolean> hasEnded(ShardLock lock, Duration age) {
+    // The function of a caller without heartbeats may still be running.
+    Duration patience = Heartbeat.isExpected(lock.transaction()) ? PATIENCE : Duration.ofMinutes(1);
+    boolean overdue = age.compareTo(patience) >= 0;
     return shards
         .get(lock.home())
         .get(StoredKey.transaction(lock.transaction()))

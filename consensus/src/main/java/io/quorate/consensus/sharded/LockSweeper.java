@@ -3,6 +3,7 @@ package io.quorate.consensus.sharded;
 import io.quorate.consensus.replica.OwnKeys;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.Scope;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -135,7 +136,7 @@ final class LockSweeper implements OwnKeys {
     long nowNanos = scope.nowNanos();
     long patienceNanos = LockBreaker.PATIENCE.toNanos();
     SortedMap<Long, List<byte[]>> suspects = new TreeMap<>();
-    Set<Long> overdue = new TreeSet<>();
+    SortedMap<Long, Duration> ages = new TreeMap<>();
     pending.forEach(
         (key, entry) -> {
           long ageNanos = nowNanos - entry.sinceNanos;
@@ -152,14 +153,12 @@ final class LockSweeper implements OwnKeys {
             suspects
                 .computeIfAbsent(entry.version, version -> new ArrayList<>())
                 .add(StoredKey.key(key));
-            if (ageNanos >= patienceNanos) {
-              overdue.add(entry.version);
-            }
+            ages.putIfAbsent(entry.version, Duration.ofNanos(ageNanos));
           }
         });
     suspects.forEach(
         (version, keys) ->
-            resolve(version, () -> locks.resolve(shard, version, keys, overdue.contains(version))));
+            resolve(version, () -> locks.resolve(shard, version, keys, ages.get(version))));
   }
 
   private void resolve(long version, Supplier<CompletableFuture<?>> step) {

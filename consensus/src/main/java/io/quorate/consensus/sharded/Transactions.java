@@ -186,6 +186,7 @@ final class Transactions {
     synchronized (random) {
       random.nextBytes(id);
     }
+    Heartbeat.mark(id);
     return new HeldLocks(id, home, HeldLocks.NONE.locks(), Heartbeat.begin(shards, home, id));
   }
 

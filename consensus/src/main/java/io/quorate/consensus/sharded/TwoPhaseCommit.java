@@ -31,6 +31,9 @@ import org.slf4j.LoggerFactory;
  * </ol>
  */
 final class TwoPhaseCommit {
+  /** No release forgets a commit sooner than this. */
+  private static final long REMEMBERED_NANOS = 30_000_000_000L;
+
   private static final Logger log = LoggerFactory.getLogger(TwoPhaseCommit.class);
 
   /** An upper bound for the bytes of a decision besides the keys that its verdict lists. */
@@ -214,13 +217,19 @@ final class TwoPhaseCommit {
     return shards
         .get(home)
         .get(StoredKey.transaction(hold.id()))
-        .thenApply(
+        .thenCompose(
             found -> {
               if (found.isEmpty()) {
                 // Only a commit is forgotten so soon.
-                return isOld() ? doubt : new Committed();
+                return is(isOld() ? doubt : new Committed());
               }
-              return Verdict.isCommit(found.get().value()) ? new Committed() : new Conflict();
+              if (Verdict.isCommit(found.get().value())) {
+                return is(new Committed());
+              }
+              // A delayed abort may have taken the place of a commit that was forgotten.
+              return clock.monotonicNanos() - startNanos < REMEMBERED_NANOS
+                  ? is(new Conflict())
+                  : withoutVerdict(doubt);
             });
   }
 

@@ -147,7 +147,9 @@ public final class LsmTree<V> implements AutoCloseable {
    */
   public void visit(byte[] from, byte[] to, ByteTree.Visitor<? super V> visitor) {
     if (full.isEmpty() && runs.isEmpty()) {
-      memory.visit(from, to, visitor);
+      // A merge may have dropped the last run after a key was deleted.
+      memory.visit(
+          from, to, (key, value) -> value == format.deleted() || visitor.visit(key, value));
       return;
     }
     byte[] start = deleted.skip(from);

@@ -307,6 +307,26 @@ class LsmTreeTest {
   }
 
   @Test
+  void a_key_that_is_deleted_while_the_last_runs_vanish_is_not_visited() {
+    LsmTree<byte[]> tree = new LsmTree<>(folder(memory), FORMAT);
+    for (int round = 0; round < 2; round++) {
+      for (int i = 0; i < 100; i++) {
+        tree.put(bytes("key-" + i), new byte[100_000]);
+      }
+      tree.flush().write();
+      for (int i = 0; i < 100; i++) {
+        tree.remove(bytes("key-" + i));
+      }
+      tree.flush().write();
+    }
+    tree.put(bytes("late"), bytes("value"));
+    tree.remove(bytes("late"));
+    finishAll();
+
+    assertThat(content(tree)).isEmpty();
+  }
+
+  @Test
   void every_damaged_byte_is_reported_with_its_file() {
     LsmTree<byte[]> tree = new LsmTree<>(folder(memory), FORMAT);
     for (int i = 0; i < 400; i++) {

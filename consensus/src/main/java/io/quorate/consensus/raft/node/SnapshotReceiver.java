@@ -108,7 +108,8 @@ final class SnapshotReceiver {
             notStored(id, failure);
           } else {
             log.debug("snapshot not downloaded, the leader pushes it group={}", group, failure);
-            pushed = failure instanceof Download.GoneException ? id : pushed;
+            // Every release can push, but earlier ones refuse downloads.
+            pushed = id;
             // Runs after the writes that are still queued.
             onDisk(
                 id, () -> writtenBytes, offset -> continueAt(id, offset < id.bytes() ? offset : 0));
