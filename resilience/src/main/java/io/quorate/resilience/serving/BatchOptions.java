@@ -6,7 +6,7 @@ import java.time.Duration;
  * The options of a {@link Batcher}.
  *
  * @param maxRows the largest number of rows that are computed together; at least 1. A larger
- *     request is refused as invalid
+ *     request is computed alone; {@link Model#maxRows} limits its size
  * @param maxWaiting the largest number of waiting requests; further ones are refused; at least 1
  * @param target desired time for a batch: if one takes longer, the next batches are smaller. Keep
  *     it below a third of the deadlines. A model that needs longer for a single request gets twice

@@ -154,10 +154,9 @@ public final class Batcher<I, O> implements AutoCloseable {
       Model<I, O> current = newest;
       current.check(input);
       rows = current.rows(input);
-      int most = Math.min(current.maxRows(), options.maxRows());
+      int most = current.maxRows();
       if (rows < 1 || rows > most) {
-        throw new IllegalArgumentException(
-            "input must have 1 to " + most + " rows, had " + rows + "; divide it or raise maxRows");
+        throw new IllegalArgumentException("input must have 1 to " + most + " rows, had " + rows);
       }
     } catch (RuntimeException | Error e) {
       return CompletableFuture.failedFuture(e);

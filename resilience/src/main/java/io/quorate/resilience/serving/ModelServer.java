@@ -193,7 +193,8 @@ public final class ModelServer<I, O> implements AutoCloseable {
     // Held as by a request, so that the new copy cannot evict the one that is serving.
     ModelSlot<I, O> former = models.use(new Key(name, version), true);
     CompletableFuture<Void> loaded = whenLoaded(models.replace(former), model -> null);
-    return loaded.whenComplete((done, failure) -> models.release(former));
+    // A copy, since cancelling a stage would skip its action.
+    return loaded.whenComplete((done, failure) -> models.release(former)).copy();
   }
 
   /**

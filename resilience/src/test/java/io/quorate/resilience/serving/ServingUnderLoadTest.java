@@ -68,7 +68,7 @@ class ServingUnderLoadTest {
   }
 
   @Test
-  void a_request_with_more_rows_than_a_batch_is_refused() {
+  void only_the_model_limits_the_rows_of_one_request() {
     Model<Integer, Integer> model =
         new Model<>() {
           @Override
@@ -80,11 +80,19 @@ class ServingUnderLoadTest {
           public int rows(Integer input) {
             return input;
           }
+
+          @Override
+          public int maxRows() {
+            return 16;
+          }
         };
     Batcher<Integer, Integer> batcher =
         Batcher.of("ranker", model, BatchOptions.defaults().withMaxRows(8), time, time);
-    assertThatThrownBy(() -> batcher.submit(9, in(1)).getNow(0))
-        .hasMessageContaining("1 to 8 rows, had 9");
+    CompletableFuture<Integer> largerThanABatch = batcher.submit(9, in(1));
+    time.pass(0.5);
+    assertThat(largerThanABatch).isCompletedWithValue(9);
+    assertThatThrownBy(() -> batcher.submit(17, in(1)).getNow(0))
+        .hasMessageContaining("1 to 16 rows, had 17");
   }
 
   private final List<String> loads = new ArrayList<>();
