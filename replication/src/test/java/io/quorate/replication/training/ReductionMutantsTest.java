@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.mutation.Mutant;
 import io.quorate.core.mutation.MutantLab;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -16,6 +17,10 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Tag("campaign")
 class ReductionMutantsTest {
   private static final String PACKAGE = "io.quorate.replication.training.";
+
+  static List<Mutant> mutants() {
+    return bugs().toList();
+  }
 
   static Stream<Mutant> bugs() {
     return Stream.of(

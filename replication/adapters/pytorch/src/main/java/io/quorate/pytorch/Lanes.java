@@ -37,7 +37,7 @@ final class Lanes implements AutoCloseable {
 
   /** Creates lanes on the CPU when they are needed. */
   Lanes(NetworkSource source) {
-    this(source, Device.cpu(), false, true, Optional.empty());
+    this(source, Device.cpu(), false, false, Optional.empty());
   }
 
   /** Other lanes for the same network; {@code copies} is as for {@link Lane}. */
@@ -50,9 +50,9 @@ final class Lanes implements AutoCloseable {
     return new Lanes(source, device, copies, ties, Optional.of(weights));
   }
 
-  /** Other lanes, in which tied tensors count for each of their layers. */
-  Lanes untied() {
-    return new Lanes(source, device, copies, false, weights);
+  /** Other lanes, in which a tensor that several layers share counts once. */
+  Lanes tied() {
+    return new Lanes(source, device, copies, true, weights);
   }
 
   boolean ties() {

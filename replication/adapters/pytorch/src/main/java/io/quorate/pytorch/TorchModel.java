@@ -118,21 +118,22 @@ public final class TorchModel<B> implements AutoCloseable {
 
   /**
    * The same model, whose initial parameters and frozen tensors are those of {@code weights}, by
-   * the names of {@link #layout}. Further tensors in {@code weights} are ignored.
+   * the names of {@link #layout}. Further tensors in {@code weights} are ignored. The result has
+   * the {@linkplain #withStrictLayout strict layout}.
    *
    * @throws IllegalArgumentException if a tensor is missing or has another shape
    */
   public TorchModel<B> withWeights(Weights weights) {
-    return new TorchModel<>(lanes.with(weights), input, objective);
+    return new TorchModel<>(lanes.tied().with(weights), input, objective);
   }
 
   /**
-   * The same model with the {@link #name} and {@link #size} that earlier versions of this adapter
-   * gave it, to resume their checkpoints. Those names ignore frozen values, and those sizes count
-   * the tied weights of a script twice. Other networks do not need this method.
+   * The same model, whose {@link #name} also covers the frozen values, and whose {@link #size}
+   * counts the tied weights of a script once. Use it for new jobs. If the network has such tensors,
+   * a job cannot resume the checkpoints that it wrote without this method.
    */
-  public TorchModel<B> withLegacyLayout() {
-    return new TorchModel<>(lanes.untied(), input, objective);
+  public TorchModel<B> withStrictLayout() {
+    return new TorchModel<>(lanes.tied(), input, objective);
   }
 
   /**

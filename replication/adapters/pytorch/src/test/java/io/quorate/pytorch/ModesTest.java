@@ -108,8 +108,7 @@ class ModesTest {
     try (TorchModel<float[]> plain = TorchModel.of(ModesTest::fineTuned, INPUT, SUM);
         TorchModel<float[]> model = plain.withWeights(pretrained(10));
         TorchModel<float[]> other = plain.withWeights(pretrained(11));
-        TorchModel<float[]> legacy = model.withLegacyLayout();
-        TorchModel<float[]> otherLegacy = other.withLegacyLayout()) {
+        TorchModel<float[]> strict = plain.withStrictLayout()) {
       assertThat(model.layout()).isEqualTo(ParameterLayout.of("1.weight", 1, 1));
       assertThat(Gradients.of(model, model.initial(0), BATCH, 0).loss().mean())
           .isCloseTo(15, within(0.01));
@@ -117,22 +116,22 @@ class ModesTest {
       assertThat(model.weights(new float[] {7}, List.of()).parameters(pretrained(0).layout()))
           .containsExactly(7, 10, 4, 1, 0);
       assertThat(model.name("v1")).isNotEqualTo(other.name("v1"));
-      assertThat(legacy.name("v1")).isEqualTo(otherLegacy.name("v1"));
+      assertThat(strict.name("v1")).isNotEqualTo(plain.name("v1"));
     }
   }
 
   @Test
   void tied_weights_count_once() throws Exception {
     ScriptModule part = ScriptModule.scale("torch.mul(x, self.weight)");
-    try (TorchModel<float[]> model =
+    try (TorchModel<float[]> plain =
             load(
                 new ScriptModule("Both", "torch.mul((self.part).forward(x, ), self.weight)")
                     .tiedTo(part)
                     .with("part", part));
-        TorchModel<float[]> legacy = model.withLegacyLayout()) {
+        TorchModel<float[]> model = plain.withStrictLayout()) {
       assertThat(model.initial(0)).containsExactly(1);
       assertThat(Gradients.of(model, new float[] {3}, BATCH, 0).sum()).containsExactly(2 * 3 * 80);
-      assertThat(legacy.size()).isEqualTo(2);
+      assertThat(plain.size()).isEqualTo(2);
     }
   }
 

@@ -6,7 +6,9 @@ import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 import software.amazon.awssdk.core.ResponseBytes;
 import software.amazon.awssdk.core.exception.SdkException;
@@ -30,6 +32,9 @@ public final class S3Folder implements DataFolder {
   private final String bucket;
   private final String prefix;
 
+  /** The version of each file at its first use, so that a reader that seeks stays within it. */
+  private final Map<String, HeadObjectResponse> versions = new ConcurrentHashMap<>();
+
   private S3Folder(S3Client client, String bucket, String prefix) {
     this.client = Objects.requireNonNull(client, "client");
     this.bucket = Objects.requireNonNull(bucket, "bucket");
@@ -49,6 +54,7 @@ public final class S3Folder implements DataFolder {
 
   @Override
   public List<String> files() throws IOException {
+    versions.clear();
     return call(
         "",
         () ->
@@ -79,7 +85,13 @@ public final class S3Folder implements DataFolder {
   }
 
   private HeadObjectResponse head(String file) throws IOException {
-    return call(file, () -> client.headObject(head -> head.bucket(bucket).key(prefix + file)));
+    HeadObjectResponse known = versions.get(file);
+    if (known != null) {
+      return known;
+    }
+    HeadObjectResponse found =
+        call(file, () -> client.headObject(head -> head.bucket(bucket).key(prefix + file)));
+    return Objects.requireNonNullElse(versions.putIfAbsent(file, found), found);
   }
 
   @Override

@@ -51,7 +51,9 @@ final class BestCheckpoint {
     this.validation = validation;
   }
 
-  /** Finds the best checkpoint of earlier masters. The others keep the pins that they have. */
+  /**
+   * Finds the best checkpoint of earlier masters. No pin is removed, since a user may have set it.
+   */
   void resume(String job) {
     then(
         () ->
@@ -66,15 +68,30 @@ final class BestCheckpoint {
                               .sorted(Comparator.comparingLong(CheckpointInfo::step))
                               .toList()) {
                         if (StateShards.jobOf(info).filter(job::equals).isPresent()) {
-                          chain = chain.thenCompose(done -> validate(info)).thenRun(() -> {});
+                          chain = chain.thenCompose(done -> validateOld(info));
                         }
                       }
-                      return chain.thenCompose(
-                          done ->
-                              best.map(info -> store.pin(info.id()))
-                                  .orElseGet(BestCheckpoint::done));
+                      return chain;
                     },
                     scope));
+  }
+
+  /** Pins a checkpoint as soon as it is the best one, since training goes on and deletes others. */
+  private CompletableFuture<Void> validateOld(CheckpointInfo info) {
+    Optional<CheckpointInfo> former = best;
+    double formerLoss = bestLoss;
+    return validate(info)
+        .thenCompose(loser -> loser.equals(Optional.of(info)) ? done() : store.pin(info.id()))
+        .handleAsync(
+            (pinned, problem) -> {
+              if (problem != null) {
+                report(problem);
+                best = former;
+                bestLoss = formerLoss;
+              }
+              return null;
+            },
+            scope);
   }
 
   /** Validates {@code info}, unless a newer checkpoint arrives before its turn. */

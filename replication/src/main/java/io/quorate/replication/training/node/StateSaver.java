@@ -201,7 +201,11 @@ final class StateSaver {
     CheckpointStore store = checkpoints.get();
     try {
       store
-          .save(save.step(), metadata, StateShards.shards(save.state(), data), SaveProgress.NONE)
+          .save(
+              save.step(),
+              StateShards.metadataOf(save.state(), metadata),
+              StateShards.shards(save.state(), data),
+              SaveProgress.NONE)
           .whenCompleteAsync((saved, problem) -> saved(save, saved, problem, outcome), loop);
     } catch (RuntimeException e) {
       // The store rejects all calls, for example because its node has closed.

@@ -85,6 +85,15 @@ public final class StateShards {
         JOB, options.job() + " " + JobDescription.of(options), OPTIMIZER, optimizer.description());
   }
 
+  /** Marks a state whose tuning earlier releases would ignore, so that they refuse it instead. */
+  static Map<String, String> metadataOf(TrainingState state, Map<String, String> settings) {
+    Map<String, String> metadata = new TreeMap<>(settings);
+    if (!state.tuning().equals(Tuning.NONE)) {
+      metadata.put(TUNING, "1");
+    }
+    return metadata;
+  }
+
   /**
    * The shards of a state.
    *
@@ -153,8 +162,10 @@ public final class StateShards {
       Map<String, String> expected,
       boolean adapt,
       TrainingState like) {
-    boolean same = checkpoint.metadata().equals(expected);
-    if (!same && !(adapt && isSameModel(checkpoint.metadata(), expected))) {
+    Map<String, String> settings = new TreeMap<>(checkpoint.metadata());
+    settings.remove(TUNING);
+    boolean same = settings.equals(expected);
+    if (!same && !(adapt && isSameModel(settings, expected))) {
       return CompletableFuture.failedFuture(
           new TrainingException(refusal(checkpoint, expected, adapt)));
     }
