@@ -40,7 +40,15 @@ public final class ReductionCampaign {
       assertThat(fleet.steps.get(2).bytesUp())
           .as("bytes to the master, seed %d", seed)
           .isEqualTo(sum);
-      boolean parted = false;
+      boolean parted = seed % 8 == 1;
+      if (parted) {
+        // No other owner can help workers that reach only the master.
+        for (SimNode<TrainingWorker> from : fleet.workers) {
+          fleet.workers.stream()
+              .filter(to -> !to.id().equals(from.id()))
+              .forEach(to -> fleet.sim.network().block(from.id(), to.id()));
+        }
+      }
       for (int fault = 0; fault < 3; fault++) {
         fleet.sim.run(Duration.ofNanos(random.nextLong(1, 40_000_000)));
         parted |= strike(fleet, random);
