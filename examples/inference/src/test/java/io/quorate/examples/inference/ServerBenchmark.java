@@ -60,10 +60,16 @@ public final class ServerBenchmark {
             + Arrays.toString(x)
             + "}]}";
     Path folder = Files.createDirectories(Path.of(arguments[0]));
+    try (ServerProcess echo = ServerProcess.start(FLAGS, Echo.class)) {
+      System.out.printf(
+          Locale.ROOT,
+          "without a model: %.0f µs of CPU for each request%n",
+          best(List.of(echo), json, 10 * WARM_UP).get(0).cpuMicros());
+    }
     System.out.println(
         "| parameters | Quorate, requests/s | Spring MVC, requests/s | ratio | Quorate, µs of CPU |"
             + " Spring MVC, µs of CPU |");
-    for (int width : new int[] {32, 1024}) {
+    for (int width : new int[] {1024, 32}) {
       List<Layer> layers =
           List.of(
               new Layer(INPUTS, width, Layer.Activation.RELU),
@@ -76,7 +82,7 @@ public final class ServerBenchmark {
       try (ServerProcess ours =
               ServerProcess.start(FLAGS, FolderServer.class, folder.toString(), "0");
           ServerProcess peer = ServerProcess.start(FLAGS, SpringServer.class, file.toString())) {
-        List<ClosedLoad.Result> best = best(List.of(ours, peer), json);
+        List<ClosedLoad.Result> best = best(List.of(ours, peer), json, WARM_UP);
         System.out.printf(
             Locale.ROOT,
             "| %,d | %,.0f | %,.0f | %.1f | %.0f | %.0f |%n",
@@ -88,20 +94,14 @@ public final class ServerBenchmark {
             best.get(1).cpuMicros());
       }
     }
-    try (ServerProcess echo = ServerProcess.start(FLAGS, Echo.class)) {
-      System.out.printf(
-          Locale.ROOT,
-          "without a model: %.0f µs of CPU for each request%n",
-          best(List.of(echo), json).get(0).cpuMicros());
-    }
   }
 
   /** The highest rate of each server with a p99 of at most 100 ms. The servers take turns. */
-  private static List<ClosedLoad.Result> best(List<ServerProcess> servers, String json)
+  private static List<ClosedLoad.Result> best(List<ServerProcess> servers, String json, int warmUp)
       throws IOException {
     List<ClosedLoad.Result> best = new ArrayList<>();
     for (ServerProcess server : servers) {
-      for (double sent = 0; sent < WARM_UP; ) {
+      for (double sent = 0; sent < warmUp; ) {
         sent += ClosedLoad.run(server, json, 64, TURN).perSecond() * (double) TURN.toSeconds();
       }
       best.add(new ClosedLoad.Result(0, Double.NaN, Double.NaN));
