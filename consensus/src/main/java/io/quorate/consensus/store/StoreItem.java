@@ -1,6 +1,5 @@
 package io.quorate.consensus.store;
 
-import io.netty.util.Version;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.Ends;
 import io.quorate.consensus.store.access.StoreService;
