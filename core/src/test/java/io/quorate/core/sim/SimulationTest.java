@@ -269,7 +269,8 @@ class SimulationTest {
 
       assertThat(seen).containsExactly("boot");
       assertThat(node.isRunning()).isFalse();
-      assertThatThrownBy(() -> before.eventLoop("x")).isInstanceOf(IllegalStateException.class);
+      assertThatThrownBy(() -> before.eventLoop("x").execute(() -> seen.add("task")))
+          .isInstanceOf(RejectedExecutionException.class);
       assertThatThrownBy(node::service).isInstanceOf(IllegalStateException.class);
       node.restart();
       assertThat(node.service()).isEmpty();
