@@ -114,7 +114,11 @@ public final class BalancedHttpClient extends HttpClient {
           Optional<HttpResponse<T>> kept =
               responses.end(answer.isDone() ? null : response, answer.isDone() ? null : failure);
           kept.ifPresentOrElse(
-              answer::complete,
+              winner -> {
+                if (!answer.complete(winner)) {
+                  OpenResponses.discard(() -> release(winner.body()));
+                }
+              },
               () ->
                   answer.completeExceptionally(
                       Objects.requireNonNullElseGet(failure, CancellationException::new)));

@@ -56,12 +56,17 @@ final class OpenResponses<R> {
   private void close(Predicate<Entry<R>> isUnwanted) {
     for (Entry<R> entry : open) {
       if (isUnwanted.test(entry) && open.remove(entry)) {
-        try {
-          entry.resource().close();
-        } catch (Exception e) {
-          log.warn("discarded response not closed", e);
-        }
+        discard(entry.resource());
       }
+    }
+  }
+
+  /** Closes a response that has no receiver, and logs a failure. */
+  static void discard(AutoCloseable response) {
+    try {
+      response.close();
+    } catch (Exception e) {
+      log.warn("discarded response not closed", e);
     }
   }
 }
