@@ -501,7 +501,7 @@ public final class ShardedStore<K, V> implements AutoCloseable {
   /** Calls {@code operation} with the newest layout, once there is one. Completes on a loop. */
   private <T> CompletableFuture<T> on(Function<ShardLayout, CompletableFuture<T>> operation) {
     if (scope.isClosed()) {
-      return CompletableFuture.failedFuture(new RefusedException("the store is closed"));
+      return CompletableFuture.failedFuture(new RefusedException("store " + name + " is closed"));
     }
     return layout.known().thenApply(layout::requireCurrent).thenCompose(operation);
   }

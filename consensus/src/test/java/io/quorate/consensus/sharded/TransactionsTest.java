@@ -198,6 +198,7 @@ class TransactionsTest {
     LockBreaker locks = new LockBreaker(shards);
     // This source of ids is not random, so another node can know the id in advance.
     byte[] id = new byte[ShardLock.ID_BYTES];
+    Heartbeat.mark(id);
     Transactions transactions = new Transactions(shards, () -> 0L, cluster.nodes.get(0).clock());
     Footprint footprint = Footprint.empty();
     for (String key : List.of("ada", "bob")) {
