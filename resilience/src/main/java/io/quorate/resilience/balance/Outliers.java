@@ -25,7 +25,7 @@ final class Outliers {
   /** The evidence that a success rate is below the required one: three standard deviations. */
   private static final double SIGNIFICANT = 4.5;
 
-  /** So many calls that their rate has no uncertainty: the required rate has its own margin. */
+  /** A number of calls whose rate has no uncertainty, since the required rate has a margin. */
   private static final double EXACT = 1e7;
 
   private static final int PROBATION_CALLS = 3;

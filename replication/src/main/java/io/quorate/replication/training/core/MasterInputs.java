@@ -8,7 +8,7 @@ public sealed interface MasterInputs permits MasterCore {
   /** An event that the core handles. */
   sealed interface Input {}
 
-  /** A worker asks; the answer goes by {@code id}. */
+  /** A worker's request; the answer refers to {@code id}. */
   record Asked(long id, NodeId from, TrainingMessage message, long nowNanos) implements Input {}
 
   record Tick(long nowNanos) implements Input {}
