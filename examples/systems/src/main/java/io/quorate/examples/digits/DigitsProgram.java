@@ -48,7 +48,7 @@ public final class DigitsProgram implements Callable<Integer> {
   private static final int FIRST_VERSION = 10;
 
   private static final int CALIBRATION_BATCHES = 8;
-  private static final int MIN_CALLS = 2_000;
+  private static final int MAX_CALLS = 50_000;
 
   @Spec private CommandSpec spec;
 
@@ -216,12 +216,16 @@ public final class DigitsProgram implements Callable<Integer> {
       }
       deployment.tryVersion("v3", 10);
       out.println("v3, which was corrupted, answers 10 % of the users");
-      // A verdict needs more failures than a short outage causes, so few users call repeatedly.
-      for (int asked = unseen.size(); asked < MIN_CALLS; asked += unseen.size()) {
-        deployment.ask(unseen);
-      }
-      var after = report(deployment.ask(unseen));
-      boolean rolledBack = deployment.split().rolledBack().contains("v3");
+      // A verdict needs more failures than a short outage causes, so the users call repeatedly.
+      TreeMap<String, Deployment.Tally> after;
+      boolean rolledBack;
+      int asked = 0;
+      do {
+        after = deployment.ask(unseen);
+        asked += unseen.size();
+        rolledBack = deployment.split().rolledBack().contains("v3");
+      } while (!rolledBack && asked < MAX_CALLS);
+      report(after);
       int answers = after.values().stream().mapToInt(Deployment.Tally::calls).sum();
       out.printf(
           "v3 %s after %d calls; %d of %d users got an answer%n",
