@@ -50,11 +50,7 @@ public final class Upgrade {
   }
 
   private void run(String now, List<String> released) throws Exception {
-    for (int index = 0; index < members.size(); index++) {
-      members.get(index).start(released.get(index));
-    }
-    introduce();
-    members.parallelStream().forEach(member -> member.open(0));
+    found(released);
     load = new Load(members);
     load.awaitMore(REQUESTS);
     load.failures();
@@ -69,6 +65,28 @@ public final class Upgrade {
     load.close();
     members.forEach(member -> member.tell("pace " + Training.STEPS));
     check();
+  }
+
+  /**
+   * Founds the cluster with the oldest of the releases, then gives each node its own. The fencing
+   * tokens of the first two releases ignore the identity that later founders give to a log.
+   */
+  private void found(List<String> released) throws IOException, InterruptedException {
+    String oldest = released.get(0);
+    for (Member member : members) {
+      member.start(oldest);
+    }
+    introduce();
+    members.parallelStream().forEach(member -> member.open(0));
+    for (int index = 1; index < members.size(); index++) {
+      if (!released.get(index).equals(oldest)) {
+        Member member = members.get(index);
+        member.stop();
+        member.start(released.get(index));
+        introduce();
+        member.open(0);
+      }
+    }
   }
 
   private void introduce() {
