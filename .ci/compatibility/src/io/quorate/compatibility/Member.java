@@ -24,6 +24,7 @@ final class Member {
   private final AtomicLong requests = new AtomicLong();
   private final Map<String, CompletableFuture<String[]>> pending = new ConcurrentHashMap<>();
   private Process process;
+  private Thread reader;
   private PrintStream in;
   private CompletableFuture<String> address;
   private CompletableFuture<Void> ready;
@@ -57,7 +58,8 @@ final class Member {
             .start();
     in = new PrintStream(process.getOutputStream(), true);
     BufferedReader out = process.inputReader();
-    new Thread(() -> read(out), "out-" + id).start();
+    reader = new Thread(() -> read(out), "out-" + id);
+    reader.start();
   }
 
   String address() {
@@ -121,6 +123,8 @@ final class Member {
     if (!process.waitFor(Services.PATIENCE.toSeconds(), TimeUnit.SECONDS)) {
       throw new IllegalStateException("member " + id + " does not stop");
     }
+    // The reader fails the futures of this process, so it has to end before the next start.
+    reader.join();
     if (process.exitValue() != 0) {
       throw new IllegalStateException("member " + id + " ended with " + process.exitValue());
     }
