@@ -116,7 +116,7 @@ public final class Raft implements AutoCloseable {
 
   /** The number of resting groups, as in the gauge {@code raft_resting_groups}. */
   int restingGroups() {
-    return host.pulse().restingGroups();
+    return host.restingGroups();
   }
 
   /**

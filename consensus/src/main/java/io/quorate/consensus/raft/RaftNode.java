@@ -4,10 +4,10 @@ import io.quorate.consensus.raft.apply.Reader;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.Refusal;
 import io.quorate.consensus.raft.node.LateRegistration;
-import io.quorate.consensus.raft.node.MemberChange;
 import io.quorate.consensus.raft.node.NodeHost;
 import io.quorate.consensus.raft.node.RaftDriver;
 import io.quorate.consensus.time.Spans;
+import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
@@ -25,6 +25,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
 /**
@@ -128,7 +129,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
    */
   public Registration listen(Consumer<? super RaftStatus> listener) {
     Objects.requireNonNull(listener, "listener");
-    return LateRegistration.on(driver.loop(), () -> driver.board().listen(listener));
+    return LateRegistration.on(driver.scope(), () -> driver.board().listen(listener));
   }
 
   /**
@@ -154,14 +155,12 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
       throw new IllegalArgumentException("a group needs at least one voter");
     }
     Duration timeout = host.options().operationTimeout();
-    long deadlineNanos = driver.nowNanos() + timeout.toNanos();
+    long deadlineNanos = driver.scope().nowNanos() + timeout.toNanos();
     // The change of a leader may need as long again as one that is not ready yet.
-    return driver
-        .pending()
-        .begin(
-            "the change of members",
-            timeout.multipliedBy(2),
-            reply -> change(expectedIndex, new Electorate(target).settled(), deadlineNanos, reply));
+    return begin(
+        "the change of members",
+        timeout.multipliedBy(2),
+        reply -> change(expectedIndex, new Electorate(target).settled(), deadlineNanos, reply));
   }
 
   /** Asks again while the leader is new, or has not heard enough of the new voters. */
@@ -175,12 +174,9 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
         target,
         refusal -> {
           if (refusal.filter(PASSING::contains).isPresent()
-              && driver.nowNanos() - deadlineNanos < 0) {
-            driver
-                .loop()
-                .schedule(
-                    CHANGE_RETRY_NANOS,
-                    () -> change(expectedIndex, target, deadlineNanos, reply));
+              && driver.scope().nowNanos() - deadlineNanos < 0) {
+            Runnable again = () -> change(expectedIndex, target, deadlineNanos, reply);
+            driver.scope().later(CHANGE_RETRY_NANOS, again);
           } else {
             complete(reply, refusal);
           }
@@ -284,10 +280,8 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
 
   private CompletableFuture<Void> change(UnaryOperator<Electorate> target, Duration patience) {
     Spans.requirePositive("patience", patience);
-    return driver
-        .pending()
-        .begin(
-            reply -> new MemberChange(driver, target, Spans.countable(patience), reply).begin());
+    return begin(
+        reply -> driver.changeMembers(target, Spans.countable(patience), reply));
   }
 
   /** Hands leadership to {@code target}. On the leader only. */
@@ -302,9 +296,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
 
   /** Takes a snapshot now; completes when it is durable and the log is cut. */
   public CompletableFuture<Void> snapshot() {
-    return driver
-        .pending()
-        .begin(reply -> driver.snapshot(error -> reply.settle(null, error.orElse(null))));
+    return begin(reply -> driver.snapshot(error -> reply.settle(null, error.orElse(null))));
   }
 
   /**
@@ -334,19 +326,17 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
     if (survivors.voters().isEmpty()) {
       throw new IllegalArgumentException("a group needs at least one voter");
     }
-    return driver
-        .pending()
-        .begin(
-            reply ->
-                driver.started.whenCompleteAsync(
-                    (done, error) -> {
-                      if (error == null) {
-                        driver.force(new Electorate(survivors), reply);
-                      } else {
-                        reply.settle(null, error);
-                      }
-                    },
-                    driver.loop()));
+    return begin(
+        reply ->
+            driver.started.whenCompleteAsync(
+                (done, error) -> {
+                  if (error == null) {
+                    driver.calls().force(new Electorate(survivors), reply);
+                  } else {
+                    reply.settle(null, error);
+                  }
+                },
+                driver.scope()));
   }
 
   /**
@@ -359,20 +349,42 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
   }
 
   private CompletableFuture<Void> transfer(Optional<NodeId> target) {
-    return driver
-        .pending()
-        .begin(
-            "the transfer",
-            host.options().operationTimeout(),
-            reply ->
-                driver.calls().transfer(
-                    target,
-                    handedOver ->
-                        reply.settle(
-                            null,
-                            handedOver
-                                ? null
-                                : notTransferred(target))));
+    return begin(
+        "the transfer",
+        host.options().operationTimeout(),
+        reply ->
+            driver.calls().transfer(
+                target,
+                handedOver ->
+                    reply.settle(
+                        null,
+                        handedOver
+                            ? null
+                            : notTransferred(target))));
+  }
+
+  /** Runs {@code work} on the loop. The reply fails if the group stops before the work ends. */
+  private CompletableFuture<Void> begin(Consumer<Reply<Void>> work) {
+    Reply<Void> reply = new Reply<>(host.environment());
+    Supplier<Reply<Void>> call =
+        () -> {
+          work.accept(reply);
+          return reply;
+        };
+    driver.scope().call(call).whenComplete(reply::settle);
+    return reply;
+  }
+
+  /** As above, with a time-out for the operation called {@code what}. */
+  private CompletableFuture<Void> begin(String what, Duration timeout, Consumer<Reply<Void>> work) {
+    String late = what + " not completed within " + timeout;
+    return begin(
+        reply -> {
+          Runnable expire = () -> reply.settle(null, new IndeterminateException(late));
+          EventLoop.Timer timer = driver.scope().later(timeout.toNanos(), expire);
+          reply.whenCompleteAsync((done, failure) -> timer.cancel(), driver.scope());
+          work.accept(reply);
+        });
   }
 
   private RefusedException notTransferred(Optional<NodeId> target) {

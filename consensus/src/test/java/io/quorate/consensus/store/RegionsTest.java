@@ -128,7 +128,7 @@ class RegionsTest {
       assertThat(nodes)
           .allMatch(
               node ->
-                  NodeHost.open(node.environment(), Optional.empty()).pulse().restingGroups() == 1);
+                  NodeHost.open(node.environment(), Optional.empty()).restingGroups() == 1);
     }
   }
 

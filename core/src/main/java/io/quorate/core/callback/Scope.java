@@ -29,6 +29,9 @@ public final class Scope implements EventLoop {
   private final InFlight<Call<?>> calls;
   private volatile boolean closed;
 
+  /** The reason for {@link #close(OperationException)}; otherwise null. */
+  private volatile OperationException cause;
+
   /** Guarded by this scope's monitor. */
   private boolean loopEnded;
 
@@ -139,7 +142,7 @@ public final class Scope implements EventLoop {
   public <T> CompletableFuture<T> call(Supplier<? extends CompletableFuture<T>> work) {
     Call<T> call = new Call<>(work);
     if (closed) {
-      call.abort(name + " is closed", null);
+      call.abort(reason(), cause);
     } else {
       calls.submit(call);
     }
@@ -232,6 +235,12 @@ public final class Scope implements EventLoop {
     }
   }
 
+  /** As {@link #close()}; the failures of calls have the message and the cause {@code why}. */
+  public void close(OperationException why) {
+    cause = why;
+    close();
+  }
+
   private void onLoopEnded() {
     closed = true;
     synchronized (this) {
@@ -247,7 +256,11 @@ public final class Scope implements EventLoop {
   }
 
   private void failCalls() {
-    calls.close(name + " is closed", null);
+    calls.close(reason(), cause);
+  }
+
+  private String reason() {
+    return cause == null ? name + " is closed" : cause.getMessage();
   }
 
   private final class Call<T> extends InFlight.Operation {
@@ -261,7 +274,7 @@ public final class Scope implements EventLoop {
 
     void begin() {
       if (closed) {
-        abort(name + " is closed", null);
+        abort(reason(), cause);
         return;
       }
       started = true;

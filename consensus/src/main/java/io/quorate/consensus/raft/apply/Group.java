@@ -22,6 +22,11 @@ public record Group<C, R>(
     return machine instanceof OwnMachine;
   }
 
+  /** Returns whether {@code command} does not increase the size of the state. */
+  public boolean frees(C command) {
+    return machine instanceof OwnMachine<C, R> own && own.frees(command);
+  }
+
   /** Throws if the state machine cannot decode {@code command}. May call the codec of a user. */
   public void checkCommand(ByteReader command) {
     if (machine instanceof OwnMachine<C, R> own) {

@@ -5,7 +5,6 @@ import io.quorate.consensus.raft.apply.Group;
 import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.consensus.raft.storage.JournalKeeper;
-import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.ByteReader;
@@ -28,22 +27,12 @@ final class Admission<C, R> {
   /** The reason why other members cannot store more data; empty if they can. */
   private final Supplier<String> others;
 
-  Admission(
-      Group<C, R> group,
-      NodeId self,
-      JournalKeeper journal,
-      GroupMemory memory,
-      Supplier<String> others) {
+  Admission(GroupState<C, R> state, Supplier<String> others) {
     this.others = others;
-    this.group = group;
-    this.self = self;
-    this.journal = journal;
-    this.memory = memory;
-  }
-
-  /** Returns whether {@code command} does not increase the size of the state. Thread-safe. */
-  boolean frees(C command) {
-    return group.machine() instanceof OwnMachine<C, R> own && own.frees(command);
+    this.group = state.group();
+    this.self = state.self();
+    this.journal = state.journal();
+    this.memory = state.node().memory();
   }
 
   /** Passes the commands for which there is room to {@code log}, and refuses the others. */
@@ -78,6 +67,6 @@ final class Admission<C, R> {
   private boolean frees(Proposal proposal) {
     // A client needs a session before it can delete data.
     return proposal.kind() != Entry.COMMAND
-        || group.isOwn() && frees(group.commands().read(new ByteReader(proposal.payload())));
+        || group.isOwn() && group.frees(group.commands().read(new ByteReader(proposal.payload())));
   }
 }

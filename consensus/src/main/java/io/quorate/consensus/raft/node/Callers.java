@@ -25,7 +25,10 @@ import java.util.Optional;
  * otherwise.
  */
 public final class Callers<C, R> implements Client.Routes<R>, ReadQueue.Asker {
-  private final RaftDriver<C, R> driver;
+  private final GroupState<C, R> state;
+  private final StatusBoard<C, R> board;
+  private final Relay<C, R> relay;
+  private final Diagnosis diagnosis;
   private final Group<C, R> group;
   private final Client<C, R> client;
   private final ReadQueue reads;
@@ -33,41 +36,48 @@ public final class Callers<C, R> implements Client.Routes<R>, ReadQueue.Asker {
   private final GroupMemory memory;
   private Optional<NodeId> lastLeader = Optional.empty();
 
-  Callers(RaftDriver<C, R> driver, NodeHost host, Group<C, R> group) {
-    this.driver = driver;
-    this.group = group;
-    this.memory = host.memory();
-    RaftOptions options = host.options();
-    this.client = new Client<>(this, host.loop(), group.commands(), group.isOwn(), options);
-    this.reads = new ReadQueue(host.loop(), this, options.operationTimeout());
-    this.freshness = new Freshness(host);
+  /** True if commands or reads may be waiting. */
+  private boolean waiting;
+
+  Callers(GroupState<C, R> state, StatusBoard<C, R> board, Relay<C, R> relay, Diagnosis diagnosis) {
+    NodeResources node = state.node();
+    this.state = state;
+    this.board = board;
+    this.relay = relay;
+    this.diagnosis = diagnosis;
+    this.group = state.group();
+    this.memory = node.memory();
+    RaftOptions options = node.options();
+    this.client = new Client<>(this, node.loop(), group.commands(), group.isOwn(), options);
+    this.reads = new ReadQueue(node.loop(), this, options.operationTimeout());
+    this.freshness = new Freshness(node);
   }
 
   /** Submits a command of this node, see {@link Client#submit}. Any thread. */
   public void submit(C command, Operation.Answer<? super R> answer) {
-    client.submit(command, driver.proposals().frees(command), answer);
+    client.submit(command, group.frees(command), answer);
   }
 
   /** As above, for a caller that waits for up to {@code withinNanos}. */
   void submit(C command, long withinNanos, Operation.Answer<? super R> answer) {
-    client.submit(command, driver.proposals().frees(command), withinNanos, answer);
+    client.submit(command, group.frees(command), withinNanos, answer);
   }
 
   /** Serves {@code reader} at once if that is possible, and otherwise later. Any thread. */
   public void read(Reader<?, ?> reader) {
-    OperationException why = driver.failure();
+    OperationException why = state.failure();
     if (why != null) {
       reader.abort(why.getMessage(), why);
-    } else if (!(mayServeHere(reader) && driver.applier().tryServe(reader))) {
+    } else if (!(mayServeHere(reader) && state.applier().tryServe(reader))) {
       reads.add(reader);
     }
   }
 
   private boolean mayServeHere(Reader<?, ?> reader) {
     return reader.usesLease()
-        ? driver.board().mayRead(nowNanos())
+        ? board.mayRead(nowNanos())
         : reader.mode instanceof Read.AtLeast atLeast
-            && atLeast.index() <= driver.applier().appliedIndex();
+            && atLeast.index() <= state.applier().appliedIndex();
   }
 
   ReadQueue reads() {
@@ -82,16 +92,19 @@ public final class Callers<C, R> implements Client.Routes<R>, ReadQueue.Asker {
     return client.isIdle() && reads.isIdle();
   }
 
-  /** Fails the commands and reads whose time is up. */
-  void expire() {
-    client.expire();
-    reads.expire(() -> leader().isPresent() ? "" : whyNoLeader(), driver::isStranger);
-  }
-
-  /** Repeats the commands and reads that were refused. */
-  void retry() {
-    client.retry();
-    reads.retry();
+  /**
+   * Fails the commands and reads whose time is up, and repeats those that were refused. Returns
+   * whether some still wait.
+   */
+  boolean tick() {
+    if (waiting) {
+      client.expire();
+      reads.expire(() -> leader().isPresent() ? "" : whyNoLeader(), diagnosis::isStranger);
+      client.retry();
+      reads.retry();
+      waiting = !isIdle();
+    }
+    return waiting;
   }
 
   /** Sends everything to {@code leader} again, if it is a new one. */
@@ -99,12 +112,12 @@ public final class Callers<C, R> implements Client.Routes<R>, ReadQueue.Asker {
     if (leader.isPresent() && !leader.equals(lastLeader)) {
       lastLeader = leader;
       // Not within the present step of the core, since a repetition may begin another.
-      driver.loop().execute(this::repeatAll);
+      state.scope().execute(this::repeatAll);
     }
   }
 
   private void repeatAll() {
-    if (!driver.isStopped()) {
+    if (!state.isStopped()) {
       client.leaderChanged();
       reads.retry();
     }
@@ -117,45 +130,41 @@ public final class Callers<C, R> implements Client.Routes<R>, ReadQueue.Asker {
 
   @Override
   public void send(NodeId leader, List<Proposal> batch, List<? extends Completion<R>> completions) {
-    if (leader.equals(driver.environment().self())) {
-      driver.proposals().propose(batch, completions);
-    } else {
-      driver.relay().send(leader, batch, completions);
-    }
+    relay.send(leader, batch, completions);
   }
 
   @Override
   public void ask(long id, boolean lease) {
-    if (driver.core() == null) {
+    if (state.core() == null) {
       reads.failed(id);
     } else {
-      driver.step(new Input.Read(id, lease, nowNanos()));
+      state.step(new Input.Read(id, lease, nowNanos()));
     }
   }
 
   @Override
   public void serve(long index, Applier.Query readers) {
-    driver.applier().read(index, readers);
+    state.applier().read(index, readers);
   }
 
   @Override
   public boolean leadsInDoubt() {
-    return driver.isRunning() && freshness.isInDoubt(driver.core(), nowNanos());
+    return state.isRunning() && freshness.isInDoubt(state.core(), nowNanos());
   }
 
   @Override
   public long heardIndex() {
-    return freshness.index(driver.core());
+    return freshness.index(state.core());
   }
 
   @Override
   public boolean heardWithin(Duration bound) {
-    return driver.core() != null && freshness.isWithin(driver.core(), bound.toNanos(), nowNanos());
+    return state.core() != null && freshness.isWithin(state.core(), bound.toNanos(), nowNanos());
   }
 
   @Override
   public MemoryBudget budget() {
-    return MemoryBudget.of(driver.environment());
+    return MemoryBudget.of(state.node().environment());
   }
 
   @Override
@@ -165,31 +174,32 @@ public final class Callers<C, R> implements Client.Routes<R>, ReadQueue.Asker {
 
   @Override
   public long firstSequence() {
-    return SessionNumbers.first(driver.environment());
+    return SessionNumbers.first(state.node().environment());
   }
 
   @Override
   public Optional<NodeId> leader() {
-    return driver.leader();
+    return state.leader();
   }
 
   @Override
   public String whyNoLeader() {
-    return driver.whyNoLeader();
+    return diagnosis.whyNoLeader();
   }
 
   @Override
   public String trouble() {
-    return driver.trouble();
+    return diagnosis.trouble();
   }
 
   @Override
   public long nowNanos() {
-    return driver.nowNanos();
+    return state.nowNanos();
   }
 
   @Override
   public void awake() {
-    driver.awaitCallers();
+    waiting = true;
+    state.awake();
   }
 }

@@ -3,13 +3,12 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.raft.core.Effect;
 import io.quorate.consensus.raft.core.Message;
 import io.quorate.consensus.raft.core.SnapshotId;
-import io.quorate.consensus.raft.storage.SnapshotFiles;
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.Scope;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.TreeMap;
-import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 
 /**
  * Pushes snapshots, one chunk at a time to each node, and reads the next chunk while one is being
@@ -39,9 +38,15 @@ final class ChunkSender {
     }
   }
 
-  private final RaftDriver<?, ?> driver;
-  private final SnapshotFiles files;
-  private final BiConsumer<String, Snapshots.Work> blocking;
+  /** Reads chunks of snapshots. */
+  interface Source {
+    /** Passes the bytes to {@code next} on the loop, unless the snapshot is gone. */
+    void read(SnapshotId id, long offset, int length, Consumer<byte[]> next);
+  }
+
+  private final Scope scope;
+  private final Sender sender;
+  private final Source source;
 
   /** The size of chunks for each node. */
   private final Map<NodeId, Pace> paces = new TreeMap<>();
@@ -55,14 +60,10 @@ final class ChunkSender {
   /** The last snapshot that each node was sent up to its end, or has begun to download. */
   private final Map<NodeId, SnapshotId> sent = new TreeMap<>();
 
-  /**
-   * @param blocking runs blocking work, with a description for failures
-   */
-  ChunkSender(
-      RaftDriver<?, ?> driver, SnapshotFiles files, BiConsumer<String, Snapshots.Work> blocking) {
-    this.driver = driver;
-    this.files = files;
-    this.blocking = blocking;
+  ChunkSender(Scope scope, Sender sender, Source source) {
+    this.scope = scope;
+    this.sender = sender;
+    this.source = source;
   }
 
   /** Returns whether {@code effect} begins a snapshot that its receiver was sent completely. */
@@ -72,7 +73,7 @@ final class ChunkSender {
 
   /** The snapshots of which some node has received a part, and is still receiving more. */
   List<SnapshotId> inProgress() {
-    transfers.values().removeIf(each -> driver.nowNanos() - each.lastNanos > SILENCE_NANOS);
+    transfers.values().removeIf(each -> scope.nowNanos() - each.lastNanos > SILENCE_NANOS);
     return transfers.values().stream().map(Transfer::id).toList();
   }
 
@@ -80,7 +81,7 @@ final class ChunkSender {
   void pulled(NodeId node) {
     SnapshotId id = offered.get(node);
     if (id != null) {
-      transfers.put(node, new Transfer(id, driver.nowNanos()));
+      transfers.put(node, new Transfer(id, scope.nowNanos()));
       sent.put(node, id);
       ahead.remove(node);
     }
@@ -89,12 +90,12 @@ final class ChunkSender {
   void send(Effect.SendChunk effect) {
     offered.put(effect.to(), effect.id());
     if (effect.offset() > 0) {
-      transfers.put(effect.to(), new Transfer(effect.id(), driver.nowNanos()));
+      transfers.put(effect.to(), new Transfer(effect.id(), scope.nowNanos()));
     }
     int length =
         paces
             .computeIfAbsent(effect.to(), peer -> new Pace())
-            .next(effect.offset(), driver.nowNanos());
+            .next(effect.offset(), scope.nowNanos());
     Ahead known = ahead.get(effect.to());
     if (known == null || !known.id.equals(effect.id()) || known.offset != effect.offset()) {
       known = read(effect.to(), effect.id(), effect.offset(), length);
@@ -109,7 +110,7 @@ final class ChunkSender {
   private void transmit(Effect.SendChunk effect, byte[] bytes) {
     Pace pace = paces.get(effect.to());
     pace.sent(bytes.length);
-    driver.transmit(
+    sender.transmit(
         effect.to(), new Message.Chunk(effect.term(), effect.id(), effect.offset(), bytes));
     long next = effect.offset() + bytes.length;
     if (next < effect.id().bytes()) {
@@ -123,17 +124,7 @@ final class ChunkSender {
   private Ahead read(NodeId to, SnapshotId id, long offset, int length) {
     Ahead next = new Ahead(id, offset);
     ahead.put(to, next);
-    blocking.accept(
-        "cannot read a snapshot",
-        () -> {
-          Optional<byte[]> chunk = files.chunk(id, offset, length);
-          driver
-              .loop()
-              .execute(
-                  () ->
-                      chunk.ifPresentOrElse(
-                          bytes -> wasRead(to, next, bytes), () -> driver.snapshots().missing(id)));
-        });
+    source.read(id, offset, length, bytes -> wasRead(to, next, bytes));
     return next;
   }
 

@@ -38,36 +38,38 @@ final class ClientRequests implements ClientService.Server {
     switch (kind) {
       case ClientService.COMMANDS -> driver.relay().passOn(request, in);
       case ClientService.QUESTION -> answer(driver, request, in);
-      case ClientService.MEMBERS -> changeMembers(driver, request, in);
+      case ClientService.MEMBERS -> changeMembers(driver.relay(), request, in);
       case ClientService.HOSTS -> {
-        driver.askedForMembers(request.from());
-        request.respond(roster(driver));
+        driver.quiescence().askedForMembers(request.from());
+        request.respond(roster(driver.board()));
       }
       case ClientService.SUCCESSOR ->
           driver
+              .eligibility()
               .whyNotLead()
-              .ifPresentOrElse(request::refuse, () -> request.respond(roster(driver)));
+              .ifPresentOrElse(request::refuse, () -> request.respond(roster(driver.board())));
       case ClientService.FILE -> driver.snapshots().sendPart(request, in);
       case ClientService.FULL -> driver.fullDisks().reported(request);
       default -> request.refuse("nothing here answers requests of kind " + kind);
     }
   }
 
-  private static byte[] roster(RaftDriver<?, ?> driver) {
-    return Roster.encode(driver.board().status());
+  private static byte[] roster(StatusBoard<?, ?> board) {
+    return Roster.encode(board.status());
   }
 
   /** Passes a question to the state machine of {@code driver}, and sends the answer. */
   private static <C, R> void answer(RaftDriver<C, R> driver, Request request, ByteReader in) {
+    GroupState<C, R> state = driver.state();
     Read mode = Questions.readMode(in);
-    if (driver.isOutside()) {
+    if (driver.diagnosis().isOutside()) {
       // The state of this node does not advance, so the client has to find a member.
-      request.refuse(driver.whyNoLeader());
+      request.refuse(driver.diagnosis().whyNoLeader());
       return;
     }
-    if (mode instanceof Read.AtLeast && driver.applier().appliedIndex() == 0) {
+    if (mode instanceof Read.AtLeast && state.applier().appliedIndex() == 0) {
       // After a restart or with a new disk, all keys would seem to be absent.
-      request.refuse(driver.environment().self() + " has applied no entries yet");
+      request.refuse(state.self() + " has applied no entries yet");
       return;
     }
     byte[] question = in.bytes(in.remaining());
@@ -77,15 +79,15 @@ final class ClientRequests implements ClientService.Server {
         .read(
             new Reader<StateMachine<C, R>, RaftClient.Answer>(
                 reply,
-                driver.machine(),
+                state.group().machine(),
                 machine ->
                     new RaftClient.Answer(
-                        driver.applier().appliedIndex(), machine.answer(question)),
+                        state.applier().appliedIndex(), machine.answer(question)),
                 mode));
     reply.whenComplete((answer, error) -> Questions.respond(request, answer, error));
   }
 
-  static void changeMembers(RaftDriver<?, ?> driver, Request request, ByteReader in) {
+  private static void changeMembers(Relay<?, ?> relay, Request request, ByteReader in) {
     MemberRequest asked;
     try {
       asked = MemberRequest.read(in);
@@ -93,13 +95,11 @@ final class ClientRequests implements ClientService.Server {
       request.refuse(e.getMessage());
       return;
     }
-    driver
-        .relay()
-        .members(
-            asked,
-            answer ->
-                answer.ifPresentOrElse(
-                    known -> request.respond(MemberRequest.bytes(known)),
-                    () -> request.refuse("not the leader")));
+    relay.members(
+        asked,
+        answer ->
+            answer.ifPresentOrElse(
+                known -> request.respond(MemberRequest.bytes(known)),
+                () -> request.refuse("not the leader")));
   }
 }

@@ -1,6 +1,5 @@
 package io.quorate.consensus.raft.node;
 
-import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.callback.Scope;
@@ -55,7 +54,7 @@ final class DiskSpace {
   private final Storage storage;
   private final Executor blocking;
   private final WriteAheadLog wal;
-  private final Collection<RaftDriver<?, ?>> groups;
+  private final Collection<Snapshots<?, ?>> groups;
 
   private long unmeasuredBytes;
   private long unsweptBytes;
@@ -77,7 +76,7 @@ final class DiskSpace {
       Scope scope,
       Environment environment,
       WriteAheadLog wal,
-      Collection<RaftDriver<?, ?>> groups) {
+      Collection<Snapshots<?, ?>> groups) {
     this.scope = scope;
     this.storage = environment.storage();
     this.blocking = environment.blockingExecutor("raft-space");
@@ -129,7 +128,7 @@ final class DiskSpace {
               if (isFull()) {
                 relieveAfter(Math.min(2 * pauseNanos, MAX_PAUSE_NANOS));
                 // Idle groups take part, since they share the log's files with the others.
-                running().forEach(group -> group.snapshots().freeLog());
+                running().forEach(Snapshots::freeLog);
                 sweep(false);
               }
             });
@@ -172,10 +171,10 @@ final class DiskSpace {
   private long reserveBytes() {
     long unwritten = 0;
     long largest = 0;
-    for (RaftDriver<?, ?> group : groups) {
-      if (group.machine() instanceof OwnMachine) {
-        unwritten += Math.min(group.snapshots().uncoveredBytes(), group.applier().stateBytes());
-        largest = Math.max(largest, group.snapshots().largestFileBytes());
+    for (Snapshots<?, ?> group : groups) {
+      if (group.isOwn()) {
+        unwritten += group.unwrittenBytes();
+        largest = Math.max(largest, group.largestFileBytes());
       }
     }
     long needed = unwritten + largest / 2;
@@ -190,7 +189,7 @@ final class DiskSpace {
       // The sweep after the last writes must find the node idle.
       committed(0);
     }
-    long stored = running().stream().mapToLong(group -> group.snapshots().storedBytes()).sum();
+    long stored = running().stream().mapToLong(Snapshots::storedBytes).sum();
     if (stored >= NEGLIGIBLE_BYTES || wal.sizeBytes() > 2 * LOG_FILE_BYTES) {
       sweep(idle);
     }
@@ -204,7 +203,7 @@ final class DiskSpace {
     }
   }
 
-  private void sweep(Iterator<RaftDriver<?, ?>> rest, boolean idle) {
+  private void sweep(Iterator<Snapshots<?, ?>> rest, boolean idle) {
     if (!rest.hasNext() || scope.isClosed()) {
       sweeping = false;
       if (idle && !scope.isClosed()) {
@@ -212,32 +211,30 @@ final class DiskSpace {
       }
       return;
     }
-    RaftDriver<?, ?> group = rest.next();
+    Snapshots<?, ?> group = rest.next();
     Runnable next = () -> sweep(rest, idle);
-    if (idle && group.isRunning() && group.snapshots().isWorthTaking()) {
-      group
-          .snapshots()
-          .take(failure -> scope.execute(() -> rewrite(group, MAX_REWRITES, idle, next)));
+    if (idle && group.isRunning() && group.isWorthTaking()) {
+      group.take(failure -> scope.execute(() -> rewrite(group, MAX_REWRITES, idle, next)));
     } else {
       rewrite(group, MAX_REWRITES, idle, next);
     }
   }
 
   /** Rewrites one file after another, each followed by the snapshot that releases the former. */
-  private void rewrite(RaftDriver<?, ?> group, int left, boolean idle, Runnable next) {
+  private void rewrite(Snapshots<?, ?> group, int left, boolean idle, Runnable next) {
     Runnable done =
         () -> {
           if (idle && group.isRunning()) {
-            group.snapshots().dropLog(NEGLIGIBLE_BYTES / Math.max(1, groups.size()));
+            group.dropLog(NEGLIGIBLE_BYTES / Math.max(1, groups.size()));
           }
           scope.execute(next);
         };
-    if (left == 0 || !group.isRunning() || !(group.machine() instanceof OwnMachine<?, ?> own)) {
+    if (left == 0 || !group.isRunning() || !group.isOwn()) {
       done.run();
       return;
     }
     scope.then(
-        group.applier().maintain(own::reclaim),
+        group.reclaim(),
         (replaced, failure) -> {
           if (failure != null) {
             log.warn("disk space not freed group={}", group.group(), failure);
@@ -246,9 +243,7 @@ final class DiskSpace {
             done.run();
             return;
           }
-          group
-              .snapshots()
-              .takeAgain(
+          group.takeAgain(
                   notTaken -> {
                     if (notTaken.isPresent() || left == 1) {
                       committed(0);
@@ -258,7 +253,7 @@ final class DiskSpace {
         });
   }
 
-  private List<RaftDriver<?, ?>> running() {
-    return groups.stream().filter(RaftDriver::isRunning).toList();
+  private List<Snapshots<?, ?>> running() {
+    return groups.stream().filter(Snapshots::isRunning).toList();
   }
 }

@@ -66,7 +66,7 @@ final class Download {
     }
   }
 
-  private final NodeHost host;
+  private final NodeResources node;
   private final Scope scope;
   private final long groupId;
   private final Supplier<Optional<NodeId>> leader;
@@ -90,18 +90,15 @@ final class Download {
   /** The first failure of a sink, after which nothing is written. Written where sinks run. */
   private volatile Throwable notWritten;
 
-  /**
-   * {@code leader} returns the node to copy from; empty if there is none or the group has ended.
-   */
-  Download(NodeHost host, String group, Supplier<Optional<NodeId>> leader, List<Part> parts) {
-    this.host = host;
-    this.scope = host.scope();
-    this.groupId = ClientService.idOf(group);
-    this.leader = leader;
+  Download(GroupState<?, ?> state, List<Part> parts) {
+    this.node = state.node();
+    this.scope = state.scope();
+    this.groupId = state.group().id();
+    this.leader = state::leaderWhileRunning;
     this.parts = parts;
     this.maxBytes =
         Math.min(
-            MAX_WINDOW_BYTES, MemoryBudget.of(host.environment()).limitBytes() / PART_OF_BUDGET);
+            MAX_WINDOW_BYTES, MemoryBudget.of(node.environment()).limitBytes() / PART_OF_BUDGET);
     this.window = new Window(maxBytes);
     this.next = startOf(0);
   }
@@ -150,7 +147,7 @@ final class Download {
     Deque<Slot> attempt = slots;
     attempt.add(slot);
     scope.then(
-        ClientService.of(host.environment())
+        ClientService.of(node.environment())
             .endpoint()
             .request(from, request, Duration.ofNanos(roundTrip.timeoutNanos())),
         (answer, failure) -> {
@@ -185,7 +182,7 @@ final class Download {
     Sink sink = parts.get(slot.at.part()).sink();
     scope.then(
         scope.blocking(
-            host.blocking(),
+            node.blocking(),
             () -> {
               try {
                 if (notWritten == null) {

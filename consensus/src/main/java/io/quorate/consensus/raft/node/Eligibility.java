@@ -19,10 +19,12 @@ import org.slf4j.LoggerFactory;
  */
 final class Eligibility {
   private static final int MAX_DOUBLINGS = 6;
-  private static final Logger log = LoggerFactory.getLogger(RaftDriver.class);
+  private static final Logger log = LoggerFactory.getLogger(Eligibility.class);
 
-  private final RaftDriver<?, ?> driver;
+  private final GroupState<?, ?> state;
   private final JournalKeeper journal;
+  private final Snapshots<?, ?> snapshots;
+  private final LeaderCalls calls;
 
   /** The time for one command after which this node hands over its leadership. */
   private final long patienceNanos;
@@ -38,9 +40,12 @@ final class Eligibility {
   private long triedNanos;
   private int tried;
 
-  Eligibility(RaftDriver<?, ?> driver, JournalKeeper journal, RaftOptions options) {
-    this.driver = driver;
-    this.journal = journal;
+  Eligibility(GroupState<?, ?> state, Snapshots<?, ?> snapshots, LeaderCalls calls) {
+    RaftOptions options = state.node().options();
+    this.state = state;
+    this.journal = state.journal();
+    this.snapshots = snapshots;
+    this.calls = calls;
     this.patienceNanos = options.operationTimeout().toNanos();
     this.retryNanos = 3 * options.electionTimeout().toNanos();
   }
@@ -49,24 +54,34 @@ final class Eligibility {
     return obstacle;
   }
 
+  /** The reason why this node would decline the leadership now, if it would. */
+  Optional<String> whyNotLead() {
+    if (!state.isRunning()) {
+      return Optional.of("the group is not running");
+    }
+    // A resting group has not noticed any change.
+    check();
+    return Optional.of(obstacle).filter(reason -> !reason.isEmpty());
+  }
+
   /** Checks again, and informs the core of a change. */
-  void check(long commitIndex) {
-    String next = findObstacle(commitIndex, driver.nowNanos());
+  void check() {
+    String next = findObstacle(state.core().commitIndex(), state.nowNanos());
     if (next.equals(obstacle)) {
       return;
     }
     obstacle = next;
     if (next.isEmpty()) {
       tried = 0;
-      log.info("raft member can lead again group={}", driver.group());
+      log.info("raft member can lead again group={}", state.name());
     } else {
-      log.warn("raft member cannot lead group={} reason={}", driver.group(), next);
+      log.warn("raft member cannot lead group={} reason={}", state.name(), next);
     }
-    driver.step(new Input.Able(next.isEmpty(), driver.nowNanos()));
+    state.step(new Input.Able(next.isEmpty(), state.nowNanos()));
   }
 
   private String findObstacle(long commitIndex, long nowNanos) {
-    Applier<?, ?> applier = driver.applier();
+    Applier<?, ?> applier = state.applier();
     long now = applier.appliedIndex();
     if (now != applied || now >= commitIndex) {
       applied = now;
@@ -81,24 +96,24 @@ final class Eligibility {
     if (nowNanos - appliedSinceNanos > patienceNanos) {
       return "the state machine has been at work on index " + (now + 1) + " for too long";
     }
-    return driver.snapshots().trouble();
+    return snapshots.trouble();
   }
 
   /** Transfers the leadership of this node if it cannot lead and an attempt is due. */
   void handOverIfDue(Electorate configuration) {
-    if (obstacle.isEmpty() || driver.calls().isTransferring()) {
+    if (obstacle.isEmpty() || calls.isTransferring()) {
       return;
     }
     List<NodeId> others = new ArrayList<>(configuration.voters());
-    others.remove(driver.environment().self());
+    others.remove(state.self());
     if (others.isEmpty()) {
       return;
     }
     // If all nodes have the same problem, each attempt only disturbs the remaining operations.
     long pauseNanos = retryNanos << Math.min(tried / others.size(), MAX_DOUBLINGS);
-    if (tried == 0 || driver.nowNanos() - triedNanos >= pauseNanos) {
-      triedNanos = driver.nowNanos();
-      driver.calls().transfer(Optional.of(others.get(tried++ % others.size())), handedOver -> {});
+    if (tried == 0 || state.nowNanos() - triedNanos >= pauseNanos) {
+      triedNanos = state.nowNanos();
+      calls.transfer(Optional.of(others.get(tried++ % others.size())), handedOver -> {});
     }
   }
 }

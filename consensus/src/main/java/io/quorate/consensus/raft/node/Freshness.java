@@ -18,15 +18,15 @@ final class Freshness {
   /** A leader that runs steps down after about this number of time-outs without a majority. */
   private static final int DOUBT_TIMEOUTS = 2;
 
-  private final NodeHost host;
+  private final NodeResources node;
   private boolean known;
   private long contactNanos;
 
   /** The commit index in the last message of a leader. */
   private long heardIndex;
 
-  Freshness(NodeHost host) {
-    this.host = host;
+  Freshness(NodeResources node) {
+    this.node = node;
   }
 
   /** Records a message of the leader. */
@@ -45,7 +45,7 @@ final class Freshness {
 
   /** Records the contact by pulses, before a silent node ends the rest of the group. */
   void restEnds(RaftCore core, long nowNanos) {
-    long recentNanos = NOTICED_TIMEOUTS * host.options().electionTimeout().toNanos();
+    long recentNanos = NOTICED_TIMEOUTS * node.options().electionTimeout().toNanos();
     if (restsInContactWithin(core, recentNanos)) {
       contactAt(nowNanos - recentNanos);
     }
@@ -61,7 +61,7 @@ final class Freshness {
     if (core.role() != Role.LEADER) {
       return false;
     }
-    long recentNanos = DOUBT_TIMEOUTS * host.options().electionTimeout().toNanos();
+    long recentNanos = DOUBT_TIMEOUTS * node.options().electionTimeout().toNanos();
     OptionalLong confirmed = core.confirmedNanos(nowNanos);
     return !(confirmed.isPresent() && nowNanos - confirmed.getAsLong() <= recentNanos
         || restsInContactWithin(core, recentNanos));
@@ -78,7 +78,7 @@ final class Freshness {
       return false;
     }
     Predicate<NodeId> heard =
-        node -> node.equals(host.environment().self()) || host.pulse().heardWithin(node, nanos);
+        peer -> peer.equals(node.environment().self()) || node.pulse().heardWithin(peer, nanos);
     SortedSet<NodeId> voters = core.log().configuration().voters();
     return core.role() == Role.LEADER
         ? 2 * voters.stream().filter(heard).count() > voters.size()

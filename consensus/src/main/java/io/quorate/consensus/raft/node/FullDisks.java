@@ -2,6 +2,7 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.core.Electorate;
+import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Request;
 import java.time.Duration;
@@ -23,7 +24,8 @@ final class FullDisks {
 
   private static final Duration PERIOD = Duration.ofSeconds(1);
 
-  private final RaftDriver<?, ?> driver;
+  private final Environment environment;
+  private final long groupId;
 
   /** The time of the last report of each member. */
   private final TreeMap<NodeId, Long> reportedNanos = new TreeMap<>();
@@ -33,20 +35,19 @@ final class FullDisks {
 
   private long nextReportNanos;
 
-  FullDisks(RaftDriver<?, ?> driver) {
-    this.driver = driver;
+  FullDisks(Environment environment, long groupId) {
+    this.environment = environment;
+    this.groupId = groupId;
   }
 
   /** Reports to {@code leader} that the disk of this node is full, at most once in a period. */
   void report(NodeId leader) {
-    if (!informed.equals(Optional.of(leader)) || driver.nowNanos() - nextReportNanos >= 0) {
+    if (!informed.equals(Optional.of(leader)) || nowNanos() - nextReportNanos >= 0) {
       informed = Optional.of(leader);
-      nextReportNanos = driver.nowNanos() + PERIOD.toNanos();
-      byte[] report =
-          ClientService.header(ClientService.FULL, ClientService.idOf(driver.group()))
-              .toByteArray();
+      nextReportNanos = nowNanos() + PERIOD.toNanos();
+      byte[] report = ClientService.header(ClientService.FULL, groupId).toByteArray();
       // Leaders of earlier releases refuse it, and a lost report is repeated.
-      ClientService.of(driver.environment())
+      ClientService.of(environment)
           .endpoint()
           .request(leader, report, PERIOD)
           .exceptionally(lost -> new byte[0]);
@@ -55,7 +56,7 @@ final class FullDisks {
 
   /** Accepts the report of another member. */
   void reported(Request request) {
-    reportedNanos.put(request.from(), driver.nowNanos());
+    reportedNanos.put(request.from(), nowNanos());
     request.respond(new byte[0]);
   }
 
@@ -64,11 +65,15 @@ final class FullDisks {
     if (reportedNanos.isEmpty()) {
       return "";
     }
-    reportedNanos.values().removeIf(at -> driver.nowNanos() - at > 3 * PERIOD.toNanos());
+    reportedNanos.values().removeIf(at -> nowNanos() - at > 3 * PERIOD.toNanos());
     SortedSet<NodeId> full = new TreeSet<>(configuration.voters());
     full.retainAll(reportedNanos.keySet());
     return 2 * full.size() < configuration.voters().size()
         ? ""
         : "the disks of " + full + " are full" + REMEDY;
+  }
+
+  private long nowNanos() {
+    return environment.clock().monotonicNanos();
   }
 }

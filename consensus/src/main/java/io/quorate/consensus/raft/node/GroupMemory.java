@@ -3,12 +3,9 @@ package io.quorate.consensus.raft.node;
 import io.quorate.core.Environment;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.MemoryShares;
-import java.util.Collection;
-import java.util.Comparator;
 
 /**
- * The memory of all Raft groups of a node, as part of the {@link MemoryBudget} of its process. When
- * the logs together exceed their share, the group whose log has grown most takes a snapshot. Owned
+ * The memory of all Raft groups of a node, as part of the {@link MemoryBudget} of its process. Owned
  * by the host's loop, unless a method states otherwise.
  */
 final class GroupMemory {
@@ -19,9 +16,6 @@ final class GroupMemory {
 
   /** The part that they may take even if other data fills the budget. */
   private static final int SMALLEST_PART = 16;
-
-  /** The least time between two searches for the longest log, which visit all groups. */
-  private static final long SEARCH_PAUSE_NANOS = 2_000_000;
 
   /** Log kept after a snapshot, for followers that are slightly behind. */
   private static final long MAX_RETAINED_BYTES = 4L << 20;
@@ -35,10 +29,7 @@ final class GroupMemory {
   /** Tracks the memory of the logs of all groups in the process. */
   private final MemoryBudget.Account logs;
 
-  private long nextSearchNanos;
-
   GroupMemory(Environment environment) {
-    this.nextSearchNanos = environment.clock().monotonicNanos();
     this.environment = environment;
     this.budget = MemoryBudget.of(environment);
     this.logs = budget.account(LOGS);
@@ -105,25 +96,9 @@ final class GroupMemory {
     return logs.useBytes() > limitOfLogs() / 2;
   }
 
-  /**
-   * Makes one group truncate its log, if the logs take too much memory and no other is being
-   * truncated.
-   */
-  void relieve(Collection<RaftDriver<?, ?>> groups) {
-    if (logs.useBytes() <= limitOfLogs()) {
-      return;
-    }
-    long nowNanos = environment.clock().monotonicNanos();
-    if (nowNanos - nextSearchNanos < 0) {
-      return;
-    }
-    nextSearchNanos = nowNanos + SEARCH_PAUSE_NANOS;
-    if (groups.stream().noneMatch(group -> group.snapshots().isTaking())) {
-      groups.stream()
-          .map(RaftDriver::snapshots)
-          .max(Comparator.comparingLong(Snapshots::grownBytes))
-          .ifPresent(longest -> longest.takeIfDue(retainedBytes(groups.size())));
-    }
+  /** Returns whether the logs take more than their share of the memory. */
+  boolean logsExceedLimit() {
+    return logs.useBytes() > limitOfLogs();
   }
 
   /**

@@ -12,7 +12,6 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
@@ -23,15 +22,20 @@ public final class GroupReplica<C, R> implements Replica<C, R> {
   private final Optional<Storage> files;
   private final Executor writer;
   private final int maxCommandBytes;
-  private final RaftDriver<C, R> driver;
+  private final GroupState<C, R> state;
+  private final Callers<C, R> callers;
+  private final StatusBoard<C, R> board;
 
-  GroupReplica(NodeHost host, String group, RaftDriver<C, R> driver) {
-    this.environment = host.environment();
-    this.group = group;
-    this.files = host.options().durable() ? Optional.of(host.storage()) : Optional.empty();
-    this.writer = host.blocking();
-    this.maxCommandBytes = host.options().maxCommandBytes();
-    this.driver = driver;
+  GroupReplica(GroupState<C, R> state, Callers<C, R> callers, StatusBoard<C, R> board) {
+    NodeResources node = state.node();
+    this.environment = node.environment();
+    this.group = state.name();
+    this.files = node.options().durable() ? Optional.of(node.storage()) : Optional.empty();
+    this.writer = node.blocking();
+    this.maxCommandBytes = node.options().maxCommandBytes();
+    this.state = state;
+    this.callers = callers;
+    this.board = board;
   }
 
   @Override
@@ -67,9 +71,7 @@ public final class GroupReplica<C, R> implements Replica<C, R> {
   @Override
   public CompletableFuture<R> submit(C command, long withinNanos) {
     CompletableFuture<R> future = new CompletableFuture<>();
-    driver
-        .callers()
-        .submit(
+    callers.submit(
             command,
             withinNanos,
             (result, failure) -> {
@@ -85,9 +87,7 @@ public final class GroupReplica<C, R> implements Replica<C, R> {
   @Override
   public <T> CompletableFuture<T> submit(C command, Function<? super R, ? extends T> answer) {
     Reply<T> reply = new Reply<>(environment);
-    driver
-        .callers()
-        .submit(
+    callers.submit(
             command,
             (result, failure) ->
                 reply.settle(failure == null ? answer.apply(result) : null, failure));
@@ -96,31 +96,29 @@ public final class GroupReplica<C, R> implements Replica<C, R> {
 
   @Override
   public void damaged(CorruptionException damage) {
-    driver.applier().damaged(damage);
+    state.applier().damaged(damage);
   }
 
   @Override
   public EventLoop loop() {
-    return driver.loop();
+    return state.node().loop();
   }
 
   @Override
   public long fitting(long bytes) {
-    return driver.memory().recentBytes(bytes);
+    return state.memory().recentBytes(bytes);
   }
 
   @Override
   public void follow(Consumer<RaftStatus> follower) {
-    try {
-      driver.loop().execute(() -> driver.board().follow(follower));
-    } catch (RejectedExecutionException e) {
+    if (!state.scope().offer(() -> board.follow(follower))) {
       // The environment is closed, so the status no longer changes.
-      follower.accept(driver.board().status());
+      follower.accept(board.status());
     }
   }
 
   @Override
   public OptionalLong confirmedNanos() {
-    return driver.confirmedNanos();
+    return state.confirmedNanos();
   }
 }

@@ -1,8 +1,7 @@
 package io.quorate.consensus.raft.node;
 
 import io.quorate.core.Registration;
-import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
+import io.quorate.core.callback.Scope;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 
@@ -15,11 +14,9 @@ public final class LateRegistration implements Registration {
   private LateRegistration() {}
 
   /** Runs {@code making} on {@code owner}; does nothing if that has ended. */
-  public static Registration on(Executor owner, Supplier<Registration> making) {
+  public static Registration on(Scope owner, Supplier<Registration> making) {
     LateRegistration late = new LateRegistration();
-    try {
-      owner.execute(() -> late.make(making));
-    } catch (RejectedExecutionException e) {
+    if (!owner.offer(() -> late.make(making))) {
       late.close();
     }
     return late;

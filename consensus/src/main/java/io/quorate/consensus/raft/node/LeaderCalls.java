@@ -5,21 +5,25 @@ import io.quorate.consensus.raft.core.Input;
 import io.quorate.consensus.raft.core.MemberView;
 import io.quorate.consensus.raft.core.Refusal;
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.Reply;
 import java.util.Optional;
 import java.util.SortedSet;
 import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The callers that wait for a change of the members or a transfer of the leadership: at most one of
  * each. Owned by the group's loop.
  */
 public final class LeaderCalls {
+  private static final Logger log = LoggerFactory.getLogger(LeaderCalls.class);
   private static final long CHECK_NANOS = 5_000_000;
 
   /** The election time-outs for which a change waits for answers of the new voters. */
   private static final int PATIENCE_TIMEOUTS = 2;
 
-  private final RaftDriver<?, ?> driver;
+  private final GroupState<?, ?> state;
   private final Contacts contacts;
   private final long patienceNanos;
 
@@ -29,21 +33,21 @@ public final class LeaderCalls {
   /** Null unless a transfer is in progress. */
   private Consumer<Boolean> transferring;
 
-  LeaderCalls(RaftDriver<?, ?> driver, Contacts contacts, long electionTimeoutNanos) {
-    this.driver = driver;
+  LeaderCalls(GroupState<?, ?> state, Contacts contacts) {
+    this.state = state;
     this.contacts = contacts;
-    this.patienceNanos = PATIENCE_TIMEOUTS * electionTimeoutNanos;
+    this.patienceNanos = PATIENCE_TIMEOUTS * state.node().options().electionTimeout().toNanos();
   }
 
   /** Changes the members; calls {@code ended} with the refusal, if there is one. */
   public void change(long expectedIndex, Electorate target, Consumer<Optional<Refusal>> ended) {
-    if (!driver.isRunning() || changing != null) {
+    if (!state.isRunning() || changing != null) {
       ended.accept(Optional.of(Refusal.CHANGE_UNDER_WAY));
       return;
     }
     changing = ended;
-    driver.endRest();
-    changeOnceAnswered(expectedIndex, target, driver.nowNanos());
+    state.endRest();
+    changeOnceAnswered(expectedIndex, target, state.nowNanos());
   }
 
   /**
@@ -55,20 +59,20 @@ public final class LeaderCalls {
     if (changing == null) {
       return;
     }
-    if (!driver.leads() || !lacksMajority(expectedIndex, target, sinceNanos)) {
-      driver.step(new Input.Change(expectedIndex, target, driver.nowNanos()));
-    } else if (driver.nowNanos() - sinceNanos >= patienceNanos) {
+    if (!state.leads() || !lacksMajority(expectedIndex, target, sinceNanos)) {
+      state.step(new Input.Change(expectedIndex, target, state.nowNanos()));
+    } else if (state.nowNanos() - sinceNanos >= patienceNanos) {
       changeEnded(Optional.of(Refusal.NO_MAJORITY));
     } else {
-      driver.endRest();
-      driver
-          .loop()
+      state.endRest();
+      state
+          .scope()
           .schedule(CHECK_NANOS, () -> changeOnceAnswered(expectedIndex, target, sinceNanos));
     }
   }
 
   private boolean lacksMajority(long expectedIndex, Electorate target, long sinceNanos) {
-    MemberView now = driver.view();
+    MemberView now = state.core().view();
     SortedSet<NodeId> voters = now.members().voters();
     boolean refusedByCore =
         now.changing()
@@ -78,7 +82,7 @@ public final class LeaderCalls {
     if (refusedByCore || voters.equals(target.voters())) {
       return false;
     }
-    NodeId self = driver.environment().self();
+    NodeId self = state.self();
     long answering =
         target.voters().stream()
             .filter(node -> node.equals(self) || contacts.heardAfter(node, sinceNanos))
@@ -87,14 +91,32 @@ public final class LeaderCalls {
     return 2 * answering <= target.voters().size();
   }
 
+  /** Changes the members without a majority; completes {@code reply} when that is committed. */
+  public void force(Electorate target, Reply<Void> reply) {
+    log.error(
+        "raft members forced, entries that only other members had are lost group={} members={}",
+        state.name(),
+        target);
+    state.step(new Input.ForceConfiguration(target, state.nowNanos()));
+    awaitCommit(state.log().configurationIndex(), reply);
+  }
+
+  private void awaitCommit(long index, Reply<Void> reply) {
+    if (state.core().commitIndex() >= index) {
+      reply.settle(null, null);
+    } else if (!reply.isDone()) {
+      state.scope().later(state.node().ticker().intervalNanos(), () -> awaitCommit(index, reply));
+    }
+  }
+
   /** Transfers the leadership; calls {@code ended} with true if that has succeeded. */
   public void transfer(Optional<NodeId> target, Consumer<Boolean> ended) {
-    if (!driver.isRunning() || transferring != null) {
+    if (!state.isRunning() || transferring != null) {
       ended.accept(false);
       return;
     }
     transferring = ended;
-    driver.step(new Input.Transfer(target, driver.nowNanos()));
+    state.step(new Input.Transfer(target, state.nowNanos()));
   }
 
   boolean isTransferring() {

@@ -59,9 +59,9 @@ final class LeaderZone {
 
   private void round() {
     List<RaftDriver<?, ?>> led =
-        groups.stream().filter(group -> group.leads() && !busy.contains(group.group())).toList();
+        groups.stream().filter(group -> group.state().leads() && !busy.contains(group.group())).toList();
     SortedSet<NodeId> voters = new TreeSet<>();
-    led.forEach(group -> voters.addAll(group.log().configuration().voters()));
+    led.forEach(group -> voters.addAll(group.state().log().configuration().voters()));
     if (!voters.isEmpty()) {
       scope.then(queries.zones(voters), (zones, never) -> led.forEach(group -> move(group, zones)));
     }
@@ -69,10 +69,10 @@ final class LeaderZone {
 
   private void move(RaftDriver<?, ?> group, Map<NodeId, String> zones) {
     List<NodeId> candidates =
-        group.log().configuration().voters().stream()
+        group.state().log().configuration().voters().stream()
             .filter(voter -> zone.equals(zones.get(voter)))
             .toList();
-    if (candidates.isEmpty() || !group.leads() || !busy.add(group.group())) {
+    if (candidates.isEmpty() || !group.state().leads() || !busy.add(group.group())) {
       return;
     }
     NodeId successor = candidates.get(Math.floorMod(turn++, candidates.size()));

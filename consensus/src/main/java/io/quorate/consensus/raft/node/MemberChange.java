@@ -3,12 +3,12 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.raft.client.MemberRequest;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.MemberView;
-import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import java.time.Duration;
 import java.util.Collections;
@@ -23,10 +23,11 @@ import java.util.function.UnaryOperator;
  * majority of the new voters is up. Each step begins with the leader's current configuration, so
  * that it can be repeated safely. Owned by the group's loop.
  */
-public final class MemberChange {
+final class MemberChange {
   private static final long RETRY_NANOS = 50_000_000;
 
-  private final RaftDriver<?, ?> driver;
+  private final Scope scope;
+  private final Relay<?, ?> relay;
 
   /** Returns the wanted members, given the present ones. */
   private final UnaryOperator<Electorate> target;
@@ -41,24 +42,25 @@ public final class MemberChange {
   /** True if a change may have been made. */
   private boolean begun;
 
-  public MemberChange(
-      RaftDriver<?, ?> driver,
+  MemberChange(
+      Relay<?, ?> relay,
       UnaryOperator<Electorate> target,
       Duration patience,
       Reply<Void> reply) {
-    this.driver = driver;
+    this.scope = relay.scope();
+    this.relay = relay;
     this.target = target;
     this.patience = patience;
-    this.deadlineNanos = driver.nowNanos() + patience.toNanos();
+    this.deadlineNanos = scope.nowNanos() + patience.toNanos();
     this.reply = reply;
   }
 
-  public void begin() {
+  void begin() {
     ask(new MemberRequest(Optional.empty()));
   }
 
   private void ask(MemberRequest request) {
-    driver.relay().askMembers(request, (answer, error) -> answered(request, answer, error));
+    relay.askMembers(request, (answer, error) -> answered(request, answer, error));
   }
 
   private void answered(MemberRequest request, MemberRequest.Answer answer, Throwable error) {
@@ -138,13 +140,12 @@ public final class MemberChange {
     if (reply.isDone()) {
       return;
     }
-    if (driver.nowNanos() - deadlineNanos >= 0) {
+    if (scope.nowNanos() - deadlineNanos >= 0) {
       String why = "members not changed within " + patience + ": " + hindrance;
       end(begun ? new IndeterminateException(why) : new RefusedException(why));
       return;
     }
-    EventLoop loop = driver.loop();
-    loop.schedule(RETRY_NANOS, this::begin);
+    scope.later(RETRY_NANOS, this::begin);
   }
 
   private void end(RuntimeException failure) {

@@ -6,15 +6,10 @@ import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.apply.Group;
 import io.quorate.consensus.raft.client.ClientService;
-import io.quorate.consensus.raft.core.Electorate;
-import io.quorate.consensus.raft.core.Member;
 import io.quorate.consensus.raft.storage.Deletions;
 import io.quorate.consensus.raft.storage.Home;
-import io.quorate.consensus.raft.storage.Journal;
 import io.quorate.consensus.raft.storage.LogOpening;
-import io.quorate.consensus.raft.storage.MemoryJournal;
 import io.quorate.consensus.raft.storage.SnapshotFiles;
-import io.quorate.consensus.raft.storage.WalJournal;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
@@ -24,10 +19,8 @@ import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
-import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.storage.NoSpaceException;
-import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
@@ -45,42 +38,24 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.ConcurrentSkipListSet;
-import java.util.concurrent.Executor;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The resources that all groups of a node share: its log, its endpoint, its loops. Users see it as
- * {@link Raft}.
+ * Opens and closes the groups of a node and the {@linkplain NodeResources resources} that they
+ * share, and passes each message to its group. Users see it as {@link Raft}.
  */
 public final class NodeHost {
   private static final Logger log = LoggerFactory.getLogger(NodeHost.class);
-  private static final String SERVICE = "raft";
 
   private final Environment environment;
   private final RaftOptions options;
   private final EventLoop loop;
-  private final EventLoop applyLoop;
-  private final Storage storage;
-  private final CompletableFuture<Void> opened = new CompletableFuture<>();
-
-  /** Null until the log is open, and always null without durability. Written by the loop. */
-  private WriteAheadLog wal;
-
-  private final WalJournal.Syncs syncs = new WalJournal.Syncs();
-
-  /** Null until this node's previous host has ended. */
-  private volatile Endpoint endpoint;
-
-  private final ClientRequests requests = new ClientRequests(id -> this.drivers.get(id));
-  private final MessageEncoder encoder = new MessageEncoder();
-  private final Ticker ticker;
-  private final Pulse pulse;
-  private final GroupMemory memory;
+  private final NodeResources node;
+  private final LogCompaction compaction;
   private final Scope scope;
-
-  /** Null until the log is open, and always null without durability. Written by the loop. */
-  private DiskSpace disk;
+  private final CompletableFuture<Void> opened = new CompletableFuture<>();
+  private final ClientRequests requests = new ClientRequests(id -> this.drivers.get(id));
 
   /** The drivers by group id. Written by the loop. */
   private final LinkedHashMap<Long, RaftDriver<?, ?>> drivers = new LinkedHashMap<>();
@@ -90,12 +65,6 @@ public final class NodeHost {
 
   /** Groups whose data is being deleted. */
   private final Set<String> deleting = new ConcurrentSkipListSet<>();
-
-  /** Set before any group starts. */
-  private Member member;
-
-  /** Groups that must fetch their data from other nodes. Set before any group starts. */
-  private SortedSet<String> fetching = new TreeSet<>();
 
   private volatile boolean closed;
 
@@ -115,53 +84,11 @@ public final class NodeHost {
   private NodeHost(Environment environment, RaftOptions options) {
     this.environment = environment;
     this.options = options;
-    this.loop = environment.eventLoop(ClientService.LOOP);
-    this.applyLoop = environment.eventLoop("raft-apply");
-    this.storage = options.durable() ? environment.storage() : Storage.inMemory();
-    this.ticker =
-        new Ticker(
-            loop, environment.clock()::monotonicNanos, options.electionTimeout().toNanos() / 24);
-    this.pulse = new Pulse(this);
-    this.memory = new GroupMemory(environment);
+    GroupMemory memory = new GroupMemory(environment);
+    this.compaction = new LogCompaction(environment, memory);
+    this.node = new NodeResources(environment, options, memory, compaction);
+    this.loop = node.loop();
     this.scope = new Scope(loop, environment.clock(), "raft");
-  }
-
-  GroupMemory memory() {
-    return memory;
-  }
-
-  /** The size of the log that a group keeps after its snapshot. */
-  long retainedLogBytes() {
-    return isDiskFull() ? 0 : memory.retainedBytes(drivers.size());
-  }
-
-  private boolean isDiskFull() {
-    return disk != null && disk.isFull();
-  }
-
-  /** As {@link DiskSpace#isLow}. */
-  boolean isDiskLow() {
-    return disk != null && disk.isLow();
-  }
-
-  /** As {@link DiskSpace#committed}. */
-  void committed(long bytes) {
-    if (disk != null) {
-      disk.committed(bytes);
-    }
-  }
-
-  /** The life of this host on its loop. */
-  Scope scope() {
-    return scope;
-  }
-
-  /** Makes groups truncate their logs if these take too much memory, or the disk is full. */
-  void relieveMemory() {
-    memory.relieve(drivers.values());
-    if (disk != null) {
-      disk.check();
-    }
   }
 
   /**
@@ -197,7 +124,7 @@ public final class NodeHost {
 
   private void join() {
     if (!closed) {
-      endpoint = environment.transport().open(SERVICE, loop, new Messages());
+      node.openEndpoint(new Messages());
       ClientService.of(environment).serve(requests);
       onLoop(this::openLog);
       LeaderZone.start(scope, environment, options, drivers.values());
@@ -244,7 +171,7 @@ public final class NodeHost {
   private void endNow() {
     ClientService.of(environment).end(requests);
     List.copyOf(drivers.values()).forEach(RaftDriver::leave);
-    Endpoint open = endpoint;
+    Endpoint open = node.endpoint();
     if (open != null) {
       // The next leader need not wait until all groups here have stopped.
       open.flush();
@@ -254,8 +181,8 @@ public final class NodeHost {
       open.close();
     }
     opened.completeExceptionally(new RaftStoppedException("closed", null));
-    if (wal != null) {
-      release(wal);
+    if (node.wal().isPresent()) {
+      release(node.wal().get());
     } else if (!openingLog) {
       ended.complete(null);
     }
@@ -284,9 +211,9 @@ public final class NodeHost {
     if (deleting.contains(group.name())) {
       throw new IllegalStateException("group " + group.name() + " is being deleted");
     }
-    RaftDriver<C, R> driver = new RaftDriver<>(this, group);
+    RaftDriver<C, R> driver = new RaftDriver<>(node, group);
     if (running.putIfAbsent(group.name(), driver) != null) {
-      driver.memory().close();
+      driver.state().memory().close();
       throw new IllegalStateException(
           "group "
               + group.name()
@@ -295,7 +222,7 @@ public final class NodeHost {
               + ": use that instance, or close it first");
     }
     if (group.machine() instanceof OwnMachine<C, R> own) {
-      own.joined(new GroupReplica<>(this, group.name(), driver));
+      own.joined(new GroupReplica<>(driver.state(), driver.callers(), driver.board()));
     }
     joined.whenComplete((done, error) -> onLoop(() -> add(group, driver)));
     return driver;
@@ -316,120 +243,60 @@ public final class NodeHost {
           "group " + group + " is open on node " + environment.self() + ": close it first");
     }
     int random = environment.random("raft-deletion").nextInt();
+    SnapshotFiles snapshots = new SnapshotFiles(node.storage(), group);
     CompletableFuture<Void> deleted =
         scope.call(
             () ->
                 opened
                     // Before any data is gone, so that a half deleted group has no vote either.
-                    .thenRunAsync(() -> recordDeletion(group, random), blocking())
+                    .thenRunAsync(() -> recordDeletion(group, random), node.blocking())
                     .thenComposeAsync(done -> deleteLog(group), loop)
-                    .thenRunAsync(() -> new SnapshotFiles(storage, group).deleteAll(), blocking()));
+                    .thenRunAsync(snapshots::deleteAll, node.blocking()));
     deleted.whenComplete((done, error) -> deleting.remove(group));
     return Reply.of(environment, deleted);
   }
 
   private void recordDeletion(String group, int random) {
     try {
-      new Deletions(storage).add(group, random);
+      new Deletions(node.storage()).add(group, random);
     } catch (NoSpaceException e) {
       // Operators delete groups because the disk is full.
-      new SnapshotFiles(storage, group).truncateAll();
-      new Deletions(storage).add(group, random);
+      new SnapshotFiles(node.storage(), group).truncateAll();
+      new Deletions(node.storage()).add(group, random);
     }
   }
 
   /** The groups with data on this node, open or not. */
   public CompletableFuture<SortedSet<String>> stored() {
     return Reply.of(
-        environment, scope.call(() -> opened.thenApplyAsync(done -> listGroups(), blocking())));
+        environment, scope.call(() -> opened.thenApplyAsync(done -> listGroups(), node.blocking())));
   }
 
   private SortedSet<String> listGroups() {
-    SortedSet<String> stored = new TreeSet<>(new Home(storage).groups());
-    if (new SnapshotFiles(storage, Home.FIRST_LOG).ownFiles().isEmpty()) {
+    SortedSet<String> stored = new TreeSet<>(new Home(node.storage()).groups());
+    if (new SnapshotFiles(node.storage(), Home.FIRST_LOG).ownFiles().isEmpty()) {
       stored.remove(Home.FIRST_LOG);
     }
     return stored;
   }
 
   private CompletableFuture<Void> deleteLog(String group) {
-    if (wal == null) {
+    if (node.wal().isEmpty()) {
       return CompletableFuture.completedFuture(null);
     }
-    LogicalLog log = wal.log(ClientService.idOf(group), loop);
+    LogicalLog log = node.wal().get().log(ClientService.idOf(group), loop);
     // The next sweep frees the files of the log.
-    committed(0);
+    compaction.committed(0);
     return log.durable(log.delete());
-  }
-
-  /** The driver of a group on this node, or null. Call this on the loop. */
-  RaftDriver<?, ?> driver(long id) {
-    return drivers.get(id);
   }
 
   public RaftOptions options() {
     return options;
   }
 
-  EventLoop loop() {
-    return loop;
-  }
-
-  EventLoop applyLoop() {
-    return applyLoop;
-  }
-
-  Executor blocking() {
-    return environment.blockingExecutor("raft-snapshots");
-  }
-
-  /** This node with its directory id for {@code group}. Blocks; call this once the log is open. */
-  Member member(String group) {
-    return new Member(member.id(), new Deletions(storage).birth(group, member.birth()));
-  }
-
-  /** The initial members of a group that has no log here. */
-  Electorate firstMembers(Group<?, ?> group) {
-    return wasRepaired(group.name()) ? Electorate.of(List.of()) : group.members();
-  }
-
-  /** Returns whether damaged data of {@code group} has been set aside on this node. */
-  boolean wasRepaired(String group) {
-    return fetching.contains(group);
-  }
-
-  Storage storage() {
-    return storage;
-  }
-
-  Endpoint endpoint() {
-    return endpoint;
-  }
-
-  /** For use on the loop only. */
-  MessageEncoder encoder() {
-    return encoder;
-  }
-
-  /** For use on the loop only. */
-  Ticker ticker() {
-    return ticker;
-  }
-
-  /** For use on the loop only. */
-  public Pulse pulse() {
-    return pulse;
-  }
-
-  Journal journal(String group, Journal.Durable listener) {
-    return wal == null
-        ? new MemoryJournal(loop, listener)
-        : new WalJournal(wal.log(ClientService.idOf(group), loop), syncs, listener);
-  }
-
-  /** Writes the start of every message: the id of its group. */
-  void writeHeader(ByteWriter out, long groupId) {
-    out.int64(groupId);
+  /** The number of resting groups of this node. Any thread. */
+  public int restingGroups() {
+    return node.pulse().restingGroups();
   }
 
   public void remove(String group, RaftDriver<?, ?> driver) {
@@ -437,9 +304,10 @@ public final class NodeHost {
     onLoop(
         () -> {
           driver.leave();
-          endpoint.flush();
+          node.endpoint().flush();
           driver.close();
           drivers.values().remove(driver);
+          compaction.remove(driver.snapshots());
         });
   }
 
@@ -451,8 +319,7 @@ public final class NodeHost {
       log.warn(
           "raft log and votes are in memory only, a restart loses them node={}",
           environment.self());
-      long nonce = environment.random("raft-birth").nextLong();
-      member = new Member(environment.self(), LogOpening.birthOf(nonce));
+      node.useMemory();
       opened.complete(null);
       return;
     }
@@ -462,7 +329,7 @@ public final class NodeHost {
             Settings.wal(options, "raft of node " + environment.self()),
             options.repair(),
             loop,
-            blocking())
+            node.blocking())
         .run()
         .whenComplete(
             (log, error) -> {
@@ -481,11 +348,9 @@ public final class NodeHost {
   }
 
   private void begin(LogOpening.Opened log) {
-    wal = log.log();
-    disk = new DiskSpace(scope, environment, wal, drivers.values());
-    fetching = log.fetching();
-    member = new Member(environment.self(), log.birth());
-    wal.listen(loop, new Durability());
+    node.useLog(log);
+    compaction.watchDisk(scope, log.log());
+    log.log().listen(loop, new Durability());
     opened.complete(null);
   }
 
@@ -499,7 +364,8 @@ public final class NodeHost {
           "cannot start", new IllegalStateException("the group is already running on this node"));
       return;
     }
-    pulse.greet(group.members().membersBesides(environment.self()));
+    compaction.add(driver.snapshots());
+    node.pulse().greet(group.members().membersBesides(environment.self()));
     opened.whenComplete(
         (done, error) -> {
           if (error != null) {
@@ -513,7 +379,7 @@ public final class NodeHost {
   private final class Durability implements DurabilityListener {
     @Override
     public void durable(long position) {
-      syncs.durable(position);
+      node.durable(position);
     }
 
     @Override
@@ -529,11 +395,11 @@ public final class NodeHost {
         ByteReader in = new ByteReader(payload);
         long group = in.int64();
         if (group == Pulse.GROUP) {
-          pulse.received(from, in);
+          node.pulse().received(from, in);
           return;
         }
         if (group == Pulse.QUESTION) {
-          pulse.asked(from);
+          node.pulse().asked(from);
           return;
         }
         RaftDriver<?, ?> driver = drivers.get(group);

@@ -4,6 +4,7 @@ import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.apply.Completion;
 import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.Input;
+import io.quorate.consensus.raft.core.LogIds;
 import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.consensus.raft.storage.JournalKeeper;
 import io.quorate.consensus.replica.OwnMachine;
@@ -17,7 +18,7 @@ import java.util.List;
  * committed. Owned by the group's loop.
  */
 final class Proposals<C, R> {
-  private final RaftDriver<C, R> driver;
+  private final GroupState<C, R> state;
   private final JournalKeeper journal;
   private final Admission<C, R> admission;
   private final long sessionTimeoutMillis;
@@ -26,20 +27,11 @@ final class Proposals<C, R> {
   /** The callers of the batch that the core is deciding on; null outside such a step. */
   private List<? extends Completion<R>> proposing;
 
-  Proposals(
-      RaftDriver<C, R> driver,
-      JournalKeeper journal,
-      Admission<C, R> admission,
-      long sessionTimeoutMillis) {
-    this.sessionTimeoutMillis = sessionTimeoutMillis;
-    this.driver = driver;
-    this.journal = journal;
+  Proposals(GroupState<C, R> state, Admission<C, R> admission) {
+    this.state = state;
+    this.journal = state.journal();
     this.admission = admission;
-  }
-
-  /** Returns whether {@code command} does not increase the size of the state. Thread-safe. */
-  boolean frees(C command) {
-    return admission.frees(command);
+    this.sessionTimeoutMillis = state.node().options().sessionTimeout().toMillis();
   }
 
   boolean isIdle() {
@@ -48,22 +40,22 @@ final class Proposals<C, R> {
 
   /** The reason why this node cannot accept commands now; empty if it can. */
   String obstacle() {
-    if (driver.isStopped()) {
+    if (state.isStopped()) {
       return "stopped";
     }
-    if (!journal.isBehind() && driver.applier().failure() == null) {
+    if (!journal.isBehind() && state.applier().failure() == null) {
       return "";
     }
     findAbleLeader();
-    return driver.environment().self()
+    return state.self()
         + ": "
-        + (journal.isBehind() ? JournalKeeper.BEHIND : driver.applier().failure().getMessage());
+        + (journal.isBehind() ? JournalKeeper.BEHIND : state.applier().failure().getMessage());
   }
 
   /** Ends the rest of the group, so that this node can hand over to a healthy one. */
   private void findAbleLeader() {
-    driver.endRest();
-    driver.awake();
+    state.endRest();
+    state.awake();
   }
 
   /** Puts {@code batch} into the log if this node leads. */
@@ -81,12 +73,12 @@ final class Proposals<C, R> {
 
   private void append(List<Proposal> batch, List<? extends Completion<R>> completions) {
     proposing = completions;
-    driver.step(new Input.Propose(forThisLog(batch), driver.nowNanos()));
+    state.step(new Input.Propose(forThisLog(batch), state.nowNanos()));
   }
 
   /** Adds the time-out to new sessions, and replaces commands that were meant for another log. */
   private List<Proposal> forThisLog(List<Proposal> batch) {
-    long logId = driver.logId();
+    long logId = LogIds.of(state.core().term());
     List<Proposal> checked = batch;
     for (int i = 0; i < batch.size(); i++) {
       Proposal each = forLog(batch.get(i), logId);
@@ -102,7 +94,7 @@ final class Proposals<C, R> {
     if (proposal.kind() == Entry.SESSION) {
       return Proposal.openSession(sessionTimeoutMillis);
     }
-    if (proposal.kind() != Entry.COMMAND || !(driver.machine() instanceof OwnMachine<C, R> own)) {
+    if (proposal.kind() != Entry.COMMAND || !(state.group().machine() instanceof OwnMachine<C, R> own)) {
       return proposal;
     }
     byte[] payload = own.forLog(proposal.payload(), logId);

@@ -1,14 +1,19 @@
 package io.quorate.consensus.raft.node;
 
-import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.core.Clock;
+import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.transport.Endpoint;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 
 /**
  * Signs of life between nodes, in place of those of all their groups that rest: a group without
@@ -38,11 +43,20 @@ public final class Pulse {
    */
   private static final int BEATS_PER_LOOK = 200;
 
+  /** A group that sends no messages of its own. */
+  interface RestingGroup {
+    /** A node that the group relies on has fallen silent, or was restarted. */
+    void leaderSilent();
+
+    /** The node of a missing member answers. */
+    void endRest();
+  }
+
   /** Another node, as far as groups that rest rely on it. */
   private static final class Peer {
-    final Set<RaftDriver<?, ?>> resting = new LinkedHashSet<>();
+    final Set<RestingGroup> resting = new LinkedHashSet<>();
     /** The groups that rest without the member on this node. */
-    final Set<RaftDriver<?, ?>> missing = new LinkedHashSet<>();
+    final Set<RestingGroup> missing = new LinkedHashSet<>();
     /** Questions since the last sign of life. */
     int unanswered;
     int beatsUntilLook;
@@ -51,23 +65,27 @@ public final class Pulse {
     long life;
   }
 
-  private final NodeHost host;
+  private final Clock clock;
+  private final EventLoop loop;
+  private final Supplier<Endpoint> endpoint;
   private final long timeoutNanos;
   private final long life;
   private final Map<NodeId, Peer> peers = new TreeMap<>();
-  private final Set<RaftDriver<?, ?>> all = new LinkedHashSet<>();
+  private final Set<RestingGroup> all = new LinkedHashSet<>();
   private volatile int restingGroups;
   private boolean beating;
   private long lastBeatNanos;
 
-  Pulse(NodeHost host) {
-    this.host = host;
-    this.timeoutNanos = host.options().electionTimeout().toNanos();
-    this.life = host.environment().random("raft-pulse").nextLong() >>> 1 | 1;
-    host.environment()
+  Pulse(Environment environment, EventLoop loop, RaftOptions options, Supplier<Endpoint> endpoint) {
+    this.clock = environment.clock();
+    this.loop = loop;
+    this.endpoint = endpoint;
+    this.timeoutNanos = options.electionTimeout().toNanos();
+    this.life = environment.random("raft-pulse").nextLong() >>> 1 | 1;
+    environment
         .metrics()
         .describe("raft_resting_groups", "Idle groups, which send no heartbeats.");
-    host.environment().metrics().gauge("raft_resting_groups", () -> restingGroups);
+    environment.metrics().gauge("raft_resting_groups", () -> restingGroups);
   }
 
   /** A number that tells this life of this node from its others. */
@@ -81,12 +99,12 @@ public final class Pulse {
   }
 
   /**
-   * {@code driver}'s group rests from now on and relies on {@code nodes}.
+   * {@code group} rests from now on and relies on {@code nodes}.
    *
    * @param leaderLife the life of its leader's node in which that said so; 0 if this node leads
    */
-  void rests(RaftDriver<?, ?> driver, Iterable<NodeId> nodes, long leaderLife) {
-    all.add(driver);
+  void rests(RestingGroup group, Iterable<NodeId> nodes, long leaderLife) {
+    all.add(group);
     restingGroups = all.size();
     for (NodeId node : nodes) {
       Peer peer = peers.computeIfAbsent(node, unknown -> new Peer());
@@ -96,7 +114,7 @@ public final class Pulse {
       if (leaderLife != 0) {
         inLife(peer, leaderLife);
       }
-      peer.resting.add(driver);
+      peer.resting.add(group);
     }
     if (!beating) {
       beating = true;
@@ -105,24 +123,24 @@ public final class Pulse {
     }
   }
 
-  /** {@code driver}'s group rests, led by this node, without the members on {@code nodes}. */
-  void misses(RaftDriver<?, ?> driver, Iterable<NodeId> nodes) {
+  /** {@code group} rests, led by this node, without the members on {@code nodes}. */
+  void misses(RestingGroup group, Iterable<NodeId> nodes) {
     for (NodeId node : nodes) {
       Peer peer = peers.computeIfAbsent(node, unknown -> new Peer());
       if (peer.missing.isEmpty()) {
         peer.beatsUntilLook = BEATS_PER_LOOK;
       }
-      peer.missing.add(driver);
+      peer.missing.add(group);
     }
   }
 
-  /** {@code driver}'s group looks after itself again. */
-  void wakes(RaftDriver<?, ?> driver) {
-    if (all.remove(driver)) {
+  /** {@code group} looks after itself again. */
+  void wakes(RestingGroup group) {
+    if (all.remove(group)) {
       restingGroups = all.size();
       for (Peer peer : peers.values()) {
-        peer.resting.remove(driver);
-        peer.missing.remove(driver);
+        peer.resting.remove(group);
+        peer.missing.remove(group);
       }
     }
   }
@@ -149,7 +167,7 @@ public final class Pulse {
       peer.unanswered = 0;
       if (returned || peer.beatsUntilLook <= 0) {
         peer.beatsUntilLook = BEATS_PER_LOOK;
-        List.copyOf(peer.missing).forEach(RaftDriver::endRest);
+        List.copyOf(peer.missing).forEach(RestingGroup::endRest);
       }
     }
   }
@@ -196,21 +214,19 @@ public final class Pulse {
     }
     beating = needed;
     if (needed) {
-      host.loop().schedule(timeoutNanos / BEATS_PER_TIMEOUT, this::beat);
+      loop.schedule(timeoutNanos / BEATS_PER_TIMEOUT, this::beat);
     }
   }
 
   private void send(NodeId to, long kind) {
-    ByteWriter out = new ByteWriter(2 * Long.BYTES);
-    host.writeHeader(out, kind);
-    host.endpoint().send(to, out.int64(life).array());
+    endpoint.get().send(to, new ByteWriter(2 * Long.BYTES).int64(kind).int64(life).array());
   }
 
   private static void wake(Peer peer) {
-    List.copyOf(peer.resting).forEach(RaftDriver::leaderSilent);
+    List.copyOf(peer.resting).forEach(RestingGroup::leaderSilent);
   }
 
   private long now() {
-    return host.environment().clock().monotonicNanos();
+    return clock.monotonicNanos();
   }
 }

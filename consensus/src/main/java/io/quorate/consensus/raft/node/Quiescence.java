@@ -1,6 +1,7 @@
 package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.Role;
+import io.quorate.consensus.raft.core.Input;
 import io.quorate.consensus.raft.core.RaftCore;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
@@ -14,17 +15,19 @@ import java.util.concurrent.TimeUnit;
  * the other members, and a timer wakes the leader when its state machine has something to do. Owned
  * by the group's loop.
  */
-final class Quiescence {
+final class Quiescence implements Pulse.RestingGroup {
   private static final long MAX_MILLIS = Duration.ofDays(1).toMillis();
 
-  private final RaftDriver<?, ?> driver;
-  private final NodeHost host;
+  private final GroupState<?, ?> state;
+  private final Freshness freshness;
+  private final Pulse pulse;
   private boolean resting;
   private EventLoop.Timer alarm = () -> {};
 
-  Quiescence(RaftDriver<?, ?> driver, NodeHost host) {
-    this.driver = driver;
-    this.host = host;
+  Quiescence(GroupState<?, ?> state, Freshness freshness) {
+    this.state = state;
+    this.freshness = freshness;
+    this.pulse = state.node().pulse();
   }
 
   /** Returns whether {@code core} has begun or ended a rest since the last {@link #follow}. */
@@ -43,24 +46,49 @@ final class Quiescence {
     if (resting && core.role() == Role.LEADER) {
       lead(core, nextDeadlineMillis);
     } else if (resting) {
-      host.pulse().rests(driver, List.of(core.leader().orElseThrow()), core.leaderLife());
+      pulse.rests(this, List.of(core.leader().orElseThrow()), core.leaderLife());
     }
   }
 
   private void lead(RaftCore core, long nextDeadlineMillis) {
-    host.pulse().rests(driver, core.restingMembers(), 0);
+    pulse.rests(this, core.restingMembers(), 0);
     SortedSet<NodeId> missing =
-        core.log().configuration().membersBesides(host.environment().self());
+        core.log().configuration().membersBesides(state.self());
     missing.removeAll(core.restingMembers());
-    host.pulse().misses(driver, missing);
+    pulse.misses(this, missing);
     if (nextDeadlineMillis != Long.MAX_VALUE) {
       long delayMillis = Math.min(nextDeadlineMillis - core.logTimeMillis(), MAX_MILLIS);
-      alarm = host.loop().schedule(TimeUnit.MILLISECONDS.toNanos(delayMillis), driver::endRest);
+      alarm = state.scope().schedule(TimeUnit.MILLISECONDS.toNanos(delayMillis), this::endRest);
+    }
+  }
+
+  @Override
+  public void leaderSilent() {
+    if (state.isRunning()) {
+      freshness.restEnds(state.core(), state.nowNanos());
+    }
+    state.step(new Input.Wake(true, state.nowNanos()));
+  }
+
+  @Override
+  public void endRest() {
+    state.endRest();
+  }
+
+  /**
+   * A member asks for the voters while it has no leader. With a new directory it does not campaign,
+   * so a group that rests without it would not notice it otherwise.
+   */
+  void askedForMembers(NodeId from) {
+    if (state.leads()
+        && state.log().configuration().votes(from)
+        && !state.core().restingMembers().contains(from)) {
+      endRest();
     }
   }
 
   void close() {
     alarm.cancel();
-    host.pulse().wakes(driver);
+    pulse.wakes(this);
   }
 }

@@ -1,41 +1,34 @@
 package io.quorate.consensus.raft.node;
 
-import io.quorate.consensus.raft.RaftOptions;
-import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.Role;
-import io.quorate.consensus.raft.StateMachine;
 import io.quorate.consensus.raft.apply.Applier;
-import io.quorate.consensus.raft.apply.Commands;
 import io.quorate.consensus.raft.apply.Group;
 import io.quorate.consensus.raft.core.Effect;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.Input;
-import io.quorate.consensus.raft.core.LogIds;
-import io.quorate.consensus.raft.core.LogView;
 import io.quorate.consensus.raft.core.Member;
-import io.quorate.consensus.raft.core.MemberView;
 import io.quorate.consensus.raft.core.Message;
 import io.quorate.consensus.raft.core.MessageCodec;
 import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.consensus.raft.core.RaftCore;
-import io.quorate.consensus.raft.core.SnapshotMark;
 import io.quorate.consensus.raft.storage.Journal;
 import io.quorate.consensus.raft.storage.JournalKeeper;
 import io.quorate.core.Environment;
-import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.storage.CorruptionException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.LongPredicate;
+import java.util.function.UnaryOperator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -48,100 +41,75 @@ import org.slf4j.LoggerFactory;
  * without being durable; only a restart reads again what really survived. A state machine that
  * cannot go on stops nothing but itself: the log and the vote of its node count as before.
  */
-public final class RaftDriver<C, R> implements Journal.Durable {
+public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Driver {
   private static final Logger log = LoggerFactory.getLogger(RaftDriver.class);
 
   public final CompletableFuture<Void> started = new CompletableFuture<>();
-  private final NodeHost host;
+  private final NodeResources node;
   private final Group<C, R> group;
-  private final EventLoop loop;
-  private final RaftOptions options;
+  private final GroupState<C, R> state;
   private final Applier<C, R> applier;
   private final JournalKeeper journal;
-  private final Snapshots<C, R> snapshots;
-  private final Callers<C, R> callers;
-  private final StatusBoard<C, R> board;
-  private final Sender sender;
-  private final Pending pending;
   private final Contacts contacts;
+  private final Sender sender;
+  private final Snapshots<C, R> snapshots;
+  private final StatusBoard<C, R> board;
   private final Removal removal;
-  private final Eligibility eligibility;
-  private final Relay<C, R> relay;
-  private final GroupMemory.Part memory;
   private final FullDisks fullDisks;
-  private final Proposals<C, R> proposals;
   private final LeaderCalls calls;
+  private final Eligibility eligibility;
+  private final Diagnosis diagnosis;
+  private final Proposals<C, R> proposals;
+  private final Relay<C, R> relay;
+  private final Callers<C, R> callers;
   private final Quiescence rest;
   private final WorkSchedule schedule;
   private final TimeEntries timeEntries = new TimeEntries();
-  private RaftCore core;
-  private boolean stopped;
   private final LongPredicate tick = this::tick;
+
+  /** The core of {@link #state}; null until this node has recovered. */
+  private RaftCore core;
 
   /** True while the {@link Ticker} calls this group. */
   private boolean ticking;
 
-  /** True if commands or reads of this node may be waiting. */
-  private boolean called;
-
-  private volatile OperationException failure;
-
-  RaftDriver(NodeHost host, Group<C, R> group) {
-    this.host = host;
+  RaftDriver(NodeResources node, Group<C, R> group) {
+    Environment environment = node.environment();
+    this.node = node;
     this.group = group;
-    this.loop = host.loop();
-    this.options = host.options();
-    Environment environment = host.environment();
-    this.applier =
-        new Applier<>(
-            group.executor(host.applyLoop(), environment.callbackExecutor()),
-            group.readAnywhere(),
-            environment.clock()::monotonicNanos,
-            new Commands<>(group, options.sessionTimeout().toMillis(), environment.metrics()),
-            this::applierStopped);
-    this.journal = new JournalKeeper(() -> group.isOwn() && host.isDiskLow());
-    this.snapshots = new Snapshots<>(this, host, group.name(), applier, journal);
-    this.callers = new Callers<>(this, host, group);
-    this.pending = new Pending(environment, loop);
+    this.state = new GroupState<>(node, group, this);
+    this.applier = state.applier();
+    this.journal = state.journal();
     this.contacts =
-        new Contacts(environment.self(), group.name(), 4 * options.electionTimeout().toNanos());
-    this.removal = new Removal(this);
-    this.calls = new LeaderCalls(this, contacts, options.electionTimeout().toNanos());
-    this.sender = new Sender(host, group.id(), contacts);
-    this.rest = new Quiescence(this, host);
-    this.schedule = new WorkSchedule(options);
-    this.relay = new Relay<>(this, host, group);
-    this.memory = host.memory().open();
-    this.fullDisks = new FullDisks(this);
-    Admission<C, R> admission =
-        new Admission<>(
-            group,
-            environment.self(),
-            journal,
-            host.memory(),
-            () -> fullDisks.shortage(core.log().configuration()));
-    this.proposals = new Proposals<>(this, journal, admission, options.sessionTimeout().toMillis());
-    this.eligibility = new Eligibility(this, journal, options);
-    Electorate first = SnapshotMark.initial(group.members()).configuration();
-    this.board =
-        new StatusBoard<>(
-            environment,
-            group.name(),
-            applier,
-            new RaftStatus(Role.FOLLOWER, 0, Optional.empty(), 0, 0, 0, 0, first.configuration()));
+        new Contacts(state.self(), group.name(), 4 * node.options().electionTimeout().toNanos());
+    this.sender = new Sender(node, group.id(), contacts);
+    this.snapshots = new Snapshots<>(state, sender);
+    this.board = new StatusBoard<>(environment, group, applier);
+    this.removal = new Removal(state.scope(), environment, group.name());
+    this.fullDisks = new FullDisks(environment, group.id());
+    this.calls = new LeaderCalls(state, contacts);
+    this.eligibility = new Eligibility(state, snapshots, calls);
+    this.diagnosis = new Diagnosis(state, contacts, removal, eligibility);
+    this.proposals =
+        new Proposals<>(
+            state, new Admission<>(state, () -> fullDisks.shortage(core.log().configuration())));
+    this.relay = new Relay<>(state, proposals, calls, diagnosis);
+    this.callers = new Callers<>(state, board, relay, diagnosis);
+    this.rest = new Quiescence(state, callers.freshness());
+    this.schedule = new WorkSchedule(node.options());
   }
 
   /** Recovers, then takes part; called once the log of the node is open. */
   void start() {
     board.meters().open();
-    journal.open(host.journal(group.name(), this));
-    new Startup<>(host, group, snapshots, journal)
+    journal.open(node.journal(group.name(), this));
+    new Startup<>(state, snapshots)
         .run()
         .whenComplete(
             (recovered, error) -> {
               if (error != null) {
                 fail("cannot recover the stored state", error);
-              } else if (!stopped) {
+              } else if (!state.isStopped()) {
                 begin(recovered);
               }
             });
@@ -152,8 +120,9 @@ public final class RaftDriver<C, R> implements Journal.Durable {
     return group.name();
   }
 
-  public EventLoop loop() {
-    return loop;
+  /** The life of the group on its loop; closes when the group stops. */
+  public Scope scope() {
+    return state.scope();
   }
 
   /** The commands and reads of this node. */
@@ -161,9 +130,21 @@ public final class RaftDriver<C, R> implements Journal.Durable {
     return callers;
   }
 
-  /** Null until this node has recovered its state. */
-  RaftCore core() {
-    return core;
+  public LeaderCalls calls() {
+    return calls;
+  }
+
+  public StatusBoard<C, R> board() {
+    return board;
+  }
+
+  /** The reason why the group or its state machine has stopped here; null if both run. */
+  public OperationException failure() {
+    return state.failure();
+  }
+
+  GroupState<C, R> state() {
+    return state;
   }
 
   /** Receives the commands of other nodes. */
@@ -171,120 +152,28 @@ public final class RaftDriver<C, R> implements Journal.Durable {
     return relay;
   }
 
-  Proposals<C, R> proposals() {
-    return proposals;
-  }
-
-  public LeaderCalls calls() {
-    return calls;
-  }
-
   FullDisks fullDisks() {
     return fullDisks;
-  }
-
-  GroupMemory.Part memory() {
-    return memory;
   }
 
   Snapshots<C, R> snapshots() {
     return snapshots;
   }
 
-  Applier<C, R> applier() {
-    return applier;
+  Eligibility eligibility() {
+    return eligibility;
   }
 
-  public StatusBoard<C, R> board() {
-    return board;
+  Diagnosis diagnosis() {
+    return diagnosis;
   }
 
-  public Pending pending() {
-    return pending;
-  }
-
-  Environment environment() {
-    return host.environment();
-  }
-
-  StateMachine<C, R> machine() {
-    return group.machine();
-  }
-
-  /** The reason why the group or its state machine has stopped here; null if both run. */
-  public OperationException failure() {
-    OperationException end = failure;
-    return end != null ? end : applier.failure();
-  }
-
-  /** As {@link io.quorate.consensus.replica.Replica#confirmedNanos}. */
-  OptionalLong confirmedNanos() {
-    return !isRunning() ? OptionalLong.empty() : core.confirmedNanos(nowNanos());
-  }
-
-  /** The reason why no leader answers, for a caller that has waited for one. */
-  String whyNoLeader() {
-    if (core == null) {
-      return "this node is still reading its files";
-    }
-    if (core.leader().isPresent() && !leads() && !isStranger()) {
-      return "the leader "
-          + core.leader().get()
-          + " does not answer in time; on a slow network, see RaftOptions.withElectionTimeout"
-          + trouble();
-    }
-    if (host.wasRepaired(group.name()) && core.log().configuration().voters().isEmpty()) {
-      return "the files of "
-          + environment().self()
-          + " were damaged, and it waits for a leader with the data; if most members are damaged,"
-          + " see RaftNode.unsafeForceMembers for an intact one, or restore a backup elsewhere";
-    }
-    String why =
-        removal.isCertain()
-            ? removal.reason()
-            : contacts.whyNoLeader(core.log().configuration(), nowNanos()) + removal.findings();
-    if (core.isDoubted()) {
-      why +=
-          "; the directory of "
-              + host.environment().self()
-              + " is a copy, which has no vote until it has caught up or all voters are reachable";
-    }
-    return why + trouble();
-  }
-
-  /** A problem of this node, to append to an error; empty if there is none. */
-  String trouble() {
-    return eligibility.obstacle().isEmpty() ? "" : "; here " + eligibility.obstacle();
-  }
-
-  public long nowNanos() {
-    return host.environment().clock().monotonicNanos();
-  }
-
-  Optional<NodeId> leader() {
-    return core == null ? Optional.empty() : core.leader();
-  }
-
-  boolean isStopped() {
-    return stopped;
-  }
-
-  /** Returns whether this node has recovered its state and has not stopped. */
-  boolean isRunning() {
-    return core != null && !stopped;
-  }
-
-  boolean leads() {
-    return isRunning() && core.role() == Role.LEADER;
-  }
-
-  /** The members of the group, as this node knows them; available once it has recovered. */
-  MemberView view() {
-    return core.view();
+  Quiescence quiescence() {
+    return rest;
   }
 
   void received(NodeId from, ByteReader in) {
-    if (!isRunning()) {
+    if (!state.isRunning()) {
       return;
     }
     long birth = in.int64();
@@ -293,7 +182,7 @@ public final class RaftDriver<C, R> implements Journal.Durable {
     }
     Message message = MessageCodec.INSTANCE.read(in);
     in.expectEnd();
-    long nowNanos = nowNanos();
+    long nowNanos = state.nowNanos();
     contacts.heard(from, birth, nowNanos);
     checkEligibility();
     if (message instanceof Message.Rest) {
@@ -310,10 +199,10 @@ public final class RaftDriver<C, R> implements Journal.Durable {
 
   /** Lets an idle group rest now, since the next tick would first send another heartbeat. */
   private void restAtOnce() {
-    if (!stopped && hasNoWork() && eligibility.obstacle().isEmpty()) {
+    if (!state.isStopped() && hasNoWork() && eligibility.obstacle().isEmpty()) {
       // This comes first, since truncating the log would wake a resting group.
       limitMemory();
-      step(new Input.Rest(host.pulse().life(), nowNanos()));
+      step(new Input.Rest(node.pulse().life(), state.nowNanos()));
     }
   }
 
@@ -321,26 +210,15 @@ public final class RaftDriver<C, R> implements Journal.Durable {
     snapshots.take(done);
   }
 
-  /** Changes the members without a majority; completes {@code reply} when that is committed. */
-  public void force(Electorate target, Reply<Void> reply) {
-    log.error(
-        "raft members forced, entries that only other members had are lost group={} members={}",
-        group.name(),
-        target);
-    step(new Input.ForceConfiguration(target, nowNanos()));
-    awaitCommit(core.log().configurationIndex(), reply);
+  /** Begins a {@link MemberChange}. */
+  public void changeMembers(
+      UnaryOperator<Electorate> target, Duration patience, Reply<Void> reply) {
+    new MemberChange(relay, target, patience, reply).begin();
   }
 
-  private void awaitCommit(long index, Reply<Void> reply) {
-    if (core.commitIndex() >= index) {
-      reply.settle(null, null);
-    } else if (!reply.isDone()) {
-      loop.schedule(host.ticker().intervalNanos(), () -> awaitCommit(index, reply));
-    }
-  }
-
-  void step(Input input) {
-    if (stopped) {
+  @Override
+  public void step(Input input) {
+    if (state.isStopped()) {
       return;
     }
     List<Effect> effects;
@@ -353,10 +231,10 @@ public final class RaftDriver<C, R> implements Journal.Durable {
     // Before any message leaves: nobody may learn of more than readers here wait for, nor of the
     // end of a lease later than they do.
     board.lease(core.lease());
-    for (int i = 0; i < effects.size() && !stopped; i++) {
+    for (int i = 0; i < effects.size() && !state.isStopped(); i++) {
       perform(effects.get(i));
     }
-    if (!stopped) {
+    if (!state.isStopped()) {
       board.update(core);
       if (input instanceof Input.Propose
           || input instanceof Input.Receive i && i.message() instanceof Message.Append) {
@@ -368,11 +246,11 @@ public final class RaftDriver<C, R> implements Journal.Durable {
 
   @Override
   public void durable(long unit) {
-    if (!isRunning()) {
+    if (!state.isRunning()) {
       return;
     }
     long persist = journal.durable(unit);
-    step(new Input.Stored(persist, nowNanos()));
+    step(new Input.Stored(persist, state.nowNanos()));
     sender.release(persist);
   }
 
@@ -383,9 +261,9 @@ public final class RaftDriver<C, R> implements Journal.Durable {
     fail("the log has stopped, restart this node once its disk works again", cause);
   }
 
-  /** Stops taking part, for good. */
-  void fail(String what, Throwable cause) {
-    if (stopped) {
+  @Override
+  public void fail(String what, Throwable cause) {
+    if (state.isStopped()) {
       return;
     }
     log.error("raft stopped group={} reason={}", group.name(), what, cause);
@@ -400,38 +278,27 @@ public final class RaftDriver<C, R> implements Journal.Durable {
   /** If this node leads, asks another one to campaign and steps down. */
   void leave() {
     if (core != null) {
-      step(new Input.Leave(nowNanos()));
+      step(new Input.Leave(state.nowNanos()));
     }
   }
 
   /** Stops taking part. */
   void close() {
-    if (!stopped) {
+    if (!state.isStopped()) {
       stop(new RaftStoppedException(group.name() + ": closed", null));
       board.meters().close();
-      started.completeExceptionally(failure);
+      started.completeExceptionally(failure());
     }
   }
 
-  /** The identity of the log to which this node would append. */
-  long logId() {
-    return LogIds.of(core.term());
-  }
-
-  LogView log() {
-    return core.log();
-  }
-
   private void stop(RaftStoppedException why) {
-    stopped = true;
-    failure = why;
+    state.stopped(why);
     proposals.close(why);
     callers.close(why);
-    pending.close(why);
     applier.close(why);
-    group.end(host.applyLoop());
+    group.end(node.applyLoop());
     sender.close();
-    memory.close();
+    state.memory().close();
     rest.close();
     calls.close();
     board.stopped();
@@ -439,17 +306,18 @@ public final class RaftDriver<C, R> implements Journal.Durable {
 
   private void begin(RaftCore recovered) {
     core = recovered;
-    schedule.dueAt(nowNanos());
+    state.recovered(recovered);
+    schedule.dueAt(state.nowNanos());
     sender.begin(core.member().birth());
-    reserveConnections();
-    contacts.heard(core.member().id(), core.member().birth(), nowNanos());
+    sender.reserveConnections(core.log().configuration());
+    contacts.heard(core.member().id(), core.member().birth(), state.nowNanos());
     log.info(
         "raft started group={} term={} lastIndex={}",
         group.name(),
         core.term(),
         core.log().lastIndex());
-    if (isStranger()) {
-      log.warn("raft member is inactive reason={}", whyNoLeader());
+    if (diagnosis.isStranger()) {
+      log.warn("raft member is inactive reason={}", diagnosis.whyNoLeader());
     }
     board.update(core);
     applier.resume();
@@ -461,52 +329,18 @@ public final class RaftDriver<C, R> implements Journal.Durable {
     awake();
   }
 
-  private void reserveConnections() {
-    core.log().configuration().members().forEach(environment().transport()::reserveConnection);
-  }
-
-  /** Repeats and expires the commands and reads of this node at each tick, until none waits. */
-  void awaitCallers() {
-    called = true;
-    awake();
-  }
-
-  /** Has {@link #tick} called until the group is idle. */
-  void awake() {
-    if (!stopped && !ticking) {
+  @Override
+  public void awake() {
+    if (!state.isStopped() && !ticking) {
       ticking = true;
-      host.ticker().add(tick);
+      node.ticker().add(tick);
     }
-  }
-
-  /** Returns whether this node is not a member, so that it may wait for ever. */
-  boolean isStranger() {
-    return core != null && (contacts.isStranger(core.log().configuration()) || removal.isCertain());
-  }
-
-  /** Returns whether this node gets no entries, since it was removed or has not been added. */
-  boolean isOutside() {
-    return core != null
-        && core.leader().isEmpty()
-        && (isStranger() || core.log().configuration().voters().isEmpty());
-  }
-
-  /** A node that this group relied on while it rested has fallen silent, or was restarted. */
-  void leaderSilent() {
-    if (isRunning()) {
-      callers.freshness().restEnds(core, nowNanos());
-    }
-    step(new Input.Wake(true, nowNanos()));
   }
 
   /** Does the work that is due; returns false if there will be none until {@link #awake}. */
-  boolean tick(long nowNanos) {
-    if (called && !stopped) {
-      callers.expire();
-      callers.retry();
-      called = !callers.isIdle();
-    }
-    if (stopped || !called && (core == null || core.resting())) {
+  private boolean tick(long nowNanos) {
+    boolean called = !state.isStopped() && callers.tick();
+    if (state.isStopped() || !called && (core == null || core.resting())) {
       ticking = false;
       return false;
     }
@@ -520,65 +354,50 @@ public final class RaftDriver<C, R> implements Journal.Durable {
     journal.retry();
     checkEligibility();
     removal.look(core.leader(), core.log().configuration());
-    step(new Input.Tick(nowNanos()));
-    if (leads()) {
-      confirmedNanos().ifPresent(callers.freshness()::contactAt);
+    step(new Input.Tick(state.nowNanos()));
+    if (state.leads()) {
+      state.confirmedNanos().ifPresent(callers.freshness()::contactAt);
       eligibility.handOverIfDue(core.log().configuration());
     }
     if (core.role() == Role.LEADER) {
       if (nextEntryMillis() <= core.logTimeMillis()) {
-        step(new Input.Propose(List.of(Proposal.noop()), nowNanos()));
+        step(new Input.Propose(List.of(Proposal.noop()), state.nowNanos()));
       } else if (core.mayRest() && hasNoWork()) {
-        step(new Input.Rest(host.pulse().life(), nowNanos()));
+        step(new Input.Rest(node.pulse().life(), state.nowNanos()));
       }
     }
     limitMemory();
-    schedule.worked(nowNanos(), core.calmNanos());
+    schedule.worked(state.nowNanos(), core.calmNanos());
   }
 
   private void limitMemory() {
-    snapshots.takeIfDue(snapshots.dueBytes(group.snapshotLogBytes(options.snapshotLogBytes())));
-    countMemory();
-    if (!host.memory().shortage().isEmpty()) {
+    snapshots.takeIfDue(snapshots.dueBytes(group.snapshotLogBytes(node.options().snapshotLogBytes())));
+    state.countMemory();
+    if (!node.memory().shortage().isEmpty()) {
       snapshots.compactAgain();
     }
-    host.relieveMemory();
-  }
-
-  void countMemory() {
-    if (!stopped) {
-      memory.set(core.log().memoryBytes(), applier.stateBytes());
-    }
-  }
-
-  /** The reason why this node would decline the leadership now, if it would. */
-  Optional<String> whyNotLead() {
-    if (!isRunning()) {
-      return Optional.of("the group is not running");
-    }
-    // A resting group has not noticed any change.
-    eligibility.check(core.commitIndex());
-    return Optional.of(eligibility.obstacle()).filter(obstacle -> !obstacle.isEmpty());
+    node.compaction().relieve();
   }
 
   private void checkEligibility() {
-    eligibility.check(core.commitIndex());
+    eligibility.check();
     if (journal.isFull() && core.role() != Role.LEADER) {
       core.leader().ifPresent(fullDisks::report);
     }
   }
 
-  private void applierStopped(RaftStoppedException why) {
+  @Override
+  public void applierStopped(RaftStoppedException why) {
     log.error(
         "raft has stopped applying entries group={} reason={}",
         group.name(),
         why.getMessage(),
         why);
     board.meters().applierStopped();
-    loop.execute(
+    scope().execute(
         () -> {
-          if (isRunning()) {
-            step(new Input.Wake(false, nowNanos()));
+          if (state.isRunning()) {
+            step(new Input.Wake(false, state.nowNanos()));
             awake();
             board.wakeFollowers();
           }
@@ -596,36 +415,17 @@ public final class RaftDriver<C, R> implements Journal.Durable {
         && callers.isIdle()
         && proposals.isIdle()
         && calls.isIdle()
-        && nextEntryMillis() - core.logTimeMillis() > options.electionTimeout().toMillis()
+        && nextEntryMillis() - core.logTimeMillis() > node.options().electionTimeout().toMillis()
         && applier.appliedIndex() == core.commitIndex();
   }
 
   private void noteRest() {
     if (rest.hasChanged(core)) {
       rest.follow(core, nextEntryMillis());
-      countMemory();
+      state.countMemory();
       if (!core.resting()) {
         awake();
       }
-    }
-  }
-
-  /** Ends the rest of the group, for example since a member has returned that may lack entries. */
-  void endRest() {
-    if (core.resting()) {
-      step(new Input.Wake(false, nowNanos()));
-    }
-  }
-
-  /**
-   * A member asks for the voters while it has no leader. With a new directory it does not campaign,
-   * so a group that rests without it would not notice it otherwise.
-   */
-  void askedForMembers(NodeId from) {
-    if (leads()
-        && core.log().configuration().votes(from)
-        && !core.restingMembers().contains(from)) {
-      endRest();
     }
   }
 
@@ -642,7 +442,7 @@ public final class RaftDriver<C, R> implements Journal.Durable {
     } else if (effect instanceof Effect.Accepted e) {
       proposals.accepted(e.firstIndex(), e.term());
     } else if (effect instanceof Effect.Refused e) {
-      proposals.refused("refused: " + e.reason() + trouble());
+      proposals.refused("refused: " + e.reason() + diagnosis.trouble());
     } else if (effect instanceof Effect.ReadReady e) {
       callers.reads().ready(e.id(), e.index());
     } else if (effect instanceof Effect.ReadFailed e) {
@@ -650,7 +450,7 @@ public final class RaftDriver<C, R> implements Journal.Durable {
     } else if (effect instanceof Effect.Became e) {
       became(e);
     } else if (effect instanceof Effect.Reconfigured e) {
-      reserveConnections();
+      sender.reserveConnections(core.log().configuration());
       log.info(
           "raft members changed group={} index={} members={}",
           group.name(),
@@ -692,11 +492,7 @@ public final class RaftDriver<C, R> implements Journal.Durable {
     } else {
       proposals.leadershipLost();
     }
-    schedule.dueAt(nowNanos());
+    schedule.dueAt(state.nowNanos());
     callers.follow(now.leader());
-  }
-
-  void transmit(NodeId to, Message message) {
-    sender.transmit(to, message);
   }
 }

@@ -11,6 +11,7 @@ import io.quorate.consensus.raft.core.Refusal;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.transport.Request;
@@ -25,24 +26,38 @@ import java.util.function.Consumer;
  * of others while this node leads. Owned by the group's loop.
  */
 final class Relay<C, R> {
-  private final RaftDriver<C, R> driver;
-  private final NodeHost host;
+  private final GroupState<C, R> state;
+  private final Proposals<C, R> proposals;
+  private final LeaderCalls calls;
+  private final Diagnosis diagnosis;
+  private final NodeResources node;
   private final Group<C, R> group;
   private final RaftOptions options;
 
-  Relay(RaftDriver<C, R> driver, NodeHost host, Group<C, R> group) {
-    this.driver = driver;
-    this.host = host;
-    this.group = group;
-    this.options = host.options();
+  Relay(GroupState<C, R> state, Proposals<C, R> proposals, LeaderCalls calls, Diagnosis diagnosis) {
+    this.state = state;
+    this.proposals = proposals;
+    this.calls = calls;
+    this.diagnosis = diagnosis;
+    this.node = state.node();
+    this.group = state.group();
+    this.options = node.options();
   }
 
-  /** Sends the commands of this node to {@code leader}, another node. */
+  Scope scope() {
+    return state.scope();
+  }
+
+  /** Passes the commands of this node to {@code leader}, which may be this node. */
   void send(NodeId leader, List<Proposal> batch, List<? extends Completion<R>> completions) {
+    if (leader.equals(state.self())) {
+      proposals.propose(batch, completions);
+      return;
+    }
     ByteWriter wire = new ByteWriter();
-    host.writeHeader(wire, group.id());
+    wire.int64(group.id());
     Forwarding.writeBatch(wire, batch);
-    host.endpoint()
+    node.endpoint()
         .request(leader, wire.toByteArray(), options.electionTimeout().multipliedBy(4))
         .whenComplete(
             (answer, error) -> {
@@ -53,7 +68,7 @@ final class Relay<C, R> {
                 Forwarding.tell(answer, group.results(), batch, completions);
               } else {
                 // Users' codecs run outside the loops, so that they delay no other work.
-                host.environment()
+                node.environment()
                     .callbackExecutor()
                     .execute(() -> Forwarding.tell(answer, group.results(), batch, completions));
               }
@@ -62,7 +77,7 @@ final class Relay<C, R> {
 
   /** Handles commands from another node. */
   void requested(Request request, ByteReader in) {
-    if (!driver.leads()) {
+    if (!state.leads()) {
       request.refuse("not the leader");
       return;
     }
@@ -78,7 +93,7 @@ final class Relay<C, R> {
         return;
       }
     }
-    String unable = driver.proposals().obstacle();
+    String unable = proposals.obstacle();
     if (!unable.isEmpty()) {
       request.refuse(unable);
       return;
@@ -86,32 +101,32 @@ final class Relay<C, R> {
     List<Completion<R>> completions =
         new Forwarding.Answer<>(request, group.results(), batch.size()).completions();
     if (group.isOwn()) {
-      Forwarding.admit(batch, completions, group, driver.proposals()::propose);
+      Forwarding.admit(batch, completions, group, proposals::propose);
     } else {
       // Users' codecs run outside the loops, so that they delay no other work.
-      host.environment()
+      node.environment()
           .callbackExecutor()
           .execute(() -> Forwarding.admit(batch, completions, group, this::proposeHere));
     }
   }
 
   private void proposeHere(List<Proposal> batch, List<Completion<R>> completions) {
-    driver.loop().execute(() -> driver.proposals().propose(batch, completions));
+    state.scope().execute(() -> proposals.propose(batch, completions));
   }
 
   /** Forwards commands from a node outside the group to the leader. */
   void passOn(Request request, ByteReader in) {
-    Optional<NodeId> leader = leader();
+    Optional<NodeId> leader = state.leaderWhileRunning();
     if (leader.isEmpty()) {
-      request.refuse(driver.isStopped() ? "stopped" : driver.whyNoLeader());
-    } else if (leader.get().equals(host.environment().self())) {
+      request.refuse(state.isStopped() ? "stopped" : diagnosis.whyNoLeader());
+    } else if (leader.get().equals(state.self())) {
       requested(request, in);
     } else {
       ByteWriter wire = new ByteWriter(in.remaining() + Long.BYTES);
-      host.writeHeader(wire, group.id());
+      wire.int64(group.id());
       wire.bytes(in.bytes(in.remaining()));
       Duration left = Duration.ofNanos(Math.max(1, request.remainingNanos()));
-      host.endpoint()
+      node.endpoint()
           .request(leader.get(), wire.toByteArray(), left)
           .whenComplete((answer, error) -> pass(request, answer, error));
     }
@@ -135,22 +150,20 @@ final class Relay<C, R> {
    * leads.
    */
   void members(MemberRequest asked, Consumer<Optional<MemberRequest.Answer>> asker) {
-    if (!driver.leads()) {
+    if (!state.leads()) {
       asker.accept(Optional.empty());
     } else if (asked.change().isEmpty()) {
       // Only a group that exchanges heartbeats knows which members are up.
-      driver.endRest();
-      asker.accept(Optional.of(new MemberRequest.Answer(MemberRequest.Result.DONE, driver.view())));
+      state.endRest();
+      asker.accept(Optional.of(new MemberRequest.Answer(MemberRequest.Result.DONE, state.core().view())));
     } else {
       MemberRequest.Change change = asked.change().get();
-      driver
-          .calls()
-          .change(
+      calls.change(
               change.expectedIndex(),
               change.target(),
               refusal ->
                   asker.accept(
-                      Optional.of(new MemberRequest.Answer(resultOf(refusal), driver.view()))));
+                      Optional.of(new MemberRequest.Answer(resultOf(refusal), state.core().view()))));
     }
   }
 
@@ -168,10 +181,10 @@ final class Relay<C, R> {
   /** Sends the request of {@link #members} to the leader. */
   void askMembers(
       MemberRequest request, BiConsumer<MemberRequest.Answer, ? super Throwable> asker) {
-    Optional<NodeId> leader = leader();
+    Optional<NodeId> leader = state.leaderWhileRunning();
     if (leader.isEmpty()) {
-      asker.accept(null, new RefusedException(driver.whyNoLeader()));
-    } else if (leader.get().equals(host.environment().self())) {
+      asker.accept(null, new RefusedException(diagnosis.whyNoLeader()));
+    } else if (leader.get().equals(state.self())) {
       members(
           request,
           answer ->
@@ -181,15 +194,11 @@ final class Relay<C, R> {
     } else {
       ByteWriter out = ClientService.header(ClientService.MEMBERS, group.id());
       request.write(out);
-      ClientService.of(host.environment())
+      ClientService.of(node.environment())
           .endpoint()
           .request(leader.get(), out.toByteArray(), options.operationTimeout())
           .thenApply(MemberRequest::readAnswer)
           .whenComplete(asker);
     }
-  }
-
-  private Optional<NodeId> leader() {
-    return driver.isStopped() ? Optional.empty() : driver.leader();
   }
 }

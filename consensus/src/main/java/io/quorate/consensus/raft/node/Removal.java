@@ -3,9 +3,11 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.client.Roster;
 import io.quorate.consensus.raft.core.Electorate;
+import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.SortedSet;
@@ -25,7 +27,9 @@ final class Removal {
   private static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(2);
   private static final Logger log = LoggerFactory.getLogger(Removal.class);
 
-  private final RaftDriver<?, ?> driver;
+  private final Scope scope;
+  private final Environment environment;
+  private final String group;
 
   /** The voters that have answered the latest query with a list that lacks this node. */
   private final SortedSet<NodeId> witnesses = new TreeSet<>();
@@ -40,8 +44,10 @@ final class Removal {
   private boolean searching;
   private boolean certain;
 
-  Removal(RaftDriver<?, ?> driver) {
-    this.driver = driver;
+  Removal(Scope scope, Environment environment, String group) {
+    this.scope = scope;
+    this.environment = environment;
+    this.group = group;
   }
 
   /** Returns whether a majority of the members that this node knows have removed it. */
@@ -52,7 +58,7 @@ final class Removal {
   String reason() {
     return self()
         + " is no longer a member of group "
-        + driver.group()
+        + group
         + "; the voters are "
         + remaining;
   }
@@ -74,7 +80,7 @@ final class Removal {
   }
 
   private NodeId self() {
-    return driver.environment().self();
+    return environment.self();
   }
 
   /** Asks the other voters from time to time while there is no {@code leader}. */
@@ -84,7 +90,7 @@ final class Removal {
       certain = false;
       return;
     }
-    long now = driver.nowNanos();
+    long now = scope.nowNanos();
     if (!searching) {
       searching = true;
       witnesses.clear();
@@ -102,8 +108,8 @@ final class Removal {
 
   private void ask(NodeId voter, Electorate known) {
     byte[] request =
-        ClientService.header(ClientService.HOSTS, ClientService.idOf(driver.group())).toByteArray();
-    ClientService.of(driver.environment())
+        ClientService.header(ClientService.HOSTS, ClientService.idOf(group)).toByteArray();
+    ClientService.of(environment)
         .endpoint()
         .request(voter, request, TIMEOUT)
         .thenAccept(answer -> answered(voter, Roster.read(answer), known))
@@ -112,7 +118,7 @@ final class Removal {
               if (Failures.cause(error) instanceof RefusedException refused) {
                 refusal = refused.getMessage();
               }
-              log.debug("members not known group={} asked={}", driver.group(), voter, error);
+              log.debug("members not known group={} asked={}", group, voter, error);
               return null;
             });
   }
@@ -128,12 +134,10 @@ final class Removal {
     if (!certain && witnesses.size() > known.voters().size() / 2) {
       certain = true;
       // After an orderly removal, the owner closes the group before the warning is due.
-      driver
-          .loop()
-          .schedule(
+      scope.later(
               WARNING_NANOS,
               () -> {
-                if (certain && !driver.isStopped()) {
+                if (certain) {
                   log.warn("raft member is inactive reason={}", reason());
                 }
               });

@@ -1,6 +1,7 @@
 package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.core.Effect;
+import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.Message;
 import io.quorate.core.NodeId;
 import java.util.ArrayDeque;
@@ -13,14 +14,14 @@ import java.util.Deque;
 public final class Sender {
   private record Held(long barrier, NodeId to, Message message) {}
 
-  private final NodeHost host;
+  private final NodeResources node;
   private final long groupId;
   private final Contacts contacts;
   private final Deque<Held> held = new ArrayDeque<>();
   private long birth;
 
-  Sender(NodeHost host, long groupId, Contacts contacts) {
-    this.host = host;
+  Sender(NodeResources node, long groupId, Contacts contacts) {
+    this.node = node;
     this.groupId = groupId;
     this.contacts = contacts;
   }
@@ -28,6 +29,11 @@ public final class Sender {
   /** Sets the directory id that all messages contain. */
   void begin(long newBirth) {
     birth = newBirth;
+  }
+
+  /** Keeps a connection to each of {@code members} possible, however many clients connect. */
+  void reserveConnections(Electorate members) {
+    members.members().forEach(node.environment().transport()::reserveConnection);
   }
 
   /** Sends {@code effect}'s message once all up to its barrier is durable. */
@@ -53,6 +59,6 @@ public final class Sender {
   }
 
   void transmit(NodeId to, Message message) {
-    contacts.sent(to, host.endpoint().send(to, host.encoder().encode(groupId, birth, message)));
+    contacts.sent(to, node.endpoint().send(to, node.encoder().encode(groupId, birth, message)));
   }
 }

@@ -3,6 +3,8 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.raft.core.SnapshotId;
 import io.quorate.consensus.raft.storage.SnapshotFiles;
 import io.quorate.consensus.raft.storage.SnapshotParts;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageException.Problem;
 import java.util.concurrent.Executor;
@@ -21,7 +23,8 @@ final class SnapshotAudit {
 
   private static final Logger log = LoggerFactory.getLogger(SnapshotAudit.class);
 
-  private final RaftDriver<?, ?> driver;
+  private final Scope scope;
+  private final String group;
   private final SnapshotFiles files;
   private final SnapshotParts parts;
   private final Executor blocking;
@@ -34,11 +37,11 @@ final class SnapshotAudit {
   /** The damage of {@link #checked}; empty if none is known. */
   private String damage = "";
 
-  SnapshotAudit(
-      RaftDriver<?, ?> driver, SnapshotFiles files, SnapshotParts parts, Executor blocking) {
-    this.driver = driver;
-    this.files = files;
-    this.parts = parts;
+  SnapshotAudit(Scope scope, String group, Storage storage, Executor blocking) {
+    this.scope = scope;
+    this.group = group;
+    this.files = new SnapshotFiles(storage, group);
+    this.parts = new SnapshotParts(storage, group);
     this.blocking = blocking;
   }
 
@@ -49,11 +52,11 @@ final class SnapshotAudit {
 
   /** Reads {@code stored} and all its files, unless that was done recently. */
   void suspect(SnapshotFiles.Stored stored) {
-    if (stored.id().equals(checked) && driver.nowNanos() - checkedNanos < PERIOD_NANOS) {
+    if (stored.id().equals(checked) && scope.nowNanos() - checkedNanos < PERIOD_NANOS) {
       return;
     }
     checked = stored.id();
-    checkedNanos = driver.nowNanos();
+    checkedNanos = scope.nowNanos();
     damage = "";
     blocking.execute(
         () -> {
@@ -63,9 +66,9 @@ final class SnapshotAudit {
           } catch (StorageException e) {
             if (e.problem() == Problem.DAMAGED || e.problem() == Problem.MISSING) {
               // Has no effect if a newer snapshot has replaced this one.
-              driver.loop().execute(() -> damaged(stored.id(), e));
+              scope.execute(() -> damaged(stored.id(), e));
             } else {
-              log.debug("snapshot not checked group={}", driver.group(), e);
+              log.debug("snapshot not checked group={}", group, e);
             }
           }
         });

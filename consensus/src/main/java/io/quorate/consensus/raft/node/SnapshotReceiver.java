@@ -22,12 +22,12 @@ import org.slf4j.LoggerFactory;
  * an earlier release pushes the whole snapshot, one chunk at a time. Owned by the group's loop.
  */
 final class SnapshotReceiver {
-  private static final Logger log = LoggerFactory.getLogger(Snapshots.class);
+  private static final Logger log = LoggerFactory.getLogger(SnapshotReceiver.class);
   private static final long MAX_UNWRITTEN_BYTES = 4L << 20;
   private static final long RETRY_NANOS = 1_000_000_000;
 
-  private final RaftDriver<?, ?> driver;
-  private final NodeHost host;
+  private final GroupState<?, ?> state;
+  private final NodeResources node;
   private final Scope scope;
   private final String group;
   private final SnapshotFiles files;
@@ -44,17 +44,13 @@ final class SnapshotReceiver {
   private volatile long writtenBytes;
 
   /** {@code received} is called with each snapshot that is complete and durable. */
-  SnapshotReceiver(
-      RaftDriver<?, ?> driver,
-      NodeHost host,
-      String group,
-      Consumer<SnapshotFiles.Stored> received) {
-    this.driver = driver;
-    this.host = host;
-    this.scope = host.scope();
-    this.group = group;
-    this.files = new SnapshotFiles(host.storage(), group);
-    this.parts = new SnapshotParts(host.storage(), group);
+  SnapshotReceiver(GroupState<?, ?> state, Consumer<SnapshotFiles.Stored> received) {
+    this.state = state;
+    this.node = state.node();
+    this.scope = state.scope();
+    this.group = state.name();
+    this.files = new SnapshotFiles(node.storage(), group);
+    this.parts = new SnapshotParts(node.storage(), group);
     this.received = received;
   }
 
@@ -66,7 +62,7 @@ final class SnapshotReceiver {
     // The next chunk may come while this one is written. A missing chunk shows at the end.
     boolean early = id.equals(pushed) && next < id.bytes() && unwrittenBytes <= MAX_UNWRITTEN_BYTES;
     scope.then(
-        scope.blocking(host.blocking(), () -> write(chunk.offset(), chunk.bytes())),
+        scope.blocking(node.blocking(), () -> write(chunk.offset(), chunk.bytes())),
         (written, failure) -> {
           unwrittenBytes -= length;
           if (failure != null) {
@@ -118,9 +114,7 @@ final class SnapshotReceiver {
   }
 
   private CompletableFuture<Void> download(List<Download.Part> missing) {
-    return new Download(
-            host, group, () -> driver.isStopped() ? Optional.empty() : driver.leader(), missing)
-        .run();
+    return new Download(state, missing).run();
   }
 
   private void check(SnapshotId id) {
@@ -158,7 +152,7 @@ final class SnapshotReceiver {
 
   /** Blocks. */
   private List<Download.Part> missingParts(SnapshotFiles.Stored snapshot) {
-    if (!snapshot.parts().isEmpty() && driver.machine() instanceof OwnMachine<?, ?> own) {
+    if (!snapshot.parts().isEmpty() && state.group().machine() instanceof OwnMachine<?, ?> own) {
       // This node's own snapshots may delete files meanwhile.
       own.received(snapshot.parts());
     }
@@ -174,44 +168,44 @@ final class SnapshotReceiver {
   }
 
   private <T> void onDisk(SnapshotId id, Callable<T> work, Consumer<T> next) {
-    if (driver.isStopped()) {
+    if (state.isStopped()) {
       return;
     }
     scope.then(
-        scope.blocking(host.blocking(), work),
+        scope.blocking(node.blocking(), work),
         (result, failure) -> {
           if (failure == null) {
             next.accept(result);
           } else if (failure instanceof StorageException) {
             notStored(id, failure);
           } else {
-            driver.fail("cannot store a snapshot", failure);
+            state.fail("cannot store a snapshot", failure);
           }
         });
   }
 
   /** Requests a snapshot again, which is safe since nothing relies on it yet. */
   private void notStored(SnapshotId id, Throwable cause) {
-    if (driver.isStopped()) {
+    if (state.isStopped()) {
       return;
     }
     log.warn("snapshot not stored, will retry group={}", group, cause);
     scope.then(
         scope.blocking(
-            host.blocking(),
+            node.blocking(),
             () -> {
               files.discardIncoming();
               return id;
             }),
         (discarded, failure) -> {
           if (failure != null) {
-            driver.fail("cannot remove an incomplete snapshot", failure);
+            state.fail("cannot remove an incomplete snapshot", failure);
           }
         });
     scope.later(RETRY_NANOS, () -> continueAt(id, 0));
   }
 
   private void continueAt(SnapshotId id, long offset) {
-    driver.step(new Input.ChunkStored(id, offset, scope.nowNanos()));
+    state.step(new Input.ChunkStored(id, offset, scope.nowNanos()));
   }
 }

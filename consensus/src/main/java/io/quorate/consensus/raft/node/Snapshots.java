@@ -13,7 +13,7 @@ import io.quorate.consensus.replica.OwnFrozen;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Aside;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.lsm.RunFile;
@@ -22,6 +22,7 @@ import io.quorate.core.transport.Request;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
@@ -37,11 +38,11 @@ public final class Snapshots<C, R> {
   private static final long SMALL_BYTES = 64 << 10;
   private static final Logger log = LoggerFactory.getLogger(Snapshots.class);
 
-  private final RaftDriver<C, R> driver;
-  private final NodeHost host;
+  private final GroupState<C, R> state;
+  private final NodeResources node;
   private final SnapshotFiles files;
   private final Executor blocking;
-  private final EventLoop loop;
+  private final Scope scope;
   private final String group;
   private final Applier<C, R> applier;
   private long grownBytes;
@@ -60,24 +61,41 @@ public final class Snapshots<C, R> {
   private final SnapshotReceiver receiver;
   private final SnapshotAudit audit;
 
-  Snapshots(
-      RaftDriver<C, R> driver,
-      NodeHost host,
-      String group,
-      Applier<C, R> applier,
-      JournalKeeper journal) {
-    this.driver = driver;
-    this.host = host;
-    this.journal = journal;
-    this.group = group;
-    this.files = new SnapshotFiles(host.storage(), group);
-    this.blocking = host.blocking();
-    this.loop = driver.loop();
-    this.applier = applier;
-    this.sending = new ChunkSender(driver, files, this::blocking);
-    this.parts = new SnapshotParts(host.storage(), group);
-    this.receiver = new SnapshotReceiver(driver, host, group, this::received);
-    this.audit = new SnapshotAudit(driver, files, parts, blocking);
+  Snapshots(GroupState<C, R> state, Sender sender) {
+    this.state = state;
+    this.node = state.node();
+    this.journal = state.journal();
+    this.group = state.name();
+    this.files = new SnapshotFiles(node.storage(), group);
+    this.blocking = node.blocking();
+    this.scope = state.scope();
+    this.applier = state.applier();
+    this.sending = new ChunkSender(scope, sender, this::readChunk);
+    this.parts = new SnapshotParts(node.storage(), group);
+    this.receiver = new SnapshotReceiver(state, this::received);
+    this.audit = new SnapshotAudit(scope, group, node.storage(), blocking);
+  }
+
+  /** The name of the group. */
+  String group() {
+    return group;
+  }
+
+  /** As {@link GroupState#isRunning}. */
+  boolean isRunning() {
+    return state.isRunning();
+  }
+
+  /** Returns whether the state machine belongs to this library. */
+  boolean isOwn() {
+    return state.group().isOwn();
+  }
+
+  /** Rewrites one file of the state without its dead data; completes with false if none is due. */
+  CompletableFuture<Boolean> reclaim() {
+    return state.group().machine() instanceof OwnMachine<?, ?> own
+        ? applier.maintain(own::reclaim)
+        : CompletableFuture.completedFuture(false);
   }
 
   /** Restores the newest snapshot if there is one, then goes on with {@code then} on the loop. */
@@ -88,17 +106,17 @@ public final class Snapshots<C, R> {
           Optional<SnapshotFiles.Stored> newest = files.newest();
           Optional<String> conflict = kind.conflict();
           if (conflict.isPresent()) {
-            loop.execute(
-                () -> driver.fail("cannot start", new IllegalStateException(conflict.get())));
+            scope.execute(
+                () -> state.fail("cannot start", new IllegalStateException(conflict.get())));
             return;
           }
           if (newest.isPresent()) {
             restoreNow(newest.get());
           }
-          loop.execute(
+          scope.execute(
               () -> {
                 latest = newest.orElse(null);
-                host.committed(0);
+                node.compaction().committed(0);
                 then.accept(newest);
               });
         });
@@ -112,7 +130,7 @@ public final class Snapshots<C, R> {
   /** So many bytes of the log are committed. */
   void grew(long bytes) {
     grownBytes += bytes;
-    host.committed(bytes);
+    node.compaction().committed(bytes);
   }
 
   /** The size of the log that has been committed since the last snapshot. */
@@ -139,7 +157,7 @@ public final class Snapshots<C, R> {
   boolean isWorthTaking() {
     long written = latest == null ? 0 : latest.id().bytes();
     long dead =
-        driver.machine() instanceof OwnMachine<?, ?> own
+        state.group().machine() instanceof OwnMachine<?, ?> own
             ? own.deadBytes(written, applier.stateBytes())
             : 0;
     return uncoveredBytes() > 0
@@ -147,8 +165,13 @@ public final class Snapshots<C, R> {
   }
 
   /** The size of the committed log that no durable snapshot covers. */
-  long uncoveredBytes() {
+  private long uncoveredBytes() {
     return grownBytes + capturedBytes;
+  }
+
+  /** An estimate of the disk space that the next snapshot adds. */
+  long unwrittenBytes() {
+    return Math.min(uncoveredBytes(), applier.stateBytes());
   }
 
   /** Returns whether a snapshot is being taken. */
@@ -178,7 +201,7 @@ public final class Snapshots<C, R> {
       take(done -> {});
     } else {
       compactAgain();
-      journal.drop(driver.log().baseIndex());
+      journal.drop(state.log().baseIndex());
     }
   }
 
@@ -201,8 +224,8 @@ public final class Snapshots<C, R> {
     capturedBytes += grownBytes;
     grownBytes = 0;
     applier.capture(
-        capture -> loop.execute(() -> write(capture, again, done)),
-        cause -> loop.execute(() -> notTaken(cause, done)));
+        capture -> scope.execute(() -> write(capture, again, done)),
+        cause -> scope.execute(() -> notTaken(cause, done)));
   }
 
   /** Answers a request of a {@link Download}. */
@@ -210,9 +233,9 @@ public final class Snapshots<C, R> {
     String name = in.text(Download.MAX_NAME_BYTES, "name");
     long offset = in.varint();
     int maxBytes = in.varint(Download.MAX_PIECE_BYTES, "bytes");
-    if (driver.leads()) {
+    if (state.leads()) {
       sending.pulled(request.from());
-      driver.step(new Input.SnapshotPulled(request.from(), driver.nowNanos()));
+      state.step(new Input.SnapshotPulled(request.from(), state.nowNanos()));
     }
     blocking.execute(
         () -> {
@@ -237,8 +260,17 @@ public final class Snapshots<C, R> {
     sending.send(effect);
   }
 
+  private void readChunk(SnapshotId id, long offset, int length, Consumer<byte[]> next) {
+    blocking(
+        "cannot read a snapshot",
+        () -> {
+          Optional<byte[]> chunk = files.chunk(id, offset, length);
+          scope.execute(() -> chunk.ifPresentOrElse(next, () -> missing(id)));
+        });
+  }
+
   /** Handles a snapshot without a file, which is normal only if a newer one has replaced it. */
-  void missing(SnapshotId id) {
+  private void missing(SnapshotId id) {
     if (latest != null && id.equals(latest.id())) {
       audit.suspect(latest);
     }
@@ -273,11 +305,11 @@ public final class Snapshots<C, R> {
     if (latest == null || complete.mark().index() >= latest.mark().index()) {
       latest = complete;
     }
-    driver.step(new Input.SnapshotReceived(complete.id(), complete.mark(), driver.nowNanos()));
+    state.step(new Input.SnapshotReceived(complete.id(), complete.mark(), state.nowNanos()));
   }
 
   private void write(Applier.Capture capture, boolean again, Consumer<Optional<Throwable>> done) {
-    if (driver.failure() != null
+    if (state.failure() != null
         || capture.index() == 0
         || latest != null && capture.index() < latest.mark().index() + (again ? 0 : 1)) {
       taking = false;
@@ -285,16 +317,16 @@ public final class Snapshots<C, R> {
       done.accept(Optional.empty());
       return;
     }
-    SnapshotMark mark = driver.log().markAt(capture.index(), capture.timeMillis());
+    SnapshotMark mark = state.log().markAt(capture.index(), capture.timeMillis());
     blocking.execute(
         () -> {
           try {
             SnapshotFiles.Stored stored = files.write(mark, capture.sessions(), capture.frozen());
-            loop.execute(() -> taken(stored, capture.frozen(), done));
+            scope.execute(() -> taken(stored, capture.frozen(), done));
           } catch (Throwable e) {
             // Whether the disk failed or the state machine: the log is still whole, so nothing is
             // lost, and the next attempt comes when it has grown.
-            loop.execute(() -> notTaken(e, done));
+            scope.execute(() -> notTaken(e, done));
           }
         });
   }
@@ -307,16 +339,16 @@ public final class Snapshots<C, R> {
     if (latest == null || stored.mark().index() >= latest.mark().index()) {
       latest = stored;
       compact();
-      if (host.memory().isScarce()) {
-        driver.log().release();
+      if (node.memory().isScarce()) {
+        state.log().release();
       }
       deleteOlder();
       if (frozen instanceof OwnFrozen own) {
         blocking("cannot delete a snapshot", own::durable);
       }
-      journal.drop(driver.log().baseIndex());
+      journal.drop(state.log().baseIndex());
       // A state on disk has freed its recent changes, and no further command may follow.
-      applier.measure(() -> Aside.on(loop, driver::countMemory));
+      applier.measure(() -> scope.execute(state::countMemory));
     }
     done.accept(Optional.empty());
   }
@@ -328,17 +360,17 @@ public final class Snapshots<C, R> {
    */
   private void deleteOlder() {
     SnapshotId newest = latest.id();
-    boolean mayKeep = latest.parts().isEmpty() && !journal.isFull() && !host.memory().isScarce();
+    boolean mayKeep = latest.parts().isEmpty() && !journal.isFull() && !node.memory().isScarce();
     List<SnapshotId> kept =
         sending.inProgress().stream().filter(id -> mayKeep && !id.equals(newest)).toList();
     blocking("cannot delete a snapshot", () -> files.deleteBefore(newest, kept));
     nextDeletion.cancel();
     if (!kept.isEmpty()) {
       nextDeletion =
-          loop.schedule(
+          scope.schedule(
               ChunkSender.SILENCE_NANOS,
               () -> {
-                if (driver.isRunning()) {
+                if (state.isRunning()) {
                   deleteOlder();
                 }
               });
@@ -347,27 +379,27 @@ public final class Snapshots<C, R> {
 
   /** Truncates the log, except for entries that other members will soon need. */
   private void compact() {
-    compact(host.retainedLogBytes());
+    compact(node.compaction().retainedLogBytes());
   }
 
   private void compact(long retainedBytes) {
-    long index = driver.log().indexBehind(latest.mark().index(), retainedBytes);
-    driver.step(new Input.SnapshotTaken(latest.id(), index, driver.nowNanos()));
+    long index = state.log().indexBehind(latest.mark().index(), retainedBytes);
+    state.step(new Input.SnapshotTaken(latest.id(), index, state.nowNanos()));
   }
 
   /** Frees the log before the latest snapshot, except for {@code retainedBytes}. */
   void dropLog(long retainedBytes) {
     if (latest != null
-        && driver.log().indexBehind(latest.mark().index(), retainedBytes)
-            > driver.log().baseIndex()) {
+        && state.log().indexBehind(latest.mark().index(), retainedBytes)
+            > state.log().baseIndex()) {
       compact(retainedBytes);
     }
-    journal.drop(driver.log().baseIndex());
+    journal.drop(state.log().baseIndex());
   }
 
   /** Truncates the log where it was kept for a member that has caught up since. */
   void compactAgain() {
-    if (latest != null && driver.log().baseIndex() < latest.mark().index()) {
+    if (latest != null && state.log().baseIndex() < latest.mark().index()) {
       compact();
     }
   }
@@ -377,18 +409,18 @@ public final class Snapshots<C, R> {
     if (journal.isFull() && cause instanceof NoSpaceException) {
       // The full disk has been reported, and attempts are repeated.
       log.debug("snapshot does not fit group={}", group, cause);
-    } else if (driver.failure() == null) {
+    } else if (state.failure() == null) {
       log.warn("snapshot failed, the log grows until one succeeds group={}", group, cause);
     }
     done.accept(Optional.of(cause));
   }
 
   private void restoreNow(SnapshotFiles.Stored stored) throws IOException {
-    files.restore(stored, (table, state) -> applier.restore(stored.mark(), table, state));
+    files.restore(stored, (table, data) -> applier.restore(stored.mark(), table, data));
   }
 
   /** Work that may block, and fail. */
-  interface Work {
+  private interface Work {
     void run() throws IOException;
   }
 
@@ -399,7 +431,7 @@ public final class Snapshots<C, R> {
           try {
             work.run();
           } catch (IOException | RuntimeException e) {
-            loop.execute(() -> driver.fail(failure, e));
+            scope.execute(() -> state.fail(failure, e));
           }
         });
   }

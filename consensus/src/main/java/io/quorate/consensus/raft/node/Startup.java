@@ -17,19 +17,19 @@ import java.util.concurrent.CompletableFuture;
  * both. Owned by the group's loop.
  */
 public final class Startup<C, R> {
-  private final NodeHost host;
+  private final NodeResources node;
   private final Group<C, R> group;
   private final Snapshots<C, R> snapshots;
   private final JournalKeeper journal;
   private final MachineKind kind;
   private final CompletableFuture<RaftCore> core = new CompletableFuture<>();
 
-  Startup(NodeHost host, Group<C, R> group, Snapshots<C, R> snapshots, JournalKeeper journal) {
-    this.host = host;
-    this.group = group;
+  Startup(GroupState<C, R> state, Snapshots<C, R> snapshots) {
+    this.node = state.node();
+    this.group = state.group();
     this.snapshots = snapshots;
-    this.journal = journal;
-    this.kind = new MachineKind(host.storage(), group);
+    this.journal = state.journal();
+    this.kind = new MachineKind(node.storage(), group);
   }
 
   /** Completes on the loop, with the core or with a description of the inconsistency. */
@@ -52,14 +52,14 @@ public final class Startup<C, R> {
 
   /** A long log takes a while to process, so this does not run on the loop. */
   private void complete(Optional<SnapshotFiles.Stored> newest, List<byte[]> units) {
-    host.blocking()
+    node.blocking()
         .execute(
             () -> {
               try {
                 Assembled assembled = assemble(newest, units);
-                host.loop().execute(() -> begin(assembled));
+                node.loop().execute(() -> begin(assembled));
               } catch (RuntimeException e) {
-                host.loop().execute(() -> core.completeExceptionally(e));
+                node.loop().execute(() -> core.completeExceptionally(e));
               }
             });
   }
@@ -80,7 +80,7 @@ public final class Startup<C, R> {
     SnapshotMark mark =
         newest
             .map(SnapshotFiles.Stored::mark)
-            .orElseGet(() -> SnapshotMark.initial(host.firstMembers(group)));
+            .orElseGet(() -> SnapshotMark.initial(node.firstMembers(group)));
     Replay replay = new Replay();
     units.forEach(unit -> Units.decode(unit, replay));
     RaftCore.Recovered recovered =
@@ -88,12 +88,12 @@ public final class Startup<C, R> {
     kind.record(recovered, snapshots.isRestored());
     RaftCore assembled =
         new RaftCore(
-            host.member(group.name()),
-            Settings.core(host.options(), group.priority()),
-            host.environment().random("raft/" + group.name()),
+            node.member(group.name()),
+            Settings.core(node.options(), group.priority()),
+            node.environment().random("raft/" + group.name()),
             recovered,
-            LogIds.firstTerm(host.environment().clock().wallMillis()),
-            host.environment().clock().monotonicNanos());
+            LogIds.firstTerm(node.environment().clock().wallMillis()),
+            node.environment().clock().monotonicNanos());
     return new Assembled(replay, mark, recovered, assembled);
   }
 }

@@ -3,10 +3,13 @@ package io.quorate.consensus.raft.node;
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.raft.apply.Applier;
+import io.quorate.consensus.raft.apply.Group;
 import io.quorate.consensus.raft.client.Roster;
+import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.Lease;
 import io.quorate.consensus.raft.core.LogView;
 import io.quorate.consensus.raft.core.RaftCore;
+import io.quorate.consensus.raft.core.SnapshotMark;
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Listeners;
@@ -36,10 +39,12 @@ public final class StatusBoard<C, R> {
   /** The digest of the {@link Roster} of {@link #status}; empty until it is needed. */
   private OptionalInt rosterDigest = OptionalInt.empty();
 
-  StatusBoard(Environment environment, String group, Applier<C, R> applier, RaftStatus first) {
-    this.meters = new RaftMeters(environment.metrics(), group);
+  StatusBoard(Environment environment, Group<C, R> group, Applier<C, R> applier) {
+    Electorate first = SnapshotMark.initial(group.members()).configuration();
+    this.meters = new RaftMeters(environment.metrics(), group.name());
     this.applier = applier;
-    this.status = first;
+    this.status =
+        new RaftStatus(Role.FOLLOWER, 0, Optional.empty(), 0, 0, 0, 0, first.configuration());
     this.listeners = Listeners.ofState(environment, "raft status");
   }
 

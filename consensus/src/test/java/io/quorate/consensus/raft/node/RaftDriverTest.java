@@ -58,7 +58,7 @@ class RaftDriverTest {
                       new Stateless(),
                       Codec.LONG,
                       Codec.LONG));
-      simulation.runUntil(driver::leads, LIMIT);
+      simulation.runUntil(driver.state()::leads, LIMIT);
       List<OperationException> failures = new ArrayList<>();
       Completion<Long> completion =
           new Completion<>() {
@@ -74,11 +74,11 @@ class RaftDriverTest {
           };
 
       driver
-          .loop()
+          .scope()
           .execute(
               () ->
-                  driver.proposals().propose(List.of(Proposal.command(null)), List.of(completion)));
-      simulation.runUntil(driver::isStopped, LIMIT);
+                  driver.relay().send(self, List.of(Proposal.command(null)), List.of(completion)));
+      simulation.runUntil(driver.state()::isStopped, LIMIT);
 
       assertThat(failures).singleElement().isInstanceOf(RefusedException.class);
     }

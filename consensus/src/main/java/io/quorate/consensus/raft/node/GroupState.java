@@ -1,0 +1,189 @@
+package io.quorate.consensus.raft.node;
+
+import io.quorate.consensus.raft.RaftStoppedException;
+import io.quorate.consensus.raft.Role;
+import io.quorate.consensus.raft.apply.Applier;
+import io.quorate.consensus.raft.apply.Commands;
+import io.quorate.consensus.raft.apply.Group;
+import io.quorate.consensus.raft.core.Input;
+import io.quorate.consensus.raft.core.LogView;
+import io.quorate.consensus.raft.core.RaftCore;
+import io.quorate.consensus.raft.storage.JournalKeeper;
+import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
+import io.quorate.core.OperationException;
+import io.quorate.core.callback.Scope;
+import java.util.Optional;
+import java.util.OptionalLong;
+
+/**
+ * The state of one group on this node: its core, its journal and its applier. The parts of the
+ * {@link RaftDriver} read the state here, and change the core only by {@link #step}. Owned by the
+ * group's loop, unless stated otherwise.
+ */
+final class GroupState<C, R> {
+  /** Performs the effects of the core. */
+  interface Driver {
+    /** Passes {@code input} to the core and performs the effects; does nothing after a stop. */
+    void step(Input input);
+
+    /** Stops the group on this node until a restart. */
+    void fail(String what, Throwable cause);
+
+    /** Resumes the ticks of the group until it is idle. */
+    void awake();
+
+    /** Reports that the state machine has failed. Any thread. */
+    void applierStopped(RaftStoppedException why);
+  }
+
+  private final NodeResources node;
+  private final Group<C, R> group;
+  private final Driver driver;
+  private final Scope scope;
+  private final Applier<C, R> applier;
+  private final JournalKeeper journal;
+  private final GroupMemory.Part memory;
+
+  /** Null until this node has recovered its state. */
+  private RaftCore core;
+
+  /** Null until the group has stopped on this node. */
+  private volatile RaftStoppedException stop;
+
+  GroupState(NodeResources node, Group<C, R> group, Driver driver) {
+    Environment environment = node.environment();
+    this.node = node;
+    this.group = group;
+    this.driver = driver;
+    this.scope = new Scope(node.loop(), environment.clock(), "group " + group.name());
+    this.applier =
+        new Applier<>(
+            group.executor(node.applyLoop(), environment.callbackExecutor()),
+            group.readAnywhere(),
+            environment.clock()::monotonicNanos,
+            new Commands<>(
+                group, node.options().sessionTimeout().toMillis(), environment.metrics()),
+            driver::applierStopped);
+    this.journal = new JournalKeeper(() -> group.isOwn() && node.compaction().isDiskLow());
+    this.memory = node.memory().open();
+  }
+
+  NodeResources node() {
+    return node;
+  }
+
+  Group<C, R> group() {
+    return group;
+  }
+
+  String name() {
+    return group.name();
+  }
+
+  NodeId self() {
+    return node.environment().self();
+  }
+
+  /** The life of the group on its loop; closes when the group stops. */
+  Scope scope() {
+    return scope;
+  }
+
+  long nowNanos() {
+    return scope.nowNanos();
+  }
+
+  Applier<C, R> applier() {
+    return applier;
+  }
+
+  JournalKeeper journal() {
+    return journal;
+  }
+
+  GroupMemory.Part memory() {
+    return memory;
+  }
+
+  /** Null until this node has recovered its state. */
+  RaftCore core() {
+    return core;
+  }
+
+  LogView log() {
+    return core.log();
+  }
+
+  Optional<NodeId> leader() {
+    return core == null ? Optional.empty() : core.leader();
+  }
+
+  /** The leader to which requests are sent; empty once the group has stopped. */
+  Optional<NodeId> leaderWhileRunning() {
+    return isStopped() ? Optional.empty() : leader();
+  }
+
+  boolean isStopped() {
+    return stop != null;
+  }
+
+  /** Returns whether this node has recovered its state and has not stopped. */
+  boolean isRunning() {
+    return core != null && stop == null;
+  }
+
+  boolean leads() {
+    return isRunning() && core.role() == Role.LEADER;
+  }
+
+  /** The reason why the group or its state machine has stopped; null if both run. Any thread. */
+  OperationException failure() {
+    OperationException end = stop;
+    return end != null ? end : applier.failure();
+  }
+
+  /** As {@link io.quorate.consensus.replica.Replica#confirmedNanos}. */
+  OptionalLong confirmedNanos() {
+    return isRunning() ? core.confirmedNanos(nowNanos()) : OptionalLong.empty();
+  }
+
+  void recovered(RaftCore recovered) {
+    core = recovered;
+  }
+
+  /** Marks the group as stopped, and fails the calls of its scope. */
+  void stopped(RaftStoppedException why) {
+    stop = why;
+    scope.close(why);
+  }
+
+  /** Reports the sizes of the log and the state to the memory budget. */
+  void countMemory() {
+    if (!isStopped()) {
+      memory.set(core.log().memoryBytes(), applier.stateBytes());
+    }
+  }
+
+  /** Ends the rest of the group, for example since a member has returned that may lack entries. */
+  void endRest() {
+    if (core.resting()) {
+      step(new Input.Wake(false, nowNanos()));
+    }
+  }
+
+  /** As {@link Driver#step}. */
+  void step(Input input) {
+    driver.step(input);
+  }
+
+  /** As {@link Driver#fail}. */
+  void fail(String what, Throwable cause) {
+    driver.fail(what, cause);
+  }
+
+  /** As {@link Driver#awake}. */
+  void awake() {
+    driver.awake();
+  }
+}

@@ -1,0 +1,87 @@
+package io.quorate.consensus.raft.node;
+
+import io.quorate.core.Environment;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.wal.WriteAheadLog;
+import java.util.Comparator;
+import java.util.LinkedHashSet;
+import java.util.Set;
+
+/**
+ * Chooses the groups of a node that replace their logs by snapshots. When the logs together exceed
+ * their share of the memory, the group whose log has grown most takes a snapshot. {@link DiskSpace}
+ * decides for the disk. Owned by the host's loop.
+ */
+final class LogCompaction implements NodeResources.Compaction {
+  /** The least time between two searches for the longest log, which visit all groups. */
+  private static final long SEARCH_PAUSE_NANOS = 2_000_000;
+
+  private final Environment environment;
+  private final GroupMemory memory;
+  private final Set<Snapshots<?, ?>> groups = new LinkedHashSet<>();
+
+  /** Null until the log is open, and always null without durability. */
+  private DiskSpace disk;
+
+  private long nextSearchNanos;
+
+  LogCompaction(Environment environment, GroupMemory memory) {
+    this.environment = environment;
+    this.memory = memory;
+    this.nextSearchNanos = environment.clock().monotonicNanos();
+  }
+
+  /** Watches the disk of {@code wal} until {@code scope} closes. */
+  void watchDisk(Scope scope, WriteAheadLog wal) {
+    disk = new DiskSpace(scope, environment, wal, groups);
+  }
+
+  void add(Snapshots<?, ?> group) {
+    groups.add(group);
+  }
+
+  void remove(Snapshots<?, ?> group) {
+    groups.remove(group);
+  }
+
+  @Override
+  public boolean isDiskLow() {
+    return disk != null && disk.isLow();
+  }
+
+  @Override
+  public long retainedLogBytes() {
+    return disk != null && disk.isFull() ? 0 : memory.retainedBytes(groups.size());
+  }
+
+  @Override
+  public void committed(long bytes) {
+    if (disk != null) {
+      disk.committed(bytes);
+    }
+  }
+
+  @Override
+  public void relieve() {
+    if (memory.logsExceedLimit()) {
+      truncateLongestLog();
+    }
+    if (disk != null) {
+      disk.check();
+    }
+  }
+
+  /** Does nothing while another log is being truncated. */
+  private void truncateLongestLog() {
+    long nowNanos = environment.clock().monotonicNanos();
+    if (nowNanos - nextSearchNanos < 0) {
+      return;
+    }
+    nextSearchNanos = nowNanos + SEARCH_PAUSE_NANOS;
+    if (groups.stream().noneMatch(Snapshots::isTaking)) {
+      groups.stream()
+          .max(Comparator.comparingLong(Snapshots::grownBytes))
+          .ifPresent(longest -> longest.takeIfDue(memory.retainedBytes(groups.size())));
+    }
+  }
+}

@@ -1,0 +1,179 @@
+package io.quorate.consensus.raft.node;
+
+import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.raft.apply.Group;
+import io.quorate.consensus.raft.client.ClientService;
+import io.quorate.consensus.raft.core.Electorate;
+import io.quorate.consensus.raft.core.Member;
+import io.quorate.consensus.raft.storage.Deletions;
+import io.quorate.consensus.raft.storage.Journal;
+import io.quorate.consensus.raft.storage.LogOpening;
+import io.quorate.consensus.raft.storage.MemoryJournal;
+import io.quorate.consensus.raft.storage.WalJournal;
+import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
+import io.quorate.core.storage.Storage;
+import io.quorate.core.transport.Endpoint;
+import io.quorate.core.transport.Handler;
+import io.quorate.core.wal.WriteAheadLog;
+import java.util.List;
+import java.util.Optional;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.concurrent.Executor;
+
+/**
+ * The loops, the endpoint, the log and the memory that all groups of a node share. The {@link
+ * NodeHost} opens and closes them. Owned by the host's loop, unless stated otherwise.
+ */
+final class NodeResources {
+  /** Frees the memory and the disk space that the logs of all groups take. */
+  interface Compaction {
+    /** As {@link DiskSpace#isLow}. */
+    boolean isDiskLow();
+
+    /** The size of the log that a group keeps after its snapshot. */
+    long retainedLogBytes();
+
+    /** As {@link DiskSpace#committed}. */
+    void committed(long bytes);
+
+    /** Makes groups truncate their logs if these take too much memory, or the disk is full. */
+    void relieve();
+  }
+
+  private final Environment environment;
+  private final RaftOptions options;
+  private final GroupMemory memory;
+  private final Compaction compaction;
+  private final EventLoop loop;
+  private final EventLoop applyLoop;
+  private final Storage storage;
+  private final Ticker ticker;
+  private final Pulse pulse;
+  private final MessageEncoder encoder = new MessageEncoder();
+  private final WalJournal.Syncs syncs = new WalJournal.Syncs();
+
+  /** Null until this node's previous host has ended. */
+  private volatile Endpoint endpoint;
+
+  /** Null until the log is open, and always null without durability. */
+  private WriteAheadLog wal;
+
+  /** The id of this node's directory. Set before any group starts. */
+  private long birth;
+
+  /** Groups that must fetch their data from other nodes. Set before any group starts. */
+  private SortedSet<String> fetching = new TreeSet<>();
+
+  NodeResources(
+      Environment environment, RaftOptions options, GroupMemory memory, Compaction compaction) {
+    this.environment = environment;
+    this.options = options;
+    this.memory = memory;
+    this.compaction = compaction;
+    this.loop = environment.eventLoop(ClientService.LOOP);
+    this.applyLoop = environment.eventLoop("raft-apply");
+    this.storage = options.durable() ? environment.storage() : Storage.inMemory();
+    this.ticker =
+        new Ticker(
+            loop, environment.clock()::monotonicNanos, options.electionTimeout().toNanos() / 24);
+    this.pulse = new Pulse(environment, loop, options, this::endpoint);
+  }
+
+  /** Opens the endpoint of all groups. */
+  void openEndpoint(Handler handler) {
+    endpoint = environment.transport().open("raft", loop, handler);
+  }
+
+  /** Makes the groups write to {@code opened}. */
+  void useLog(LogOpening.Opened opened) {
+    wal = opened.log();
+    fetching = opened.fetching();
+    birth = opened.birth();
+  }
+
+  /** Makes the groups keep their logs in memory. */
+  void useMemory() {
+    birth = LogOpening.birthOf(environment.random("raft-birth").nextLong());
+  }
+
+  Environment environment() {
+    return environment;
+  }
+
+  RaftOptions options() {
+    return options;
+  }
+
+  GroupMemory memory() {
+    return memory;
+  }
+
+  Compaction compaction() {
+    return compaction;
+  }
+
+  EventLoop loop() {
+    return loop;
+  }
+
+  EventLoop applyLoop() {
+    return applyLoop;
+  }
+
+  Executor blocking() {
+    return environment.blockingExecutor("raft-snapshots");
+  }
+
+  Storage storage() {
+    return storage;
+  }
+
+  Ticker ticker() {
+    return ticker;
+  }
+
+  Pulse pulse() {
+    return pulse;
+  }
+
+  MessageEncoder encoder() {
+    return encoder;
+  }
+
+  Endpoint endpoint() {
+    return endpoint;
+  }
+
+  /** The log of all groups; empty until it is open, and without durability. */
+  Optional<WriteAheadLog> wal() {
+    return Optional.ofNullable(wal);
+  }
+
+  Journal journal(String group, Journal.Durable listener) {
+    return wal == null
+        ? new MemoryJournal(loop, listener)
+        : new WalJournal(wal.log(ClientService.idOf(group), loop), syncs, listener);
+  }
+
+  /** Reports to the journals that the log is durable up to {@code position}. */
+  void durable(long position) {
+    syncs.durable(position);
+  }
+
+  /** This node with its directory id for {@code group}. Blocks; call this once the log is open. */
+  Member member(String group) {
+    return new Member(environment.self(), new Deletions(storage).birth(group, birth));
+  }
+
+  /** The initial members of a group that has no log here. */
+  Electorate firstMembers(Group<?, ?> group) {
+    return wasRepaired(group.name()) ? Electorate.of(List.of()) : group.members();
+  }
+
+  /** Returns whether damaged data of {@code group} has been set aside on this node. */
+  boolean wasRepaired(String group) {
+    return fetching.contains(group);
+  }
+}
