@@ -4,7 +4,7 @@ import io.quorate.consensus.election.DistributedLock;
 import io.quorate.consensus.election.LeaderElection;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
-import io.quorate.consensus.replica.Handover;
+import io.quorate.consensus.store.lease.Handover;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.SharedCounter;
 import io.quorate.consensus.store.SharedSemaphore;

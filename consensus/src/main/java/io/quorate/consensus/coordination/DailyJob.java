@@ -1,7 +1,7 @@
 package io.quorate.consensus.coordination;
 
 import io.quorate.consensus.replica.Ends;
-import io.quorate.consensus.replica.Handover;
+import io.quorate.consensus.store.lease.Handover;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Kept;
 import io.quorate.core.Environment;
@@ -367,7 +367,7 @@ final class DailyJob implements Registration {
     running = null;
     held.close();
     if (scope.isClosed()) {
-      Handover.limit(scope, Handover.of(held))
+      Handover.limit(environment, Handover.of(held))
           .whenComplete((done, error) -> stopped.complete(null));
     }
   }

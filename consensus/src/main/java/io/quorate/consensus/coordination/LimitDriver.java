@@ -5,7 +5,7 @@ import io.quorate.consensus.coordination.LimitCore.Update;
 import io.quorate.consensus.coordination.LimitCore.Waiters;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.Ends;
-import io.quorate.consensus.replica.Handover;
+import io.quorate.consensus.store.lease.Handover;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.WatchOptions;
 import io.quorate.core.Environment;
@@ -335,7 +335,7 @@ final class LimitDriver {
             release();
           }
         });
-    return Handover.limit(scope, released);
+    return Handover.limit(environment, released);
   }
 
   private void release() {

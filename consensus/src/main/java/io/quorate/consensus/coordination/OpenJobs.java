@@ -1,6 +1,6 @@
 package io.quorate.consensus.coordination;
 
-import io.quorate.consensus.replica.Handover;
+import io.quorate.consensus.store.lease.Handover;
 import io.quorate.core.Environment;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -49,7 +49,7 @@ final class OpenJobs {
     CompletableFuture<Void> stopped = stop();
     return stopped.isDone()
         ? stopped
-        : Handover.limit(environment.eventLoop("store"), stopped)
+        : Handover.limit(environment, stopped)
             .thenRun(() -> present().forEach(DailyJob::abandon));
   }
 

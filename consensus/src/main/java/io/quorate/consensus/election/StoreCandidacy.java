@@ -2,7 +2,7 @@ package io.quorate.consensus.election;
 
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.replica.Ends;
-import io.quorate.consensus.replica.Handover;
+import io.quorate.consensus.store.lease.Handover;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Kept;
 import io.quorate.consensus.store.StoreEvent;
@@ -250,6 +250,6 @@ final class StoreCandidacy implements Candidacy {
     if (last != null) {
       last.close();
     }
-    return Handover.limit(loop, Handover.of(last));
+    return Handover.limit(store.environment(), Handover.of(last));
   }
 }

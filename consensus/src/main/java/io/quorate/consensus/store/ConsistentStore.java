@@ -17,6 +17,10 @@ import io.quorate.consensus.store.access.StoreMember;
 import io.quorate.consensus.store.access.StoreQueries;
 import io.quorate.consensus.store.access.StoreService;
 import io.quorate.consensus.store.access.ViewAccess;
+import io.quorate.consensus.store.lease.KeptValues;
+import io.quorate.consensus.store.lease.LeaseRenewal;
+import io.quorate.consensus.store.lease.LockAcquisition;
+import io.quorate.consensus.store.lease.Registered;
 import io.quorate.consensus.store.state.Change;
 import io.quorate.consensus.store.state.Condition;
 import io.quorate.consensus.store.state.Found;
@@ -374,7 +378,14 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
    */
   public Registration register(K key, V value, Duration ttl) {
     kept(key, value, ttl);
-    return new Registered<>(encoded(Codec.BYTES), encode(key), encodeValue(value), ttl).begin();
+    ConsistentStore<byte[], byte[]> bytes = encoded(Codec.BYTES);
+    byte[] keyBytes = encode(key);
+    byte[] valueBytes = encodeValue(value);
+    return new Registered(
+            environment(),
+            () -> bytes.keep(keyBytes, valueBytes, ttl),
+            patience -> bytes.keepIfAbsent(keyBytes, valueBytes, ttl, patience))
+        .begin();
   }
 
   /** This store with encoded keys, for callers that use an argument after the call has returned. */

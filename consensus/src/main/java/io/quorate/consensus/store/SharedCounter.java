@@ -3,6 +3,7 @@ package io.quorate.consensus.store;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.access.Access;
 import io.quorate.consensus.store.access.StoreService;
+import io.quorate.consensus.store.lease.LockAcquisition;
 import io.quorate.consensus.store.state.Change;
 import io.quorate.consensus.store.state.Condition;
 import io.quorate.consensus.store.state.KeyFilter;

@@ -1,4 +1,4 @@
-package io.quorate.consensus.store;
+package io.quorate.consensus.store.lease;
 
 import io.quorate.consensus.store.access.Access;
 import io.quorate.consensus.store.state.KeyChange;

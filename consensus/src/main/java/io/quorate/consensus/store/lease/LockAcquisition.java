@@ -1,4 +1,4 @@
-package io.quorate.consensus.store;
+package io.quorate.consensus.store.lease;
 
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.Claim;
@@ -24,7 +24,7 @@ import java.util.function.Supplier;
  * <p>While the leader runs a release without lines, callers compete: each tries again when a key of
  * the resource is deleted.
  */
-final class LockAcquisition<T extends Registration> implements Access.PageReader {
+public final class LockAcquisition<T extends Registration> implements Access.PageReader {
   private static final long RETRY_NANOS = 50_000_000;
 
   /** After this time without a leader, a caller competes, and thereby learns the reason. */
@@ -77,14 +77,14 @@ final class LockAcquisition<T extends Registration> implements Access.PageReader
    * @param taken empty if other callers have the resource
    * @param index the log index of the attempt
    */
-  record Attempt<T>(Optional<T> taken, long index) {}
+  public record Attempt<T>(Optional<T> taken, long index) {}
 
   /**
    * Creates a caller, which does not wait yet.
    *
    * @param patience the time to wait for others; zero to try once
    */
-  LockAcquisition(
+  public LockAcquisition(
       Access access,
       Turn turn,
       Duration patience,
@@ -104,14 +104,14 @@ final class LockAcquisition<T extends Registration> implements Access.PageReader
   }
 
   /** Limits {@code patience} so that it can be counted; rejects negative values. */
-  static Duration requirePatience(Duration patience) {
+  public static Duration requirePatience(Duration patience) {
     if (patience.isNegative()) {
       throw new IllegalArgumentException("patience must not be negative, was " + patience);
     }
     return Spans.countable(patience);
   }
 
-  CompletableFuture<Optional<T>> begin() {
+  public CompletableFuture<Optional<T>> begin() {
     claim.whenAbandoned(() -> scope.execute(this::giveUp));
     scope.execute(
         () -> {

@@ -1,26 +1,28 @@
-package io.quorate.consensus.store;
+package io.quorate.consensus.store.lease;
 
 import io.quorate.consensus.replica.Ends;
-import io.quorate.consensus.replica.Handover;
+import io.quorate.consensus.store.Kept;
 import io.quorate.consensus.store.access.StoreService;
+import io.quorate.core.Environment;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Scope;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * Keeps a value for as long as this process runs. After an outage, or while another process has a
  * value under the key, it waits until the key is free. State is owned by the scope.
  */
-final class Registered<K, V> implements Registration {
+public final class Registered implements Registration {
   private static final Duration PATIENCE = Duration.ofMinutes(10);
   private static final long RETRY_NANOS = 500_000_000;
 
-  private final ConsistentStore<K, V> store;
-  private final K key;
-  private final V value;
-  private final Duration ttl;
+  private final Environment environment;
+  private final Supplier<CompletableFuture<Kept>> keep;
+  private final Function<Duration, CompletableFuture<Optional<Kept>>> keepIfAbsent;
   private final Scope scope;
   private final Registration environmentEnd;
 
@@ -32,21 +34,29 @@ final class Registered<K, V> implements Registration {
 
   private boolean closed;
 
-  Registered(ConsistentStore<K, V> store, K key, V value, Duration ttl) {
-    this.store = store;
-    this.key = key;
-    this.value = value;
-    this.ttl = ttl;
+  /**
+   * Creates a registration that has not written its value yet.
+   *
+   * @param keep writes the value, whether the key has one or not
+   * @param keepIfAbsent writes the value once the key is free; waits for up to the given time
+   */
+  public Registered(
+      Environment environment,
+      Supplier<CompletableFuture<Kept>> keep,
+      Function<Duration, CompletableFuture<Optional<Kept>>> keepIfAbsent) {
+    this.environment = environment;
+    this.keep = keep;
+    this.keepIfAbsent = keepIfAbsent;
     this.scope =
         new Scope(
-            store.environment().eventLoop(StoreService.LOOP),
-            store.environment().clock(),
+            environment.eventLoop(StoreService.LOOP),
+            environment.clock(),
             "registration",
             () -> closed = true);
-    this.environmentEnd = store.environment().onClose(this::end);
+    this.environmentEnd = environment.onClose(this::end);
   }
 
-  Registered<K, V> begin() {
+  public Registered begin() {
     scope.execute(this::write);
     return this;
   }
@@ -57,12 +67,11 @@ final class Registered<K, V> implements Registration {
     }
     if (kept == null) {
       // Only the first write replaces a value, such as that of a crashed predecessor.
-      store
-          .keep(key, value, ttl)
+      keep.get()
           .whenComplete(
               (now, error) -> scope.execute(() -> written(Optional.ofNullable(now), error)));
     } else {
-      waiting = store.keepIfAbsent(key, value, ttl, PATIENCE);
+      waiting = keepIfAbsent.apply(PATIENCE);
       waiting.whenComplete((now, error) -> scope.execute(() -> written(now, error)));
     }
   }
@@ -104,6 +113,6 @@ final class Registered<K, V> implements Registration {
           }
           Handover.of(kept).whenComplete((nothing, failure) -> deleted.complete(null));
         });
-    return Handover.limit(store.environment().eventLoop(StoreService.LOOP), deleted);
+    return Handover.limit(environment, deleted);
   }
 }

@@ -1,7 +1,5 @@
-package io.quorate.consensus.store;
+package io.quorate.consensus.store.lease;
 
-import io.quorate.consensus.replica.Handover;
-import io.quorate.consensus.store.access.StoreService;
 import io.quorate.consensus.store.state.Change;
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
@@ -16,7 +14,7 @@ import java.util.concurrent.CompletableFuture;
  * environment closes, so that other processes get locks at once. Components that were opened after
  * the store close before it, and still hold their locks. Thread-safe.
  */
-final class KeptValues {
+public final class KeptValues {
   /** An upper bound for the numbers in a renewal, and for the prefixes of views. */
   private static final int OVERHEAD_BYTES = 512;
 
@@ -29,14 +27,14 @@ final class KeptValues {
   private volatile CompletableFuture<Void> end;
 
   /** Create this after the group or client of the store, which is needed to delete the values. */
-  KeptValues(Environment environment, int maxCommandBytes) {
+  public KeptValues(Environment environment, int maxCommandBytes) {
     this.maxCommandBytes = maxCommandBytes;
     this.environment = environment;
     this.environmentEnd = environment.onClose(this::end);
   }
 
   /** Rejects a value that is too large: it is written later, when the call has returned. */
-  void requireRenewable(Change change) {
+  public void requireRenewable(Change change) {
     long bytes = 2L * change.key().length + change.value().length;
     int maxBytes = Math.max(maxCommandBytes - OVERHEAD_BYTES, maxCommandBytes / 2);
     if (bytes > maxBytes) {
@@ -62,7 +60,7 @@ final class KeptValues {
   }
 
   /** Deletes the values, then closes the store with {@code closeStore}. */
-  void close(Runnable closeStore) {
+  public void close(Runnable closeStore) {
     CompletableFuture<Void> deleted = end();
     Handover.await(environment, deleted);
     deleted.whenComplete(
@@ -89,7 +87,7 @@ final class KeptValues {
     } else {
       CompletableFuture<?>[] released =
           last.stream().map(LeaseRenewal::released).toArray(CompletableFuture[]::new);
-      Handover.limit(environment.eventLoop(StoreService.LOOP), CompletableFuture.allOf(released))
+      Handover.limit(environment, CompletableFuture.allOf(released))
           .whenComplete((done, failure) -> begun.complete(null));
     }
     return begun;

@@ -1,9 +1,9 @@
-package io.quorate.consensus.store;
+package io.quorate.consensus.store.lease;
 
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.Ends;
-import io.quorate.consensus.replica.Releasable;
+import io.quorate.consensus.store.Kept;
 import io.quorate.consensus.store.access.Access;
 import io.quorate.consensus.store.access.StoreService;
 import io.quorate.consensus.store.state.Change;
@@ -31,7 +31,7 @@ import java.util.function.Function;
  * So a value written by a command submitted at t cannot expire before t plus its time to live on
  * that clock. A tenth is subtracted for clocks that run at different speeds.
  */
-final class LeaseRenewal implements Kept, Releasable {
+public final class LeaseRenewal implements Kept {
   /**
    * A log grows by fewer entries than this in a millisecond, within which no other log can begin.
    */
@@ -108,7 +108,7 @@ final class LeaseRenewal implements Kept, Releasable {
    * Writes values and keeps them, if {@code conditions} hold. Fails if the store is closing, and
    * would not delete them.
    */
-  static CompletableFuture<LockAcquisition.Attempt<Kept>> write(
+  public static CompletableFuture<LockAcquisition.Attempt<Kept>> write(
       Access access, KeptValues owner, List<Condition> conditions, List<Change> changes) {
     return access
         .logId()
@@ -199,13 +199,13 @@ final class LeaseRenewal implements Kept, Releasable {
     return lost.copy();
   }
 
-  @Override
-  public CompletableFuture<Void> released() {
+  /** Completes when the value has been deleted, or cannot be deleted any more. */
+  CompletableFuture<Void> released() {
     return released;
   }
 
-  @Override
-  public void renewNow() {
+  /** Renews the value at once, and so finds out whether it still exists. */
+  void renewNow() {
     scope.execute(
         () -> {
           // A renewal in progress finds out as well; two at a time would contradict each other.
@@ -216,8 +216,8 @@ final class LeaseRenewal implements Kept, Releasable {
         });
   }
 
-  @Override
-  public void leaveAtClose() {
+  /** Lets the value expire if the node closes, instead of deleting it. */
+  void leaveAtClose() {
     leftAtClose = true;
   }
 

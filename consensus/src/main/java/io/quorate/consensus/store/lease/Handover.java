@@ -1,10 +1,11 @@
-package io.quorate.consensus.replica;
+package io.quorate.consensus.store.lease;
 
+import io.quorate.consensus.store.Kept;
+import io.quorate.consensus.store.access.StoreService;
 import io.quorate.core.Environment;
-import io.quorate.core.EventLoop;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.Waits;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 
 /** Waits of a closing node until other processes can take over. */
 public final class Handover {
@@ -13,26 +14,26 @@ public final class Handover {
 
   private Handover() {}
 
-  /** Completes when {@code kept}, a closed value of a store or null, has been deleted. */
-  public static CompletableFuture<Void> of(Object kept) {
-    return kept instanceof Releasable value
+  /** Completes when {@code kept}, a closed value or null, has been deleted. */
+  public static CompletableFuture<Void> of(Kept kept) {
+    return kept instanceof LeaseRenewal value
         ? value.released()
         : CompletableFuture.completedFuture(null);
   }
 
-  /** Finds out at once whether {@code kept}, a value of a store or null, still exists. */
-  public static void check(Object kept) {
-    if (kept instanceof Releasable value) {
+  /** Finds out at once whether {@code kept}, which may be null, still exists. */
+  public static void check(Kept kept) {
+    if (kept instanceof LeaseRenewal value) {
       value.renewNow();
     }
   }
 
   /**
-   * Lets {@code kept}, a value of a store, expire if the node closes: for locks whose work may
+   * Lets {@code kept} expire if the node closes: for locks whose work may
    * outlast the node's last seconds.
    */
-  public static void leaveAtClose(Object kept) {
-    if (kept instanceof Releasable value) {
+  public static void leaveAtClose(Kept kept) {
+    if (kept instanceof LeaseRenewal value) {
       value.leaveAtClose();
     }
   }
@@ -45,13 +46,10 @@ public final class Handover {
   }
 
   /** Completes with {@code done}, or after half a second. */
-  public static CompletableFuture<Void> limit(EventLoop loop, CompletableFuture<Void> done) {
+  public static CompletableFuture<Void> limit(Environment environment, CompletableFuture<Void> done) {
     CompletableFuture<Void> ended = done.copy();
-    try {
-      loop.schedule(LIMIT_NANOS, () -> ended.complete(null));
-    } catch (RejectedExecutionException e) {
-      ended.complete(null);
-    }
+    new Scope(environment.eventLoop(StoreService.LOOP), environment.clock(), "handover")
+        .finishAfter(LIMIT_NANOS, () -> ended.complete(null));
     return ended;
   }
 }
