@@ -1,9 +1,9 @@
 package io.quorate.consensus.coordination;
 
 import io.quorate.consensus.replica.Ends;
-import io.quorate.consensus.store.lease.Handover;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Kept;
+import io.quorate.consensus.store.lease.Handover;
 import io.quorate.core.Environment;
 import io.quorate.core.Metrics;
 import io.quorate.core.Registration;

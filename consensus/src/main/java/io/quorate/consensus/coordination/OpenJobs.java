@@ -49,8 +49,7 @@ final class OpenJobs {
     CompletableFuture<Void> stopped = stop();
     return stopped.isDone()
         ? stopped
-        : Handover.limit(environment, stopped)
-            .thenRun(() -> present().forEach(DailyJob::abandon));
+        : Handover.limit(environment, stopped).thenRun(() -> present().forEach(DailyJob::abandon));
   }
 
   private List<DailyJob> present() {

@@ -9,13 +9,13 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Listeners;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 
 /** An election with its own group: the leader of the group is elected. */
@@ -25,6 +25,7 @@ final class GroupCandidacy implements Candidacy {
   private final NodeId self;
   private final RaftNode<byte[], byte[], EmptyMachine> node;
   private final EmptyMachine machine;
+  private final Scope scope;
   private final long leaseNanos;
 
   /** Guarded by this, as is the last state sent to listeners. */
@@ -47,6 +48,8 @@ final class GroupCandidacy implements Candidacy {
     this.self = self;
     this.node = node;
     this.machine = machine;
+    this.scope =
+        new Scope(machine.replica().loop(), machine.replica().environment().clock(), "election");
     this.leaseNanos = lease.toNanos();
     this.tenure = new Tenure(leaseNanos);
     this.listeners = Listeners.ofUrgentState(machine.replica().environment(), "election");
@@ -138,7 +141,8 @@ final class GroupCandidacy implements Candidacy {
     }
     if (status.role() == Role.LEADER && leaseNanos > 0 && !looking) {
       looking = true;
-      lookLater();
+      // Once the environment has closed, the tenure ends by the clock, see token.
+      scope.schedule(leaseNanos / LOOKS_PER_LEASE, this::look);
     }
   }
 
@@ -146,15 +150,6 @@ final class GroupCandidacy implements Candidacy {
   private void look() {
     looking = false;
     changed(node.status());
-  }
-
-  private void lookLater() {
-    try {
-      machine.replica().loop().schedule(leaseNanos / LOOKS_PER_LEASE, this::look);
-    } catch (RejectedExecutionException e) {
-      // The environment is closed: the tenure ends by the clock, see token.
-      looking = false;
-    }
   }
 
   private long nowNanos() {

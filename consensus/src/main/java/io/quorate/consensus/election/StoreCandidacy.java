@@ -2,22 +2,21 @@ package io.quorate.consensus.election;
 
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.replica.Ends;
-import io.quorate.consensus.store.lease.Handover;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Kept;
 import io.quorate.consensus.store.StoreEvent;
 import io.quorate.consensus.store.StoreWatch;
 import io.quorate.consensus.store.WatchOptions;
-import io.quorate.core.EventLoop;
+import io.quorate.consensus.store.lease.Handover;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Listeners;
+import io.quorate.core.callback.Scope;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 
 /**
@@ -35,7 +34,7 @@ final class StoreCandidacy implements Candidacy {
   private final String key;
   private final Duration lease;
   private final NodeId self;
-  private final EventLoop loop;
+  private final Scope scope;
   private final Listeners<OptionalLong> listeners;
 
   /** The value that makes this process the leader; null while it is not. */
@@ -48,14 +47,14 @@ final class StoreCandidacy implements Candidacy {
   private Optional<NodeId> leader = Optional.empty();
   private StoreWatch watch;
   private Registration environmentEnd;
-  private boolean closed;
 
   StoreCandidacy(ConsistentStore<String, String> store, String name, Duration lease) {
     this.store = store;
     this.key = "election/" + name;
     this.lease = lease;
     this.self = store.environment().self();
-    this.loop = store.environment().eventLoop("store");
+    this.scope =
+        new Scope(store.environment().eventLoop("store"), store.environment().clock(), key);
     this.listeners = Listeners.ofUrgentState(store.environment(), "election");
   }
 
@@ -71,7 +70,7 @@ final class StoreCandidacy implements Candidacy {
   private void campaign() {
     CompletableFuture<Optional<Kept>> next;
     synchronized (this) {
-      if (closed) {
+      if (scope.isClosed()) {
         return;
       }
       next = store.keepIfAbsent(key, self.value(), lease, PATIENCE);
@@ -83,7 +82,7 @@ final class StoreCandidacy implements Candidacy {
   private void answered(Optional<Kept> won, Throwable error) {
     if (error != null) {
       if (!Ends.isFinal(error)) {
-        later(RETRY_NANOS);
+        scope.later(RETRY_NANOS, this::campaign);
       }
     } else if (won.isEmpty()) {
       campaign();
@@ -94,7 +93,7 @@ final class StoreCandidacy implements Candidacy {
 
   private void won(Kept now) {
     synchronized (this) {
-      if (closed) {
+      if (scope.isClosed()) {
         now.close();
         return;
       }
@@ -112,7 +111,7 @@ final class StoreCandidacy implements Candidacy {
       kept = null;
       tell();
     }
-    later(RETRY_NANOS);
+    scope.later(RETRY_NANOS, this::campaign);
   }
 
   /** Guarded by this, so that listeners receive events in order. */
@@ -121,17 +120,6 @@ final class StoreCandidacy implements Candidacy {
     if (!now.equals(told)) {
       told = now;
       listeners.tell(now);
-    }
-  }
-
-  private void later(long delayNanos) {
-    try {
-      loop.schedule(delayNanos, this::campaign);
-    } catch (RejectedExecutionException e) {
-      // The environment is closed.
-      synchronized (this) {
-        closed = true;
-      }
     }
   }
 
@@ -219,7 +207,7 @@ final class StoreCandidacy implements Candidacy {
       tell();
     }
     resigned.close();
-    later(Math.min(lease.toNanos(), RESIGNED_NANOS));
+    scope.later(Math.min(lease.toNanos(), RESIGNED_NANOS), this::campaign);
     return resigned.lost();
   }
 
@@ -238,7 +226,7 @@ final class StoreCandidacy implements Candidacy {
   private CompletableFuture<Void> end() {
     Kept last;
     synchronized (this) {
-      closed = true;
+      scope.close();
       last = kept;
       kept = null;
       tell();

@@ -6,12 +6,12 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 
 /**
  * The endpoint of a service whose clients and members may be on the same node: requests of this
@@ -20,16 +20,14 @@ import java.util.concurrent.RejectedExecutionException;
 public final class LoopbackEndpoint implements Endpoint {
   private final Endpoint network;
   private final NodeId self;
-  private final Environment environment;
-  private final EventLoop loop;
+  private final Scope scope;
   private final Handler handler;
 
   private LoopbackEndpoint(
       Environment environment, String service, EventLoop loop, Handler handler) {
     this.network = environment.transport().open(service, loop, handler);
     this.self = environment.self();
-    this.environment = environment;
-    this.loop = loop;
+    this.scope = new Scope(loop, environment.clock(), service);
     this.handler = handler;
   }
 
@@ -50,13 +48,11 @@ public final class LoopbackEndpoint implements Endpoint {
       return network.request(to, payload, timeout);
     }
     long nanos = Spans.requirePositive("timeout", timeout).toNanos();
-    OwnRequest request = new OwnRequest(payload, now() + nanos);
-    try {
-      EventLoop.Timer limit = loop.schedule(nanos, () -> request.fail("no answer in " + timeout));
-      request.answer.whenComplete((bytes, failure) -> limit.cancel());
-      loop.execute(() -> handler.onRequest(request));
-    } catch (RejectedExecutionException e) {
-      request.answer.completeExceptionally(new RefusedException("this node has closed", e));
+    OwnRequest request = new OwnRequest(payload, scope.nowNanos() + nanos);
+    EventLoop.Timer limit = scope.schedule(nanos, () -> request.fail("no answer in " + timeout));
+    request.answer.whenComplete((bytes, failure) -> limit.cancel());
+    if (!scope.offer(() -> handler.onRequest(request))) {
+      request.answer.completeExceptionally(new RefusedException("this node has closed"));
     }
     return request.answer;
   }
@@ -86,10 +82,6 @@ public final class LoopbackEndpoint implements Endpoint {
     network.close();
   }
 
-  private long now() {
-    return environment.clock().monotonicNanos();
-  }
-
   /** A request of this node to itself. Its future completes on the loop, as others do. */
   private final class OwnRequest implements Request {
     private final CompletableFuture<byte[]> answer = new CompletableFuture<>();
@@ -113,7 +105,7 @@ public final class LoopbackEndpoint implements Endpoint {
 
     @Override
     public long remainingNanos() {
-      return Math.max(0, deadlineNanos - now());
+      return Math.max(0, deadlineNanos - scope.nowNanos());
     }
 
     @Override
@@ -123,17 +115,17 @@ public final class LoopbackEndpoint implements Endpoint {
 
     @Override
     public void respond(byte[] bytes) {
-      loop.execute(() -> answer.complete(bytes));
+      scope.finish(() -> answer.complete(bytes));
     }
 
     @Override
     public void refuse(String reason) {
-      loop.execute(() -> answer.completeExceptionally(new RefusedException(reason)));
+      scope.finish(() -> answer.completeExceptionally(new RefusedException(reason)));
     }
 
     @Override
     public void fail(String reason) {
-      loop.execute(() -> answer.completeExceptionally(new IndeterminateException(reason)));
+      scope.finish(() -> answer.completeExceptionally(new IndeterminateException(reason)));
     }
   }
 }

@@ -11,7 +11,7 @@ import io.quorate.core.Faults;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.MemoryShares;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Aside;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.lsm.RunFile;
@@ -72,6 +72,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   private Streams streams = new Streams();
   private Replica<TopicCommand, TopicResult> replica;
   private EventLoop applyLoop;
+  private Scope scope;
   private WallTimes times;
   private Registration heapShare = () -> {};
 
@@ -141,6 +142,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   public void joined(Replica<TopicCommand, TopicResult> newReplica) {
     replica = newReplica;
     applyLoop = replica.environment().eventLoop("raft-apply");
+    scope = new Scope(applyLoop, replica.environment().clock(), "topics");
     times = openTimes();
     budget = MemoryBudget.of(replica.environment());
     messages = budget.account("messages of topics");
@@ -196,8 +198,7 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
 
   /** Any thread: frees heap and files after the commands that are being applied, the last ones. */
   void close() {
-    Aside.on(
-        applyLoop,
+    scope.finish(
         () -> {
           try {
             executor.orElseThrow().execute(this::free);

@@ -127,8 +127,7 @@ class RegionsTest {
       simulation.run(Duration.ofMillis(70));
       assertThat(nodes)
           .allMatch(
-              node ->
-                  NodeHost.open(node.environment(), Optional.empty()).restingGroups() == 1);
+              node -> NodeHost.open(node.environment(), Optional.empty()).restingGroups() == 1);
     }
   }
 

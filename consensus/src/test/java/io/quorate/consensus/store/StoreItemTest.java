@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.store.access.Access;
+import io.quorate.consensus.store.lease.KeptValues;
 import io.quorate.consensus.store.state.Record;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;

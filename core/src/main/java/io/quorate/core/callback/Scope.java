@@ -156,7 +156,27 @@ public final class Scope implements EventLoop {
    * @return fails with a {@link RefusedException} if {@code executor} accepts no more tasks
    */
   public <T> CompletableFuture<T> blocking(Executor executor, Callable<? extends T> work) {
-    return Aside.call(executor, loop, work);
+    CompletableFuture<T> result = new CompletableFuture<>();
+    try {
+      executor.execute(() -> runBlocking(work, result));
+    } catch (RejectedExecutionException e) {
+      result.completeExceptionally(new RefusedException("the environment is closed", e));
+    }
+    return result;
+  }
+
+  private <T> void runBlocking(Callable<? extends T> work, CompletableFuture<T> result) {
+    T value;
+    try {
+      value = work.call();
+    } catch (ProcessEnded e) {
+      throw e;
+    } catch (Throwable e) {
+      // Users' code may run here, so errors too must reach the caller.
+      finish(() -> result.completeExceptionally(e));
+      return;
+    }
+    finish(() -> result.complete(value));
   }
 
   /**

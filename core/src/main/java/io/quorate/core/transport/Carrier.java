@@ -1,5 +1,6 @@
 package io.quorate.core.transport;
 
+import io.quorate.core.Clock;
 import io.quorate.core.NodeId;
 
 /** Functions that a {@link ServiceEndpoint} needs from its transport. Thread-safe. */
@@ -35,5 +36,5 @@ interface Carrier {
   /** See {@link Endpoint#recycle}. */
   default void recycle(byte[] payload) {}
 
-  long monotonicNanos();
+  Clock clock();
 }

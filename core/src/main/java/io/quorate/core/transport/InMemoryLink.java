@@ -154,7 +154,7 @@ final class InMemoryLink {
   }
 
   private boolean armTimer(Pending entry) {
-    long timeoutNanos = Math.max(0, entry.request.deadlineNanos - from.monotonicNanos());
+    long timeoutNanos = Math.max(0, entry.request.deadlineNanos - from.clock().monotonicNanos());
     try {
       entry.timer =
           entry.request.endpoint.loop().schedule(timeoutNanos, () -> timeOut(entry, timeoutNanos));
@@ -228,7 +228,7 @@ final class InMemoryLink {
 
     @Override
     public long monotonicNanos() {
-      return to.monotonicNanos();
+      return to.clock().monotonicNanos();
     }
 
     @Override

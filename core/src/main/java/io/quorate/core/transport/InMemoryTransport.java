@@ -126,8 +126,8 @@ final class InMemoryTransport implements Transport, Carrier, AutoCloseable {
   }
 
   @Override
-  public long monotonicNanos() {
-    return clock.monotonicNanos();
+  public Clock clock() {
+    return clock;
   }
 
   @Override

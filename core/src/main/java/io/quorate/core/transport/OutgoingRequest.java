@@ -3,7 +3,6 @@ package io.quorate.core.transport;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
-import io.quorate.core.callback.Aside;
 import io.quorate.core.callback.NoServiceException;
 import java.util.concurrent.CompletableFuture;
 
@@ -89,7 +88,7 @@ final class OutgoingRequest extends CompletableFuture<byte[]> {
     if (endpoint.loop().inLoop()) {
       completion.run();
     } else {
-      Aside.on(endpoint.loop(), completion);
+      endpoint.scope().finish(completion);
     }
   }
 }

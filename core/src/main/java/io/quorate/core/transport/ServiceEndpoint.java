@@ -2,10 +2,10 @@ package io.quorate.core.transport;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.Scope;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -18,6 +18,7 @@ final class ServiceEndpoint implements Endpoint {
   private final String service;
   private final int number;
   private final EventLoop loop;
+  private final Scope scope;
   private final Handler handler;
   private volatile boolean closed;
 
@@ -31,6 +32,7 @@ final class ServiceEndpoint implements Endpoint {
     this.service = service;
     this.number = number;
     this.loop = Objects.requireNonNull(loop, "loop");
+    this.scope = new Scope(loop, carrier.clock(), service);
     this.handler = Objects.requireNonNull(handler, "handler");
   }
 
@@ -44,6 +46,10 @@ final class ServiceEndpoint implements Endpoint {
 
   EventLoop loop() {
     return loop;
+  }
+
+  Scope scope() {
+    return scope;
   }
 
   boolean isClosed() {
@@ -63,7 +69,7 @@ final class ServiceEndpoint implements Endpoint {
     if (timeout.isNegative() || timeout.isZero()) {
       throw new IllegalArgumentException("timeout must be more than 0, was " + timeout);
     }
-    long now = carrier.monotonicNanos();
+    long now = scope.nowNanos();
     OutgoingRequest request = new OutgoingRequest(this, to, payload, now, now + nanosOf(timeout));
     if (closed) {
       request.refuse("endpoint of service " + service + " is closed");
@@ -159,17 +165,12 @@ final class ServiceEndpoint implements Endpoint {
 
   /** Always as a task of its own: the handler may be in the middle of something. */
   private void post(String what, NodeId peer, Consumer<Handler> call) {
-    try {
-      loop.execute(
-          () -> {
-            if (!closed) {
-              call(what, peer, call);
-            }
-          });
-    } catch (RejectedExecutionException e) {
-      // The loop has ended: nobody is there who would want to know.
-      log.debug("one-way message dropped service={} on={} peer={}", service, what, peer);
-    }
+    scope.execute(
+        () -> {
+          if (!closed) {
+            call(what, peer, call);
+          }
+        });
   }
 
   private void call(String what, NodeId peer, Consumer<Handler> call) {

@@ -8,9 +8,10 @@ import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.ChannelPipeline;
 import io.netty.channel.WriteBufferWaterMark;
+import io.quorate.core.Clock;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Aside;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.Uninterrupted;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -251,8 +252,8 @@ final class TcpTransport implements Transport, Carrier, Link.Dialer, AcceptedCon
     CompletableFuture<Optional<NodeId>> found = new CompletableFuture<>();
     CompletableFuture<Optional<NodeId>> underWay = visits.putIfAbsent(to, found);
     if (underWay != null) {
-      underWay.whenComplete(
-          (node, failure) -> Aside.on(loop, () -> outcome.accept(node.orElse(null))));
+      new Scope(loop, clock(), "a visit")
+          .then(underWay, (node, failure) -> outcome.accept(node.orElse(null)));
       return;
     }
     Address place = new Address(to.getAddress().getHostAddress(), to.getPort());
@@ -375,8 +376,8 @@ final class TcpTransport implements Transport, Carrier, Link.Dialer, AcceptedCon
   }
 
   @Override
-  public long monotonicNanos() {
-    return shared.clock().monotonicNanos();
+  public Clock clock() {
+    return shared.clock();
   }
 
   /**

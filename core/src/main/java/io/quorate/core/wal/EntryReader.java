@@ -1,7 +1,6 @@
 package io.quorate.core.wal;
 
 import io.quorate.core.EventLoop;
-import io.quorate.core.callback.Aside;
 import io.quorate.core.storage.CorruptionException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -56,7 +55,7 @@ final class EntryReader {
 
   /** Completes on {@code loop}. */
   CompletableFuture<List<byte[]>> read(Plan plan, EventLoop loop) {
-    return Aside.call(shared.world.filesExecutor(), loop, () -> read(plan));
+    return shared.world.scopeOn(loop).blocking(shared.world.filesExecutor(), () -> read(plan));
   }
 
   private List<byte[]> read(Plan plan) {

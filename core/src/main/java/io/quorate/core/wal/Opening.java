@@ -4,7 +4,6 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.MemoryShares;
 import io.quorate.core.Text;
-import io.quorate.core.callback.Aside;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
@@ -62,7 +61,9 @@ final class Opening {
             future.completeExceptionally(closed(directory, ended));
           }
         });
-    Aside.<WriteAheadLog>call(files, loop, () -> recover(world, nonce, open))
+    world
+        .scopeOn(loop)
+        .<WriteAheadLog>blocking(files, () -> recover(world, nonce, open))
         .whenComplete(
             (opened, failure) -> {
               if (failure == null) {

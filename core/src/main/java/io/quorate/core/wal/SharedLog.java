@@ -2,8 +2,8 @@ package io.quorate.core.wal;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Aside;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import java.nio.ByteBuffer;
@@ -47,6 +47,7 @@ final class SharedLog implements WriteAheadLog {
   final Segments segments;
   final TreeMap<Long, LogContent> contents;
 
+  private final Scope scope;
   private final long nonce;
   private final Staging staging;
   private final SegmentWriter writer;
@@ -77,6 +78,7 @@ final class SharedLog implements WriteAheadLog {
 
   SharedLog(WalWorld world, Recovered recovered) {
     this.world = world;
+    this.scope = world.scopeOn(world.loop());
     this.segments = recovered.segments();
     this.contents = recovered.contents();
     this.durable = recovered.end();
@@ -316,7 +318,7 @@ final class SharedLog implements WriteAheadLog {
    */
   void runWriterAfterTurn() {
     // Also if the loop has ended: what was appended before is made durable all the same.
-    Aside.on(world.loop(), this::runWriter);
+    scope.finish(this::runWriter);
   }
 
   /** The writer has written a batch: has it take the next, or find that there is none. */
@@ -367,21 +369,13 @@ final class SharedLog implements WriteAheadLog {
       lock.unlock();
     }
     if (planMarker) {
-      planMarker();
+      scope.schedule(MARKER_NANOS, this::markNow);
     }
     if (finished) {
       writer.finish();
       release();
     }
     return Optional.empty();
-  }
-
-  private void planMarker() {
-    try {
-      world.loop().schedule(MARKER_NANOS, this::markNow);
-    } catch (RejectedExecutionException e) {
-      log.debug("event loop closed, closing its log directory={}", world.directory(), e);
-    }
   }
 
   private void markNow() {

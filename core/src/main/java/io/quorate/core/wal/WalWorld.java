@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.Faults;
 import io.quorate.core.MemoryShares;
 import io.quorate.core.Metrics;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.storage.Storage;
 import java.util.concurrent.Executor;
 
@@ -26,4 +27,9 @@ record WalWorld(
     Metrics metrics,
     Clock clock,
     Faults faults,
-    MemoryShares.Share memory) {}
+    MemoryShares.Share memory) {
+  /** A scope for work whose result belongs to {@code owner}. */
+  Scope scopeOn(EventLoop owner) {
+    return new Scope(owner, clock, "the log");
+  }
+}

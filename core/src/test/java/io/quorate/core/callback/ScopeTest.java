@@ -7,13 +7,19 @@ import static java.util.concurrent.CompletableFuture.failedFuture;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
+import io.quorate.resilience.Timer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
@@ -132,5 +138,100 @@ class ScopeTest {
             Repetition.pausing(MILLI, MILLI));
 
     assertThat(failureOf(result)).hasMessage("attempt 1");
+  }
+
+  @Test
+  void results_and_errors_of_blocking_work_arrive_on_the_loop() {
+    Executor executor = environment.blockingExecutor("files");
+    List<Boolean> onLoop = new ArrayList<>();
+    Error mistake = new StackOverflowError();
+
+    CompletableFuture<Integer> good = scope.blocking(executor, () -> 7);
+    CompletableFuture<Integer> bad =
+        scope.blocking(
+            executor,
+            () -> {
+              throw mistake;
+            });
+    good.whenComplete((value, failure) -> onLoop.add(scope.inLoop()));
+    bad.whenComplete((value, failure) -> onLoop.add(scope.inLoop()));
+    simulation.run(ofSeconds(1));
+
+    assertThat(good).isCompletedWithValue(7);
+    assertThat(bad).failsWithin(Duration.ZERO).withThrowableThat().withCause(mistake);
+    assertThat(onLoop).containsExactly(true, true);
+  }
+
+  @Test
+  void blocking_work_has_no_result_if_its_simulated_process_crashes() {
+    SimNode<Environment> node = simulation.node(NodeId.of("b"), opened -> opened);
+    Environment crashing = node.service();
+    node.disk().crashBefore(1);
+    CompletableFuture<Integer> never =
+        new Scope(crashing.eventLoop("test"), crashing.clock(), "test")
+            .blocking(
+                crashing.blockingExecutor("files"),
+                () -> {
+                  crashing.storage().createDirectories("d");
+                  return 7;
+                });
+    simulation.run(ofSeconds(1));
+
+    assertThat(node.isRunning()).isFalse();
+    assertThat(never).isNotDone();
+  }
+
+  @Test
+  void blocking_work_is_refused_if_its_executor_has_ended() {
+    Executor ended =
+        task -> {
+          throw new RejectedExecutionException();
+        };
+
+    assertThat(scope.blocking(ended, () -> 7))
+        .failsWithin(Duration.ZERO)
+        .withThrowableThat()
+        .withCauseInstanceOf(RefusedException.class);
+  }
+
+  @Test
+  void a_delayed_last_task_runs_at_once_if_the_loop_has_ended() {
+    EventLoop ended =
+        new EventLoop() {
+          @Override
+          public void execute(Runnable task) {
+            throw new RejectedExecutionException();
+          }
+
+          @Override
+          public Timer schedule(long delayNanos, Runnable task) {
+            throw new RejectedExecutionException();
+          }
+
+          @Override
+          public boolean inLoop() {
+            return false;
+          }
+        };
+    List<String> done = new ArrayList<>();
+
+    new Scope(ended, environment.clock(), "test")
+        .finishAfter(Duration.ofDays(1).toNanos(), () -> done.add("later"));
+
+    assertThat(done).containsExactly("later");
+  }
+
+  @Test
+  void calls_fail_with_the_reason_for_which_the_scope_has_closed() {
+    RefusedException why = new RefusedException("the disk has failed");
+    CompletableFuture<Void> open = scope.call(CompletableFuture::new);
+    simulation.run(ofSeconds(1));
+
+    scope.close(why);
+
+    assertThat(failureOf(open)).isInstanceOf(IndeterminateException.class).hasCause(why);
+    assertThat(failureOf(scope.call(CompletableFuture::new)))
+        .isInstanceOf(RefusedException.class)
+        .hasMessageContaining(why.getMessage());
   }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.Clock;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
+import java.lang.reflect.Proxy;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -86,7 +87,14 @@ class PendingRequestsTest {
   }
 
   private OutgoingRequest add(long timeoutNanos) {
-    ServiceEndpoint endpoint = new ServiceEndpoint(null, "svc", 0, loop, Handler.NONE);
+    // The endpoint asks its carrier only for the clock.
+    Carrier carrier =
+        (Carrier)
+            Proxy.newProxyInstance(
+                getClass().getClassLoader(),
+                new Class<?>[] {Carrier.class},
+                (proxy, method, arguments) -> loop);
+    ServiceEndpoint endpoint = new ServiceEndpoint(carrier, "svc", 0, loop, Handler.NONE);
     OutgoingRequest request =
         new OutgoingRequest(
             endpoint, NodeId.of("b"), new byte[0], loop.now, loop.now + timeoutNanos);

@@ -9,6 +9,7 @@ import io.quorate.core.callback.InFlight;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import java.time.Duration;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
@@ -158,10 +159,10 @@ public final class Calls {
    *
    * @param what the name of the code in messages: {@code "the codec of values"}
    */
-  public <T> CompletableFuture<T> aside(Duration timeout, String what, Disk.Work<T> code) {
+  public <T> CompletableFuture<T> aside(Duration timeout, String what, Callable<T> code) {
     Result<T> result = new Result<>();
     track(result, nanosOf(timeout), what + " has not returned in time");
-    pipe(scope.<T>blocking(environment.callbackExecutor(), code::run), result);
+    pipe(scope.<T>blocking(environment.callbackExecutor(), code), result);
     return result;
   }
 

@@ -6,8 +6,8 @@ import io.quorate.core.Metrics;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.storage.StorageException;
-import io.quorate.replication.calls.Disk;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,6 +16,7 @@ import java.util.Optional;
 import java.util.Queue;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.BiPredicate;
@@ -48,8 +49,7 @@ final class Archiver {
   private final Uploads uploads;
   private final Downloads downloads;
   private final CheckpointFiles files;
-  private final EventLoop loop;
-  private final Disk disk;
+  private final Scope scope;
   private final Executor uploading;
   private final Executor downloading;
   private final Metrics metrics;
@@ -111,7 +111,7 @@ final class Archiver {
   Archiver(
       Environment environment,
       CheckpointOptions options,
-      EventLoop loop,
+      Scope scope,
       CheckpointArchive archive,
       CheckpointFiles files) {
     String name = Text.nameOfPath(options.directory());
@@ -120,8 +120,7 @@ final class Archiver {
     this.uploads = new Uploads(archive, archived, files, environment);
     this.downloads = new Downloads(archive, archived, files);
     this.files = files;
-    this.loop = loop;
-    this.disk = new Disk(loop);
+    this.scope = scope;
     this.uploading = environment.blockingExecutor(name + "-archive");
     this.downloading =
         archive.isThreadSafe() ? environment.blockingExecutor(name + "-download") : uploading;
@@ -130,7 +129,7 @@ final class Archiver {
     metrics.describe(STEP, "Step of the newest checkpoint that was archived here since the start.");
     metrics.gauge(STEP, () -> newestArchived == null ? 0 : newestArchived.step(), labels);
     // Saves do not wait longer for an archive that hangs.
-    loop.schedule(PATIENCE_NANOS, this::releaseSaves);
+    scope.schedule(PATIENCE_NANOS, this::releaseSaves);
     compare(0);
   }
 
@@ -155,7 +154,7 @@ final class Archiver {
               } else if (!closed) {
                 String reason = Failures.cause(failure).toString();
                 log.warn("cannot read the checkpoint archive, will retry reason={}", reason);
-                loop.schedule(pauseNanos(attempts), () -> compare(attempts + 1));
+                scope.schedule(pauseNanos(attempts), () -> compare(attempts + 1));
               }
             });
   }
@@ -176,11 +175,11 @@ final class Archiver {
   }
 
   /** Runs {@code work}, and logs a warning if it has not ended after an hour. */
-  private <T> CompletableFuture<T> watch(String task, Executor executor, Disk.Work<T> work) {
-    CompletableFuture<T> result = disk.call(executor, work);
+  private <T> CompletableFuture<T> watch(String task, Executor executor, Callable<T> work) {
+    CompletableFuture<T> result = scope.blocking(executor, work);
     if (!closed) {
       String text = "checkpoint archive has taken an hour; check the client's time-out task={}";
-      EventLoop.Timer overdue = loop.schedule(HOUR_NANOS, () -> log.warn(text, task));
+      EventLoop.Timer overdue = scope.schedule(HOUR_NANOS, () -> log.warn(text, task));
       result.whenComplete((value, failure) -> overdue.cancel());
     }
     return result;
@@ -308,7 +307,7 @@ final class Archiver {
               if (failure != null) {
                 String reason = Failures.cause(failure).toString();
                 log.warn("checkpoint not archived id={} reason={}", id, reason);
-                loop.schedule(pauseNanos(failures++), () -> afterPause(upload, isNewest));
+                scope.schedule(pauseNanos(failures++), () -> afterPause(upload, isNewest));
                 return;
               }
               failures = 0;
@@ -330,7 +329,8 @@ final class Archiver {
       proceed(upload);
       return;
     }
-    disk.call(uploading, () -> files.isCommitted(upload.info.id()))
+    scope
+        .blocking(uploading, () -> files.isCommitted(upload.info.id()))
         .whenComplete(
             (isHere, failure) -> {
               if (failure == null && isHere && !closed) {
@@ -411,7 +411,7 @@ final class Archiver {
     return result;
   }
 
-  private <T> void download(Disk.Work<T> work, CompletableFuture<T> result, long attempts) {
+  private <T> void download(Callable<T> work, CompletableFuture<T> result, long attempts) {
     watch("download", downloading, work)
         .whenComplete(
             (found, failure) -> {
@@ -422,7 +422,7 @@ final class Archiver {
                   String reason = Failures.cause(failure).getMessage();
                   log.warn("download waits for another store in this directory reason={}", reason);
                 }
-                loop.schedule(RETRY_NANOS, () -> download(work, result, attempts + 1));
+                scope.schedule(RETRY_NANOS, () -> download(work, result, attempts + 1));
               } else {
                 result.completeExceptionally(
                     new RefusedException(

@@ -1,8 +1,10 @@
 package io.quorate.replication.checkpoint;
 
+import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
@@ -10,14 +12,13 @@ import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
-import io.quorate.core.transport.Transport;
-import io.quorate.replication.calls.Disk;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.calls.Values;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
@@ -37,6 +38,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   private final CheckpointFiles files;
   private final CheckpointOptions options;
   private final EventLoop loop;
+  private final Scope scope;
   private final Executor disk;
   private final Consumer<CheckpointId> heard;
   private final Endpoint endpoint;
@@ -50,7 +52,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
    *     newer
    */
   CheckpointPeers(
-      Transport transport,
+      Environment environment,
       CheckpointFiles files,
       CheckpointOptions options,
       EventLoop loop,
@@ -59,9 +61,11 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     this.files = files;
     this.options = options;
     this.loop = loop;
+    this.scope = new Scope(loop, environment.clock(), "the copies of checkpoints");
     this.disk = disk;
     this.heard = heard;
-    this.endpoint = new StoreName(options.name()).open(transport, SERVICE, loop, this);
+    this.endpoint = new StoreName(options.name())
+        .open(environment.transport(), SERVICE, loop, this);
     this.chunkBytes =
         Math.min(
             Math.min(options.chunkBytes(), MAX_CHUNK_BYTES),
@@ -257,9 +261,9 @@ final class CheckpointPeers implements Handler, AutoCloseable {
         .thenApply(ByteReader::new);
   }
 
-  private <T> CompletableFuture<T> onDisk(Disk.Work<T> work) {
-    return new Disk(loop)
-        .call(disk, work)
+  private <T> CompletableFuture<T> onDisk(Callable<T> work) {
+    return scope
+        .blocking(disk, work)
         .exceptionally(
             failure -> {
               throw new RefusedException(String.valueOf(failure.getMessage()), failure);

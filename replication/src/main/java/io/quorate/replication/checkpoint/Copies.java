@@ -55,7 +55,7 @@ final class Copies implements AutoCloseable {
     this.peers =
         options.peers().isEmpty()
             ? null
-            : new CheckpointPeers(environment.transport(), files, options, loop, disk, heardOf);
+            : new CheckpointPeers(environment, files, options, loop, disk, heardOf);
   }
 
   /** Copies {@code info} to every peer; {@code result} completes when enough nodes have it. */

@@ -5,15 +5,15 @@ import static io.quorate.replication.calls.Values.required;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
-import io.quorate.core.OperationException;
 import io.quorate.core.NodeId;
+import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.calls.Calls;
-import io.quorate.replication.calls.Disk;
 import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.List;
@@ -23,9 +23,9 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -43,7 +43,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   private final CheckpointFiles files;
   private final EventLoop loop;
   private final Executor directory;
-  private final Disk disk;
+  private final Scope scope;
   private final Calls calls;
   private final Lanes saveLanes;
   private final Lanes readLanes;
@@ -76,12 +76,12 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     this.loop = environment.eventLoop("checkpoints");
     String name = Text.nameOfPath(options.directory());
     this.directory = environment.blockingExecutor(name + (readOnly ? "-look" : "-files"));
-    this.disk = new Disk(loop);
+    this.scope = new Scope(loop, environment.clock(), "the checkpoint store");
     this.calls = new Calls(environment, loop, "the checkpoint store", MAX_OPERATIONS);
     this.saveLanes = new Lanes(environment, name + "-save-");
     this.readLanes = new Lanes(environment, name + (readOnly ? "-view-" : "-read-"));
     this.copies = new Copies(environment, files, options, loop, directory, busy, this::heardOf);
-    this.archiver = archive.map(its -> new Archiver(environment, options, loop, its, files));
+    this.archiver = archive.map(its -> new Archiver(environment, options, scope, its, files));
     this.environmentEnd = environment.onClose(this::shutdown);
   }
 
@@ -168,7 +168,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     long wallMillis = environment.clock().wallMillis();
     long highest =
         Math.max(highestSequence, archiver.map(its -> its.sequenceFloor(wallMillis)).orElse(0L));
-    return disk.call(directory, () -> files.prepareNext(highest, environment.self()));
+    return scope.blocking(directory, () -> files.prepareNext(highest, environment.self()));
   }
 
   private void write(
@@ -182,7 +182,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     writing.add(id);
     busy.hold(id);
     result.whenComplete((info, failure) -> busy.release(id));
-    new ShardWriter(disk, files, saveLanes, options.parallelism(), listener)
+    new ShardWriter(scope, files, saveLanes, options.parallelism(), listener)
         .write(id, sources)
         .thenCompose(written -> commit(id, step, metadata, written, result))
         .whenComplete(
@@ -211,7 +211,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     calls.takesEffect(result);
     CheckpointInfo info =
         new CheckpointInfo(id, step, environment.clock().wallMillis(), metadata, shards);
-    return disk.call(
+    return scope.blocking(
         directory,
         () -> {
           try {
@@ -225,7 +225,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   /** A failed save leaves nothing, unless nobody knows whether it was committed. */
   private void abandon(CheckpointId id) {
-    disk.call(
+    scope.blocking(
             directory,
             () -> {
               if (!files.isCommitted(id)) {
@@ -246,7 +246,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     return calls.begin(
         Calls.NO_LIMIT,
         result ->
-            disk.call(directory, () -> new Newest(files, readOnly).find())
+            scope.blocking(directory, () -> new Newest(files, readOnly).find())
                 .thenCompose(
                     here ->
                         copies
@@ -262,7 +262,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     return calls.begin(
         Calls.NO_LIMIT,
         result ->
-            disk.call(directory, () -> new Newest(files, readOnly).findOf(job))
+            scope.blocking(directory, () -> new Newest(files, readOnly).findOf(job))
                 .thenCompose(
                     here ->
                         archived(here.good(), Optional.of(job))
@@ -308,7 +308,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
         result -> {
           busy.hold(checkpoint.id());
           int lane = readLanes.take();
-          disk.call(
+          scope.blocking(
                   readLanes.executor(lane),
                   () -> {
                     files.copy(checkpoint.id(), info, out);
@@ -347,7 +347,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
           requireWritable();
           files.info(id);
           files.pin(id);
-          archiver.ifPresent(its -> Disk.on(loop, its::compareAgain));
+          archiver.ifPresent(its -> scope.finish(its::compareAgain));
           return null;
         });
   }
@@ -363,7 +363,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
             files.info(id);
           }
           files.unpin(id);
-          archiver.ifPresent(its -> Disk.on(loop, () -> its.unpinned(id)));
+          archiver.ifPresent(its -> scope.finish(() -> its.unpinned(id)));
           return null;
         });
   }
@@ -375,7 +375,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
         result -> {
           requireWritable();
           Set<CheckpointId> inUse = busy.all();
-          disk.call(directory, () -> new Retention(files, options.keepLast()).collect(inUse))
+          scope.blocking(directory, () -> new Retention(files, options.keepLast()).collect(inUse))
               .whenComplete((deleted, failure) -> finish(result, deleted, failure));
         });
   }
@@ -388,9 +388,8 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   /** Lets what is under way end, for a second at most; what is being written then leaves nothing. */
   private CompletableFuture<Void> shutdown() {
     CompletableFuture<Void> ended = new CompletableFuture<>();
-    try {
-      loop.execute(() -> calls.close().thenRun(this::release).thenRun(() -> ended.complete(null)));
-    } catch (RejectedExecutionException e) {
+    if (!scope.offer(
+        () -> calls.close().thenRun(this::release).thenRun(() -> ended.complete(null)))) {
       // The environment has closed, and ended this store with it.
       ended.complete(null);
     }
@@ -405,7 +404,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
       copies.close();
       archiver.ifPresent(Archiver::close);
       Set<CheckpointId> unfinished = new TreeSet<>(writing);
-      disk.call(
+      scope.blocking(
               directory,
               () -> {
                 files.close(unfinished);
@@ -420,11 +419,11 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     }
   }
 
-  private <T> CompletableFuture<T> onDisk(Disk.Work<T> work) {
+  private <T> CompletableFuture<T> onDisk(Callable<T> work) {
     return calls.begin(
         Calls.NO_LIMIT,
         result ->
-            disk.call(directory, work)
+            scope.blocking(directory, work)
                 .whenComplete((value, failure) -> finish(result, value, failure)));
   }
 

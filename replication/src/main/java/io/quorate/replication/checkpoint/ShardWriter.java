@@ -1,6 +1,6 @@
 package io.quorate.replication.checkpoint;
 
-import io.quorate.replication.calls.Disk;
+import io.quorate.core.callback.Scope;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -10,15 +10,15 @@ import java.util.concurrent.CompletableFuture;
 
 /** Writes the shards of one checkpoint, several at a time. Owned by the event loop. */
 final class ShardWriter {
-  private final Disk disk;
+  private final Scope scope;
   private final CheckpointFiles files;
   private final Lanes lanes;
   private final int parallelism;
   private final SaveProgress progress;
 
   ShardWriter(
-      Disk disk, CheckpointFiles files, Lanes lanes, int parallelism, SaveProgress progress) {
-    this.disk = disk;
+      Scope scope, CheckpointFiles files, Lanes lanes, int parallelism, SaveProgress progress) {
+    this.scope = scope;
     this.files = files;
     this.lanes = lanes;
     this.parallelism = parallelism;
@@ -40,7 +40,8 @@ final class ShardWriter {
     for (Map.Entry<String, ShardSource> source : sources.entrySet()) {
       int lane = taken.get(all.size() % taken.size());
       all.add(
-          disk.call(
+          scope
+              .blocking(
                   lanes.executor(lane),
                   () -> files.writeShard(id, source.getKey(), source.getValue()))
               .thenApply(

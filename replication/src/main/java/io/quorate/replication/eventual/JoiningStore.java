@@ -9,7 +9,6 @@ import io.quorate.core.callback.Failures;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.replication.calls.Calls;
-import io.quorate.replication.calls.Disk;
 import io.quorate.replication.calls.Values;
 import io.quorate.replication.crdt.Actor;
 import io.quorate.replication.crdt.Merge;
@@ -24,6 +23,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.Optional;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 
@@ -106,7 +106,7 @@ final class JoiningStore<K, V> extends MemberStore implements MergingStore<K, V>
                             })));
   }
 
-  private <T> CompletableFuture<T> aside(Duration timeout, Disk.Work<T> work) {
+  private <T> CompletableFuture<T> aside(Duration timeout, Callable<T> work) {
     return node.calls().aside(timeout, "a codec, change or merge function", work);
   }
 

@@ -4,7 +4,6 @@ import io.quorate.core.Clock;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.replication.calls.Calls;
-import io.quorate.replication.calls.Disk;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.merkle.MerkleTree;
 import java.io.OutputStream;
@@ -12,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -54,13 +54,13 @@ public final class Scan {
   /** One pass from the first leaf to the last. */
   private final class Walk {
     final Visitor visitor;
-    final Disk.Work<?> atEnd;
+    final Callable<?> atEnd;
     final CompletableFuture<Long> result;
     final Map<Key, String> unreadable = new TreeMap<>();
     long count;
     long unreadableCount;
 
-    Walk(Visitor visitor, Disk.Work<?> atEnd, CompletableFuture<Long> result) {
+    Walk(Visitor visitor, Callable<?> atEnd, CompletableFuture<Long> result) {
       this.visitor = visitor;
       this.atEnd = atEnd;
       this.result = result;
@@ -136,7 +136,7 @@ public final class Scan {
   /** Writes all keys to {@code out}, which stays open; completes with the number of keys. */
   public CompletableFuture<Long> backup(OutputStream out) {
     Backup.Writer writer = new Backup.Writer(out);
-    Disk.Work<Boolean> end =
+    Callable<Boolean> end =
         () -> {
           writer.end();
           return true;

@@ -9,6 +9,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.storage.StorageException;
@@ -1063,8 +1064,10 @@ class CheckpointArchiveTest {
       archive.beforeWrite = () -> simulation.takeTime(Duration.ofSeconds(10));
       Environment environment = trainer.environment();
       EventLoop loop = environment.eventLoop("checkpoints");
+      Scope scope = new Scope(loop, environment.clock(), "other");
       Archiver archiver =
-          new Archiver(environment, CheckpointOptions.in("other"), loop, archive, filesOf(trainer));
+          new Archiver(
+              environment, CheckpointOptions.in("other"), scope, archive, filesOf(trainer));
       List<CheckpointInfo> archived = new ArrayList<>();
       SaveProgress progress =
           new SaveProgress() {

@@ -13,7 +13,6 @@ import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Aside;
 import io.quorate.core.callback.InFlight;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteWriter;
@@ -43,7 +42,6 @@ public final class GroupClient<C, R> {
 
   private final MemberRouter router;
   private final RaftOptions options;
-  private final EventLoop loop;
   private final Scope scope;
   private final Codec<R> results;
   private final Executor decoder;
@@ -66,7 +64,7 @@ public final class GroupClient<C, R> {
   private GroupClient(
       MemberRouter router, Codec<C> commands, Codec<R> results, boolean own, Executor decoder) {
     Environment environment = router.environment();
-    this.loop = environment.eventLoop(ClientService.LOOP);
+    EventLoop loop = environment.eventLoop(ClientService.LOOP);
     this.router = router;
     this.options = router.options();
     this.scope = router.scope();
@@ -201,7 +199,7 @@ public final class GroupClient<C, R> {
               ? "index " + atLeast.index() + " has not been applied, or "
               : "";
       String late = "no answer within " + options.operationTimeout() + ": " + index;
-      Aside.after(loop, tickNanos, () -> abort(late + router.whyNoAnswer(), null));
+      scope.finishAfter(tickNanos, () -> abort(late + router.whyNoAnswer(), null));
     }
 
     @Override

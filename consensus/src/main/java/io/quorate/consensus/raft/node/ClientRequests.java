@@ -81,8 +81,7 @@ final class ClientRequests implements ClientService.Server {
                 reply,
                 state.group().machine(),
                 machine ->
-                    new RaftClient.Answer(
-                        state.applier().appliedIndex(), machine.answer(question)),
+                    new RaftClient.Answer(state.applier().appliedIndex(), machine.answer(question)),
                 mode));
     reply.whenComplete((answer, error) -> Questions.respond(request, answer, error));
   }

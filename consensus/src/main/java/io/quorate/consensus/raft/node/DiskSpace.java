@@ -73,10 +73,7 @@ final class DiskSpace {
 
   /** {@code groups} is a live view of the node's groups. */
   DiskSpace(
-      Scope scope,
-      Environment environment,
-      WriteAheadLog wal,
-      Collection<Snapshots<?, ?>> groups) {
+      Scope scope, Environment environment, WriteAheadLog wal, Collection<Snapshots<?, ?>> groups) {
     this.scope = scope;
     this.storage = environment.storage();
     this.blocking = environment.blockingExecutor("raft-space");
@@ -244,12 +241,12 @@ final class DiskSpace {
             return;
           }
           group.takeAgain(
-                  notTaken -> {
-                    if (notTaken.isPresent() || left == 1) {
-                      committed(0);
-                    }
-                    rewrite(group, notTaken.isPresent() ? 0 : left - 1, idle, next);
-                  });
+              notTaken -> {
+                if (notTaken.isPresent() || left == 1) {
+                  committed(0);
+                }
+                rewrite(group, notTaken.isPresent() ? 0 : left - 1, idle, next);
+              });
         });
   }
 

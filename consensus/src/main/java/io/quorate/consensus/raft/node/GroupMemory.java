@@ -5,8 +5,8 @@ import io.quorate.core.MemoryBudget;
 import io.quorate.core.MemoryShares;
 
 /**
- * The memory of all Raft groups of a node, as part of the {@link MemoryBudget} of its process. Owned
- * by the host's loop, unless a method states otherwise.
+ * The memory of all Raft groups of a node, as part of the {@link MemoryBudget} of its process.
+ * Owned by the host's loop, unless a method states otherwise.
  */
 final class GroupMemory {
   private static final String LOGS = "logs of Raft groups";

@@ -72,15 +72,15 @@ public final class GroupReplica<C, R> implements Replica<C, R> {
   public CompletableFuture<R> submit(C command, long withinNanos) {
     CompletableFuture<R> future = new CompletableFuture<>();
     callers.submit(
-            command,
-            withinNanos,
-            (result, failure) -> {
-              if (failure == null) {
-                future.complete(result);
-              } else {
-                future.completeExceptionally(failure);
-              }
-            });
+        command,
+        withinNanos,
+        (result, failure) -> {
+          if (failure == null) {
+            future.complete(result);
+          } else {
+            future.completeExceptionally(failure);
+          }
+        });
     return future;
   }
 
@@ -88,9 +88,8 @@ public final class GroupReplica<C, R> implements Replica<C, R> {
   public <T> CompletableFuture<T> submit(C command, Function<? super R, ? extends T> answer) {
     Reply<T> reply = new Reply<>(environment);
     callers.submit(
-            command,
-            (result, failure) ->
-                reply.settle(failure == null ? answer.apply(result) : null, failure));
+        command,
+        (result, failure) -> reply.settle(failure == null ? answer.apply(result) : null, failure));
     return reply;
   }
 

@@ -59,7 +59,9 @@ final class LeaderZone {
 
   private void round() {
     List<RaftDriver<?, ?>> led =
-        groups.stream().filter(group -> group.state().leads() && !busy.contains(group.group())).toList();
+        groups.stream()
+            .filter(group -> group.state().leads() && !busy.contains(group.group()))
+            .toList();
     SortedSet<NodeId> voters = new TreeSet<>();
     led.forEach(group -> voters.addAll(group.state().log().configuration().voters()));
     if (!voters.isEmpty()) {

@@ -43,10 +43,7 @@ final class MemberChange {
   private boolean begun;
 
   MemberChange(
-      Relay<?, ?> relay,
-      UnaryOperator<Electorate> target,
-      Duration patience,
-      Reply<Void> reply) {
+      Relay<?, ?> relay, UnaryOperator<Electorate> target, Duration patience, Reply<Void> reply) {
     this.scope = relay.scope();
     this.relay = relay;
     this.target = target;

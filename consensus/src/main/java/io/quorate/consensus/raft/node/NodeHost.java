@@ -269,7 +269,8 @@ public final class NodeHost {
   /** The groups with data on this node, open or not. */
   public CompletableFuture<SortedSet<String>> stored() {
     return Reply.of(
-        environment, scope.call(() -> opened.thenApplyAsync(done -> listGroups(), node.blocking())));
+        environment,
+        scope.call(() -> opened.thenApplyAsync(done -> listGroups(), node.blocking())));
   }
 
   private SortedSet<String> listGroups() {

@@ -94,7 +94,8 @@ final class Proposals<C, R> {
     if (proposal.kind() == Entry.SESSION) {
       return Proposal.openSession(sessionTimeoutMillis);
     }
-    if (proposal.kind() != Entry.COMMAND || !(state.group().machine() instanceof OwnMachine<C, R> own)) {
+    if (proposal.kind() != Entry.COMMAND
+        || !(state.group().machine() instanceof OwnMachine<C, R> own)) {
       return proposal;
     }
     byte[] payload = own.forLog(proposal.payload(), logId);

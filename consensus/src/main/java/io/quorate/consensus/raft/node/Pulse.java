@@ -32,7 +32,9 @@ public final class Pulse {
   /** The group id of these messages; those of groups are not negative. */
   public static final long GROUP = -1;
 
-  /** The group id of questions, which are answered with a sign of life. Release 0.1 ignores them. */
+  /**
+   * The group id of questions, which are answered with a sign of life. Release 0.1 ignores them.
+   */
   static final long QUESTION = -2;
 
   private static final int BEATS_PER_TIMEOUT = 6;
@@ -55,12 +57,16 @@ public final class Pulse {
   /** Another node, as far as groups that rest rely on it. */
   private static final class Peer {
     final Set<RestingGroup> resting = new LinkedHashSet<>();
+
     /** The groups that rest without the member on this node. */
     final Set<RestingGroup> missing = new LinkedHashSet<>();
+
     /** Questions since the last sign of life. */
     int unanswered;
+
     int beatsUntilLook;
     long heardNanos;
+
     /** Which of its lives it is in; 0 if that is not known. */
     long life;
   }
@@ -82,9 +88,7 @@ public final class Pulse {
     this.endpoint = endpoint;
     this.timeoutNanos = options.electionTimeout().toNanos();
     this.life = environment.random("raft-pulse").nextLong() >>> 1 | 1;
-    environment
-        .metrics()
-        .describe("raft_resting_groups", "Idle groups, which send no heartbeats.");
+    environment.metrics().describe("raft_resting_groups", "Idle groups, which send no heartbeats.");
     environment.metrics().gauge("raft_resting_groups", () -> restingGroups);
   }
 

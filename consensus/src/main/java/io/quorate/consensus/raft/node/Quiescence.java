@@ -52,8 +52,7 @@ final class Quiescence implements Pulse.RestingGroup {
 
   private void lead(RaftCore core, long nextDeadlineMillis) {
     pulse.rests(this, core.restingMembers(), 0);
-    SortedSet<NodeId> missing =
-        core.log().configuration().membersBesides(state.self());
+    SortedSet<NodeId> missing = core.log().configuration().membersBesides(state.self());
     missing.removeAll(core.restingMembers());
     pulse.misses(this, missing);
     if (nextDeadlineMillis != Long.MAX_VALUE) {

@@ -371,7 +371,8 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   }
 
   private void limitMemory() {
-    snapshots.takeIfDue(snapshots.dueBytes(group.snapshotLogBytes(node.options().snapshotLogBytes())));
+    snapshots.takeIfDue(
+        snapshots.dueBytes(group.snapshotLogBytes(node.options().snapshotLogBytes())));
     state.countMemory();
     if (!node.memory().shortage().isEmpty()) {
       snapshots.compactAgain();
@@ -394,14 +395,15 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
         why.getMessage(),
         why);
     board.meters().applierStopped();
-    scope().execute(
-        () -> {
-          if (state.isRunning()) {
-            step(new Input.Wake(false, state.nowNanos()));
-            awake();
-            board.wakeFollowers();
-          }
-        });
+    scope()
+        .execute(
+            () -> {
+              if (state.isRunning()) {
+                step(new Input.Wake(false, state.nowNanos()));
+                awake();
+                board.wakeFollowers();
+              }
+            });
   }
 
   private long nextEntryMillis() {

@@ -155,15 +155,16 @@ final class Relay<C, R> {
     } else if (asked.change().isEmpty()) {
       // Only a group that exchanges heartbeats knows which members are up.
       state.endRest();
-      asker.accept(Optional.of(new MemberRequest.Answer(MemberRequest.Result.DONE, state.core().view())));
+      asker.accept(
+          Optional.of(new MemberRequest.Answer(MemberRequest.Result.DONE, state.core().view())));
     } else {
       MemberRequest.Change change = asked.change().get();
       calls.change(
-              change.expectedIndex(),
-              change.target(),
-              refusal ->
-                  asker.accept(
-                      Optional.of(new MemberRequest.Answer(resultOf(refusal), state.core().view()))));
+          change.expectedIndex(),
+          change.target(),
+          refusal ->
+              asker.accept(
+                  Optional.of(new MemberRequest.Answer(resultOf(refusal), state.core().view()))));
     }
   }
 

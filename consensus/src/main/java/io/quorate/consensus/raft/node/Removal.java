@@ -56,11 +56,7 @@ final class Removal {
   }
 
   String reason() {
-    return self()
-        + " is no longer a member of group "
-        + group
-        + "; the voters are "
-        + remaining;
+    return self() + " is no longer a member of group " + group + "; the voters are " + remaining;
   }
 
   /** The end of a message about a missing leader; empty if the queries have shown no cause. */
@@ -135,12 +131,12 @@ final class Removal {
       certain = true;
       // After an orderly removal, the owner closes the group before the warning is due.
       scope.later(
-              WARNING_NANOS,
-              () -> {
-                if (certain) {
-                  log.warn("raft member is inactive reason={}", reason());
-                }
-              });
+          WARNING_NANOS,
+          () -> {
+            if (certain) {
+              log.warn("raft member is inactive reason={}", reason());
+            }
+          });
     }
   }
 }

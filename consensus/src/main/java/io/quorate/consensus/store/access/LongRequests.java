@@ -1,10 +1,9 @@
 package io.quorate.consensus.store.access;
 
-import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Aside;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.transport.Endpoint;
 import java.time.Duration;
 import java.util.LinkedHashSet;
@@ -13,7 +12,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.LongSupplier;
 
 /**
  * The requests of this process that members answer only when there is news: for turns and changes.
@@ -31,16 +29,14 @@ public final class LongRequests {
   private static final byte[] PROBE = StoreService.header(StoreService.LOG, 0).toByteArray();
 
   private final Endpoint endpoint;
-  private final EventLoop loop;
-  private final LongSupplier nanos;
+  private final Scope scope;
 
   /** The pending requests by member. A member is probed while it has an entry. */
   private final Map<NodeId, Set<CompletableFuture<byte[]>>> pending = new TreeMap<>();
 
-  LongRequests(Endpoint endpoint, EventLoop loop, LongSupplier nanos) {
-    this.nanos = nanos;
+  LongRequests(Endpoint endpoint, Scope scope) {
     this.endpoint = endpoint;
-    this.loop = loop;
+    this.scope = scope;
   }
 
   /** Returns whether more requests to {@code member} would crowd out commands and reads. */
@@ -95,20 +91,20 @@ public final class LongRequests {
   }
 
   private void probeLater(NodeId member) {
-    Aside.after(loop, PROBE_NANOS, () -> probe(member));
+    scope.finishAfter(PROBE_NANOS, () -> probe(member));
   }
 
   private void probe(NodeId member) {
     if (removeIfIdle(member)) {
       return;
     }
-    long sentNanos = nanos.getAsLong();
+    long sentNanos = scope.nowNanos();
     endpoint
         .request(member, PROBE, PROBE_TIMEOUT)
         .whenComplete(
             (bytes, error) -> {
               // A member that runs refuses the probe at once, so only a late failure means a hang.
-              if (error != null && nanos.getAsLong() - sentNanos >= PROBE_TIMEOUT.toNanos()) {
+              if (error != null && scope.nowNanos() - sentNanos >= PROBE_TIMEOUT.toNanos()) {
                 Throwable cause = Failures.cause(error);
                 RefusedException refused = new RefusedException(cause.getMessage(), cause);
                 requestsTo(member).forEach(answer -> answer.completeExceptionally(refused));

@@ -4,6 +4,7 @@ import io.quorate.consensus.replica.LoopbackEndpoint;
 import io.quorate.consensus.store.state.Question;
 import io.quorate.consensus.store.state.Turn;
 import io.quorate.core.Environment;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
@@ -69,12 +70,9 @@ public final class StoreService {
                 requested(request);
               }
             });
-    this.longRequests =
-        new LongRequests(
-            endpoint, environment.eventLoop(LOOP), environment.clock()::monotonicNanos);
-    this.callers =
-        new LongRequests(
-            endpoint, environment.eventLoop(LOOP), environment.clock()::monotonicNanos);
+    Scope scope = new Scope(environment.eventLoop(LOOP), environment.clock(), SERVICE);
+    this.longRequests = new LongRequests(endpoint, scope);
+    this.callers = new LongRequests(endpoint, scope);
   }
 
   /** Returns the service of {@code environment}; opens it if necessary. */

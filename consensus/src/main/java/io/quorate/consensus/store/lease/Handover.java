@@ -29,8 +29,8 @@ public final class Handover {
   }
 
   /**
-   * Lets {@code kept} expire if the node closes: for locks whose work may
-   * outlast the node's last seconds.
+   * Lets {@code kept} expire if the node closes: for locks whose work may outlast the node's last
+   * seconds.
    */
   public static void leaveAtClose(Kept kept) {
     if (kept instanceof LeaseRenewal value) {
@@ -46,7 +46,8 @@ public final class Handover {
   }
 
   /** Completes with {@code done}, or after half a second. */
-  public static CompletableFuture<Void> limit(Environment environment, CompletableFuture<Void> done) {
+  public static CompletableFuture<Void> limit(
+      Environment environment, CompletableFuture<Void> done) {
     CompletableFuture<Void> ended = done.copy();
     new Scope(environment.eventLoop(StoreService.LOOP), environment.clock(), "handover")
         .finishAfter(LIMIT_NANOS, () -> ended.complete(null));

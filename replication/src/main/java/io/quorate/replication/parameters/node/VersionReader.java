@@ -6,6 +6,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Listeners;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.Subscription;
@@ -21,7 +22,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
@@ -37,7 +37,7 @@ public final class VersionReader {
 
   private final Environment environment;
   private final Job job;
-  private final EventLoop loop;
+  private final Scope scope;
   private final RowClient client;
   private final PlanLookup plans;
   private final ReaderOptions options;
@@ -67,7 +67,7 @@ public final class VersionReader {
       ReaderOptions options) {
     this.environment = environment;
     this.job = job;
-    this.loop = loop;
+    this.scope = new Scope(loop, environment.clock(), "the parameter reader");
     this.client = client;
     this.plans = plans;
     this.options = options;
@@ -79,7 +79,7 @@ public final class VersionReader {
   void poll() {
     if (!closed) {
       refresh();
-      loop.schedule(options.pollInterval().toNanos(), this::poll);
+      scope.schedule(options.pollInterval().toNanos(), this::poll);
     }
   }
 
@@ -88,8 +88,8 @@ public final class VersionReader {
     return bus.subscribe(
             ParameterStore.topic(job.name),
             SubscribeOptions.defaults(),
-            delivery -> run(this::refresh))
-        .thenAccept(subscription -> run(() -> keep(subscription)));
+            delivery -> scope.execute(this::refresh))
+        .thenAccept(subscription -> scope.execute(() -> keep(subscription)));
   }
 
   private void keep(Subscription subscription) {
@@ -103,7 +103,7 @@ public final class VersionReader {
   /** Calls {@code listener} with each version, beginning with the present one if there is one. */
   public Registration listen(Consumer<Long> listener) {
     CompletableFuture<Registration> added = new CompletableFuture<>();
-    run(
+    scope.execute(
         () ->
             added.complete(
                 cut.equals(CutId.BEGIN)
@@ -118,20 +118,10 @@ public final class VersionReader {
     CompletableFuture<Lookup> result = new CompletableFuture<>();
     long deadlineNanos = environment.clock().monotonicNanos() + timeout.toNanos();
     long[] own = keys.clone();
-    if (!run(() -> look(index, own, deadlineNanos, result))) {
+    if (!scope.offer(() -> look(index, own, deadlineNanos, result))) {
       result.completeExceptionally(new RefusedException("parameter reader was closed"));
     }
     return Reply.of(environment, result);
-  }
-
-  private boolean run(Runnable task) {
-    try {
-      loop.execute(task);
-      return true;
-    } catch (RejectedExecutionException e) {
-      // The environment has closed, and so has this reader.
-      return false;
-    }
   }
 
   private void look(int table, long[] keys, long deadlineNanos, CompletableFuture<Lookup> result) {
@@ -260,7 +250,7 @@ public final class VersionReader {
 
   /** Closes the reader. Current and later lookups fail. */
   public void close() {
-    run(
+    scope.execute(
         () -> {
           closed = true;
           subscriptions.forEach(Subscription::close);
