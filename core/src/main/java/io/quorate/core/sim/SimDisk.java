@@ -1,11 +1,11 @@
 package io.quorate.core.sim;
 
 import io.quorate.core.storage.Storage;
-import io.quorate.core.storage.StorageException.Problem;
 import io.quorate.core.storage.StorageException;
+import io.quorate.core.storage.StorageException.Problem;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.List;
+import java.util.zip.CRC32;
 
 /**
  * One machine's disk, and what may befall it. It keeps what is durable across {@linkplain
@@ -287,7 +287,10 @@ public final class SimDisk {
 
   /** Has the digest cover what is written. */
   void wrote(byte[] bytes) {
-    witness.saw(0, Arrays.hashCode(bytes));
+    // Not CRC32C, which is the same for all data that ends with its own CRC32C.
+    CRC32 crc = new CRC32();
+    crc.update(bytes);
+    witness.saw(0, crc.getValue());
   }
 
   void after() {
