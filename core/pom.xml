@@ -89,7 +89,7 @@
           <plugin>
             <artifactId>maven-surefire-plugin</artifactId>
             <configuration>
-              <test>io/quorate/core/transport/*Test.java,PeerFinderTest,PeerProcessTest,EnvironmentTest,MembershipUdpTest</test>
+              <test>io/quorate/core/transport/**/*Test.java,PeerFinderTest,PeerProcessTest,EnvironmentTest,MembershipUdpTest</test>
               <classpathDependencyExcludes>
                 <classpathDependencyExclude>io.netty:*</classpathDependencyExclude>
               </classpathDependencyExcludes>

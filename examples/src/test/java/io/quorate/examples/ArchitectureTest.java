@@ -36,9 +36,11 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -261,22 +263,24 @@ class ArchitectureTest {
           Map.entry("io.quorate.core.storage.FullDevice", "asks a full device what it says"),
           Map.entry("io.quorate.core.storage.HeldLocks", "tells copies of its class apart"),
           Map.entry("io.quorate.core.callback.ApplicationClasses", "finds the class loader"),
-          Map.entry("io.quorate.core.transport.NettyLoops", "threads of event loops"),
-          Map.entry("io.quorate.core.transport.NettyLoop", "ends an interrupt with its task"),
-          Map.entry("io.quorate.core.transport.ServiceEndpoint", "ends an interrupt with its call"),
-          Map.entry("io.quorate.core.transport.Background", "resolves names, reloads files"),
+          Map.entry("io.quorate.core.transport.tcp.NettyLoops", "threads of event loops"),
+          Map.entry("io.quorate.core.transport.tcp.NettyLoop", "ends an interrupt with its task"),
+          Map.entry(
+              "io.quorate.core.transport.rpc.ServiceEndpoint", "ends an interrupt with its call"),
+          Map.entry("io.quorate.core.transport.tcp.Background", "resolves names, reloads files"),
           Map.entry("io.quorate.core.sim.OneThread", "notices threads that do not belong here"),
-          Map.entry("io.quorate.core.transport.LookUps", "resolves names, each on its own thread"),
-          Map.entry("io.quorate.core.transport.LocalHosts", "tells this machine's addresses"),
-          Map.entry("io.quorate.core.transport.Meeting", "names the places of a peer"),
-          Map.entry("io.quorate.core.transport.Link", "compares the places of a peer"),
-          Map.entry("io.quorate.core.transport.KeyPairCheck", "reads keys and certificates"),
-          Map.entry("io.quorate.core.transport.TcpTransport", "TCP"),
-          Map.entry("io.quorate.core.transport.AcceptedConnection", "names a TCP peer"),
-          Map.entry("io.quorate.core.transport.Admission", "counts TCP peers by address"),
+          Map.entry(
+              "io.quorate.core.transport.tcp.LookUps", "resolves names, each on its own thread"),
+          Map.entry("io.quorate.core.transport.tcp.LocalHosts", "tells this machine's addresses"),
+          Map.entry("io.quorate.core.transport.tcp.Meeting", "names the places of a peer"),
+          Map.entry("io.quorate.core.transport.tcp.Link", "compares the places of a peer"),
+          Map.entry("io.quorate.core.transport.tcp.KeyPairCheck", "reads keys and certificates"),
+          Map.entry("io.quorate.core.transport.tcp.TcpTransport", "TCP"),
+          Map.entry("io.quorate.core.transport.tcp.AcceptedConnection", "names a TCP peer"),
+          Map.entry("io.quorate.core.transport.tcp.Admission", "counts TCP peers by address"),
           Map.entry("io.quorate.core.transport.Security", "tells loopback from the rest"),
-          Map.entry("io.quorate.core.transport.TlsContexts", "reads keys and certificates"),
-          Map.entry("io.quorate.core.transport.UdpDatagrams", "UDP"),
+          Map.entry("io.quorate.core.transport.tcp.TlsContexts", "reads keys and certificates"),
+          Map.entry("io.quorate.core.transport.tcp.UdpDatagrams", "UDP"),
           Map.entry("io.quorate.replication.data.PathFolder", "reads the user's training data"),
           Map.entry("io.quorate.replication.calls.Admission", "passes on an interrupt"),
           Map.entry("io.quorate.resilience.RealTime", "the real clock and timer"),
@@ -322,8 +326,10 @@ class ArchitectureTest {
           Map.entry("io.quorate.core.pubsub.host.LocalBroker", "unregisters itself at its end"),
           Map.entry("io.quorate.core.pubsub.host.SessionOutbox", "a lost settlement is made again"),
           Map.entry("io.quorate.consensus.raft.RaftNode", "the older form of one that tells"),
-          Map.entry("io.quorate.consensus.store.access.RemoteAccess", "a turn lapses if this is lost"),
-          Map.entry("io.quorate.consensus.store.access.StoreMember", "a turn lapses if this is lost"),
+          Map.entry(
+              "io.quorate.consensus.store.access.RemoteAccess", "a turn lapses if this is lost"),
+          Map.entry(
+              "io.quorate.consensus.store.access.StoreMember", "a turn lapses if this is lost"),
           Map.entry("io.quorate.consensus.topic.RaftBroker", "says goodbye; leases end as well"),
           Map.entry("io.quorate.consensus.topic.ReplicatedTopics", "cutting a log logs failures"),
           Map.entry(
@@ -416,30 +422,106 @@ class ArchitectureTest {
     assertThat(waysToAct("io\\.quorate\\.core\\.pubsub\\.host\\..*")).isNotEmpty();
   }
 
-  /** Packages below {@code io.quorate.consensus}, with the packages that each must not use. */
+  /** Packages below {@code io.quorate}, with the classes that each must not use. */
   private static final Map<String, String> ABOVE =
       Map.of(
-          "raft.storage", "raft.(node|client|apply)",
-          "raft.apply", "raft.(node|client|storage)",
-          "raft.client", "raft.(node|storage)",
-          "store.state", "store(.access)?",
-          "store.access", "store");
+          "consensus.raft.storage", "consensus.raft.(node|client|apply).*",
+          "consensus.raft.apply", "consensus.raft.(node|client|storage).*",
+          "consensus.raft.client", "consensus.raft.(node|storage).*",
+          "consensus.store.state", "consensus.store.(?!state).*",
+          "consensus.store.access", "consensus.store.(?!state|access).*",
+          "consensus.store.lease", "consensus.store.(?!state|access|lease|Kept$).*",
+          "core.transport.rpc", "core.transport.(tcp|InMemory|Network).*",
+          "core.transport.tcp", "core.transport.InMemory.*");
 
   private static List<String> uses(String layer, String others) {
-    String root = "io.quorate.consensus.";
     return LIBRARIES.stream()
-        .filter(each -> each.getPackageName().equals(root + layer))
+        .filter(each -> each.getPackageName().equals("io.quorate." + layer))
         .flatMap(each -> each.getDirectDependenciesFromSelf().stream())
-        .filter(dependency -> dependency.getTargetClass().getPackageName().matches(root + others))
+        .filter(dependency -> dependency.getTargetClass().getName().matches("io.quorate." + others))
         .map(Object::toString)
         .toList();
   }
 
   @Test
-  void layers_of_raft_and_of_the_store_use_only_those_below_them() {
+  void layers_of_raft_the_store_and_the_transport_use_only_those_below_them() {
     ABOVE.forEach((layer, above) -> assertThat(uses(layer, above)).as(layer).isEmpty());
     ABOVE.forEach((layer, above) -> assertThat(uses(layer, ".*")).as(layer).isNotEmpty());
-    assertThat(uses("store.access", "store.state")).isNotEmpty();
+    assertThat(uses("consensus.store.access", "consensus.store.state.*")).isNotEmpty();
+  }
+
+  @Test
+  void no_cycle_in_raft_the_store_or_the_transport_has_more_than_eight_files() {
+    for (String root : List.of("consensus.raft", "consensus.store", "core.transport")) {
+      assertThat(Cycles.largest(LIBRARIES, "io.quorate." + root)).as(root).hasSizeBetween(1, 8);
+    }
+  }
+
+  @Test
+  void a_cycle_is_found_where_it_is_planted() {
+    Map<String, Set<String>> uses =
+        Map.of("a", Set.of("b"), "b", Set.of("c"), "c", Set.of("a", "d"), "d", Set.of());
+
+    assertThat(Cycles.largest(uses)).containsExactly("a", "b", "c");
+  }
+
+  @Test
+  void only_the_host_and_its_dispatchers_hold_a_whole_raft_driver() {
+    JavaClass driver = LIBRARIES.get("io.quorate.consensus.raft.node.RaftDriver");
+    Stream<String> users =
+        driver.getDirectDependenciesToSelf().stream()
+            .map(dependency -> dependency.getOriginClass())
+            .filter(user -> user.getPackageName().equals(driver.getPackageName()))
+            .map(user -> topLevel(user).replaceAll(".*\\.", ""))
+            .distinct();
+
+    assertThat(users).containsOnly("ClientRequests", "LeaderZone", "NodeHost");
+  }
+
+  @Test
+  void only_the_transport_uses_netty() {
+    Stream<String> users =
+        LIBRARIES.stream()
+            .filter(
+                each ->
+                    each.getDirectDependenciesFromSelf().stream()
+                        .anyMatch(use -> use.getTargetClass().getName().startsWith("io.netty.")))
+            .map(JavaClass::getPackageName);
+
+    assertThat(users).containsOnly("io.quorate.core.transport.tcp");
+  }
+
+  /** Classes that hand work to executors other than loops, and Suspects for released brokers. */
+  private static final List<String> EXECUTOR_USERS =
+      List.of(
+          "Applier",
+          "BusSubscription",
+          "FileBatches",
+          "Group",
+          "LocalWatch",
+          "RowHost",
+          "RunFolder",
+          "ShardWatches",
+          "Suspects",
+          "TopicMachine",
+          "TransactionFunctions",
+          "WallTimesFile");
+
+  @Test
+  void drivers_leave_the_end_of_their_loop_to_a_scope() {
+    String exempt = "io.quorate.(resilience|core.(callback|runtime|sim|transport|wal)).*";
+    Stream<String> catching =
+        LIBRARIES.stream()
+            .filter(each -> !each.getName().matches(exempt))
+            .filter(
+                each ->
+                    each.getCodeUnits().stream()
+                        .flatMap(code -> code.getTryCatchBlocks().stream())
+                        .flatMap(block -> block.getCaughtThrowables().stream())
+                        .anyMatch(type -> type.isEquivalentTo(RejectedExecutionException.class)))
+            .map(each -> topLevel(each).replaceAll(".*\\.", ""));
+
+    assertThat(catching.toList()).isNotEmpty().isSubsetOf(EXECUTOR_USERS);
   }
 
   @Test
@@ -512,6 +594,7 @@ class ArchitectureTest {
           "BrokerCore",
           "BrokerHost",
           "BrokerSnapshot",
+          "ConsistentStore",
           "MasterBuilder",
           "ParameterReader",
           "ParameterStore",
@@ -520,6 +603,8 @@ class ArchitectureTest {
           "RaftNode",
           "RowKeys",
           "Rows",
+          "SharedCounter",
+          "SharedSemaphore",
           "TrainingMaster",
           "TrainingWorker",
           "WorkerBuilder",
@@ -530,6 +615,9 @@ class ArchitectureTest {
           "RaftStatus",
           "RateSchedule",
           // Package-private parts that need package-private members or extend a sealed type.
+          "InMemoryDatagrams",
+          "InMemoryLink",
+          "InMemoryTransport",
           "MessageCodec",
           "PartitionerPlacement",
           "RowAdagrad",

@@ -1,6 +1,7 @@
 package io.quorate.core.transport;
 
 import io.quorate.core.EventLoop;
+import io.quorate.core.transport.rpc.DatagramRules;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
@@ -59,7 +60,7 @@ final class InMemoryDatagrams implements Datagrams, AutoCloseable {
 
     @Override
     public void send(Address to, byte[] payload) {
-      requireSmall(payload);
+      DatagramRules.requireSmall(payload);
       InMemorySocket target = network.socketAt(to);
       if (!gone && target != null) {
         target.receive(address, payload.clone());
@@ -83,30 +84,13 @@ final class InMemoryDatagrams implements Datagrams, AutoCloseable {
             () -> {
               waiting.decrementAndGet();
               if (!gone) {
-                give(receiver, from, payload);
+                DatagramRules.deliver(receiver, from, payload);
               }
             });
       } catch (RejectedExecutionException e) {
         // The receiver's node is closing: the datagram is lost, as datagrams may be.
         waiting.decrementAndGet();
       }
-    }
-  }
-
-  /** Calls the receiver, whatever it throws. */
-  static void give(Receiver receiver, Address from, byte[] payload) {
-    try {
-      receiver.onDatagram(from, payload);
-    } catch (Throwable e) {
-      // Whatever it was, other datagrams and sockets go on.
-      NettyLoops.log.error("receiver of datagrams failed from={}", from, e);
-    }
-  }
-
-  static void requireSmall(byte[] payload) {
-    if (payload.length > MAX_PAYLOAD_BYTES) {
-      throw new IllegalArgumentException(
-          "datagram must be at most " + MAX_PAYLOAD_BYTES + " bytes, was " + payload.length);
     }
   }
 }

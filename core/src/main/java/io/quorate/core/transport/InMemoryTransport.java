@@ -3,6 +3,10 @@ package io.quorate.core.transport;
 import io.quorate.core.Clock;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
+import io.quorate.core.transport.rpc.Carrier;
+import io.quorate.core.transport.rpc.OutgoingRequest;
+import io.quorate.core.transport.rpc.ServiceEndpoint;
+import io.quorate.core.transport.rpc.Services;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -123,6 +127,11 @@ final class InMemoryTransport implements Transport, Carrier, AutoCloseable {
   @Override
   public int maxPayloadBytes() {
     return limits.maxPayloadBytes();
+  }
+
+  @Override
+  public int level(NodeId peer) {
+    return NEWEST_LEVEL;
   }
 
   @Override

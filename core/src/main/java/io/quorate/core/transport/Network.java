@@ -5,8 +5,14 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
+import io.quorate.core.transport.tcp.Background;
+import io.quorate.core.transport.tcp.NettyLoops;
+import io.quorate.core.transport.tcp.TcpTransport;
+import io.quorate.core.transport.tcp.UdpDatagrams;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Function;
 import java.util.random.RandomGenerator;
 
 /**
@@ -15,7 +21,8 @@ import java.util.random.RandomGenerator;
  * parts. Thread-safe.
  */
 public final class Network implements AutoCloseable {
-  private final NettyLoops loops;
+  private final Function<String, EventLoop> loopByName;
+  private final List<EventLoop> loops;
   private final Transport transport;
   private final Datagrams datagrams;
   private final List<Runnable> closers;
@@ -50,7 +57,12 @@ public final class Network implements AutoCloseable {
   }
 
   private Network(
-      NettyLoops loops, Transport transport, Datagrams datagrams, List<Runnable> closers) {
+      Function<String, EventLoop> loopByName,
+      List<EventLoop> loops,
+      Transport transport,
+      Datagrams datagrams,
+      List<Runnable> closers) {
+    this.loopByName = loopByName;
     this.loops = loops;
     this.transport = transport;
     this.datagrams = datagrams;
@@ -72,7 +84,7 @@ public final class Network implements AutoCloseable {
     try {
       TcpTransport transport = new TcpTransport(node, options, loops, background);
       UdpDatagrams datagrams = new UdpDatagrams(loops, background, options.security());
-      return new Network(
+      return on(
           loops,
           transport,
           datagrams,
@@ -88,18 +100,18 @@ public final class Network implements AutoCloseable {
   public static Network inMemory(Node node, TransportOptions options, InMemoryNetwork network) {
     InMemoryTransport transport = new InMemoryTransport(network, node, options);
     InMemoryDatagrams datagrams = new InMemoryDatagrams(network);
-    return new Network(
+    return on(
         startLoops(node), transport, datagrams, List.of(transport::close, datagrams::close));
   }
 
   /** The event loop called {@code name}: the same for the same name. */
   public EventLoop eventLoop(String name) {
-    return loops.named(Text.requireName("event loop name", name));
+    return loopByName.apply(Text.requireName("event loop name", name));
   }
 
   /** All event loops. */
   public List<EventLoop> eventLoops() {
-    return List.copyOf(loops.all());
+    return loops;
   }
 
   public Transport transport() {
@@ -116,9 +128,16 @@ public final class Network implements AutoCloseable {
    */
   @Override
   public void close() {
-    loops.settle();
     closers.forEach(Runnable::run);
-    loops.close();
+  }
+
+  private static Network on(
+      NettyLoops loops, Transport transport, Datagrams datagrams, List<Runnable> closers) {
+    List<Runnable> steps = new ArrayList<>();
+    steps.add(loops::settle);
+    steps.addAll(closers);
+    steps.add(loops::close);
+    return new Network(loops::named, List.copyOf(loops.all()), transport, datagrams, steps);
   }
 
   private static NettyLoops startLoops(Node node) {

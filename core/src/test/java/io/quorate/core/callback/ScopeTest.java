@@ -13,7 +13,6 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
-import io.quorate.resilience.Timer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

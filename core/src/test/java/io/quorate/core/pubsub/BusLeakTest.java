@@ -136,7 +136,7 @@ class BusLeakTest {
   }
 
   private static Mutant release(String replacement) {
-    return new Mutant("leak", "io.quorate.core.transport.Connection", "in.release();", replacement);
+    return new Mutant("leak", "io.quorate.core.transport.tcp.Connection", "in.release();", replacement);
   }
 
   static List<Mutant> mutants() {

@@ -18,7 +18,7 @@ import java.time.format.DateTimeFormatter;
 import java.util.Base64;
 
 /** Makes the certificates of a test: an authority and what it signs, in DER written by hand. */
-final class Certificates {
+public final class Certificates {
   private static final byte[] ECDSA_WITH_SHA256 =
       sequence(oid(0x2a, 0x86, 0x48, 0xce, 0x3d, 0x04, 0x03, 0x02));
   private static final DateTimeFormatter TIME =
@@ -33,7 +33,7 @@ final class Certificates {
   private byte[] extra = new byte[0];
 
   /** An authority called {@code name}, whose files go to {@code directory}. */
-  Certificates(Path directory, String name) throws IOException {
+  public Certificates(Path directory, String name) throws IOException {
     this.directory = directory;
     this.name = name;
     byte[] extensions = extension(true, new int[] {0x55, 0x1d, 0x13}, sequence(bool(true)));
@@ -45,12 +45,12 @@ final class Certificates {
   }
 
   /** Options of a node whose certificate names {@code node} as a DNS name. */
-  TlsOptions node(String node) throws IOException {
+  public TlsOptions node(String node) throws IOException {
     return issue(node, DNS, node, false);
   }
 
   /** Options of a node whose certificate is for key encipherment alone. */
-  TlsOptions withoutSignatures(String node) throws IOException {
+  public TlsOptions withoutSignatures(String node) throws IOException {
     byte[] keyEncipherment = der(0x03, new byte[] {5, 0x20});
     extra = extension(true, new int[] {0x55, 0x1d, 0x0f}, keyEncipherment);
     try {
@@ -61,17 +61,17 @@ final class Certificates {
   }
 
   /** Options of a node whose certificate names it by URI. */
-  TlsOptions nodeByUri(String file, String uri) throws IOException {
+  public TlsOptions nodeByUri(String file, String uri) throws IOException {
     return issue(file, URI, uri, false);
   }
 
   /** Options of a node whose certificate ended yesterday. */
-  TlsOptions expired(String node) throws IOException {
+  public TlsOptions expired(String node) throws IOException {
     return issue(node, DNS, node, true);
   }
 
   /** Overwrites the files of {@code file} with a new key and a certificate for {@code san}. */
-  TlsOptions issue(String file, int kind, String san, boolean expired) throws IOException {
+  public TlsOptions issue(String file, int kind, String san, boolean expired) throws IOException {
     KeyPair key = newKey();
     byte[] names = sequence(der(kind, san.getBytes(StandardCharsets.US_ASCII)));
     byte[] extensions = concat(extension(false, new int[] {0x55, 0x1d, 0x11}, names), extra);

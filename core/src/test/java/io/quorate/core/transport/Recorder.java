@@ -15,7 +15,7 @@ import java.util.concurrent.CompletableFuture;
  * refuse:}, {@code fail:}, {@code throw:}, {@code twice:}, {@code ignore:} (the request is held);
  * anything else is echoed.
  */
-final class Recorder implements Handler {
+public final class Recorder implements Handler {
   private final Log<Received> messages = new Log<>();
   private final Log<Received> requests = new Log<>();
   private final Log<Request> held = new Log<>();
@@ -73,15 +73,15 @@ final class Recorder implements Handler {
     return writable.future(index);
   }
 
-  List<String> messages() {
+  public List<String> messages() {
     return messages.copy().stream().map(each -> new String(each.payload(), UTF_8)).toList();
   }
 
-  int requestsFrom(NodeId peer) {
+  public int requestsFrom(NodeId peer) {
     return (int) requests.copy().stream().filter(each -> each.from().equals(peer)).count();
   }
 
-  Request held(int index) {
+  public Request held(int index) {
     return held.copy().get(index);
   }
 

@@ -1,0 +1,41 @@
+package io.quorate.core.transport.rpc;
+
+import io.quorate.core.Clock;
+import io.quorate.core.NodeId;
+
+/** Functions that a {@link ServiceEndpoint} needs from its transport. Thread-safe. */
+public interface Carrier {
+  /** The newest {@linkplain Endpoint#level level} of this release. */
+  int NEWEST_LEVEL = 1;
+
+  boolean send(ServiceEndpoint from, NodeId to, byte[] payload);
+
+  /** Takes over {@code request}, whose future it completes in every case. */
+  void request(OutgoingRequest request);
+
+  /** The caller has cancelled {@code request}, whose future is complete. */
+  void cancel(OutgoingRequest request);
+
+  boolean isWritable(NodeId to);
+
+  /** {@code endpoint} takes nothing any more; its requests are to fail. */
+  void closed(ServiceEndpoint endpoint);
+
+  int maxPayloadBytes();
+
+  /** See {@link Endpoint#level}. */
+  int level(NodeId peer);
+
+  /** See {@link Endpoint#flush}. */
+  default void flush() {}
+
+  /** See {@link Endpoint#array}. */
+  default byte[] array(int bytes) {
+    return new byte[bytes];
+  }
+
+  /** See {@link Endpoint#recycle}. */
+  default void recycle(byte[] payload) {}
+
+  Clock clock();
+}

@@ -1,0 +1,115 @@
+package io.quorate.core.transport.tcp;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.Text;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
+import io.quorate.core.codec.MalformedException;
+import io.quorate.core.transport.rpc.Carrier;
+
+/**
+ * The introduction of one side of a connection.
+ *
+ * <pre>
+ * bytes  content
+ *     1  lowest protocol version spoken
+ *     1  highest protocol version spoken
+ *     8  feature bits; unknown ones are ignored. 1: the dialling side only asks who is there, and
+ *        goes once it knows
+ *   1+n  cluster: length as a varint, UTF-8
+ *   1+n  node: length as a varint, UTF-8
+ *     8  incarnation: grows when the node restarts
+ *     4  largest payload taken
+ *     8  nonce, which the other side must send back
+ *     8  the other side's nonce sent back; 0 from the dialling side
+ *     n  fields of later versions; ignored
+ * </pre>
+ */
+record Hello(
+    int minVersion,
+    int maxVersion,
+    String cluster,
+    NodeId node,
+    long incarnation,
+    int maxPayloadBytes,
+    long nonce,
+    long echo,
+    long features) {
+  /**
+   * The one protocol version there is. A node of a later one speaks this as well, and names both; see
+   * {@link Endpoint#level}.
+   */
+  static final int VERSION = Carrier.NEWEST_LEVEL;
+
+  /** The feature bit of who only asks who is there: no connection of that node is to end for it. */
+  static final long VISIT = 1;
+
+  /** The most that a frame of the handshake may have. */
+  static final int MAX_BYTES = 1_024;
+
+  private static final int MAX_NAME_BYTES = 64;
+
+  static final Codec<Hello> CODEC =
+      new Codec<>() {
+        @Override
+        public void write(ByteWriter out, Hello hello) {
+          out.int8(hello.minVersion).int8(hello.maxVersion).int64(hello.features);
+          out.text(hello.cluster).text(hello.node.value());
+          out.int64(hello.incarnation).int32(hello.maxPayloadBytes);
+          out.int64(hello.nonce).int64(hello.echo);
+        }
+
+        @Override
+        public Hello read(ByteReader in) {
+          int minVersion = in.uint8();
+          int maxVersion = in.uint8();
+          long features = in.int64();
+          String cluster = in.text(MAX_NAME_BYTES, "cluster");
+          String node = in.text(MAX_NAME_BYTES, "node");
+          return new Hello(
+              minVersion,
+              maxVersion,
+              cluster,
+              nodeId(node),
+              in.int64(),
+              in.int32(),
+              in.int64(),
+              in.int64(),
+              features);
+        }
+
+        private NodeId nodeId(String value) {
+          try {
+            return NodeId.of(value);
+          } catch (IllegalArgumentException e) {
+            throw new MalformedException(e.getMessage());
+          }
+        }
+      };
+
+  boolean isVisit() {
+    return (features & VISIT) != 0;
+  }
+
+  static Hello parse(byte[] payload) {
+    return CODEC.read(new ByteReader(payload));
+  }
+
+  /** Reason to reject this answer to {@code nonce}; empty if there is none. */
+  String problemAsAnswer(TcpContext shared, long nonce) {
+    if (versionWith(shared.version()) == 0) {
+      return "peer speaks protocol versions " + minVersion + " to " + maxVersion;
+    }
+    if (!cluster.equals(shared.cluster())) {
+      return "peer belongs to cluster " + Text.quote(cluster);
+    }
+    return echo == nonce ? "" : "peer answers another handshake";
+  }
+
+  /** The newest version that it and a node with versions up to {@code highest} speak; 0 if none. */
+  int versionWith(int highest) {
+    int version = Math.min(maxVersion, highest);
+    return version >= Math.max(minVersion, VERSION) ? version : 0;
+  }
+}

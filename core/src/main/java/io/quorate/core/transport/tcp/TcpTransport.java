@@ -1,0 +1,569 @@
+package io.quorate.core.transport.tcp;
+
+import io.netty.bootstrap.Bootstrap;
+import io.netty.bootstrap.ServerBootstrap;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.ChannelPipeline;
+import io.netty.channel.WriteBufferWaterMark;
+import io.quorate.core.Clock;
+import io.quorate.core.EventLoop;
+import io.quorate.core.NodeId;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.callback.Uninterrupted;
+import io.quorate.core.transport.Address;
+import io.quorate.core.transport.Endpoint;
+import io.quorate.core.transport.Handler;
+import io.quorate.core.transport.Network;
+import io.quorate.core.transport.Security;
+import io.quorate.core.transport.Transport;
+import io.quorate.core.transport.TransportLimits;
+import io.quorate.core.transport.TransportOptions;
+import io.quorate.core.transport.rpc.Carrier;
+import io.quorate.core.transport.rpc.OutgoingRequest;
+import io.quorate.core.transport.rpc.ServiceEndpoint;
+import io.quorate.core.transport.rpc.Services;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+/**
+ * The transport over TCP. To each peer goes one {@link Link}; what peers send comes on connections
+ * that they make. Thread-safe.
+ */
+public final class TcpTransport
+    implements Transport, Carrier, Link.Dialer, AcceptedConnection.Acceptor {
+  private static final int BACKLOG = 1_024;
+  private static final long CLOSE_SECONDS = 1;
+
+  /** Peers for whom requests wait before they are found; beyond it they are refused. */
+  private static final int MAX_PEERS = 10_000;
+
+  private final TcpContext shared;
+  private final Services services;
+  private final NettyLoops loops;
+  private final Background background;
+  private final TlsContexts tls;
+
+  /** For looking up; what is done to all is done in the order of their names. */
+  private final ConcurrentMap<NodeId, Link> links = new ConcurrentHashMap<>();
+
+  /**
+   * Pending requests for the node id at an address, at most one per address. Only looked up by key.
+   */
+  private final ConcurrentMap<InetSocketAddress, CompletableFuture<Optional<NodeId>>> visits =
+      new ConcurrentHashMap<>();
+
+  /** The one accepted connection of each peer that has introduced itself. */
+  private final SortedMap<NodeId, AcceptedConnection> accepted = new TreeMap<>();
+
+  /** The peers that may connect beyond the limit. Only looked up. */
+  private final Set<NodeId> reserved = ConcurrentHashMap.newKeySet();
+
+  private final Channel server;
+  private final Address address;
+  private final AdvertisedAddress advertised;
+
+  private boolean closed;
+
+  public TcpTransport(
+      Network.Node node, TransportOptions options, NettyLoops loops, Background background) {
+    this(node, options, loops, background, Hello.VERSION);
+  }
+
+  /** One that speaks all protocol versions up to {@code version}. */
+  TcpTransport(
+      Network.Node node,
+      TransportOptions options,
+      NettyLoops loops,
+      Background background,
+      int version) {
+    this.services = new Services(this);
+    this.loops = loops;
+    this.background = background;
+    InetAddress local = background.resolveNow(options.listen().host());
+    options.security().checkListen(options.listen(), local);
+    options.peers().ifPresent(peers -> checkPeers(peers, options.security()));
+    this.tls = TlsContexts.of(options, background);
+    this.shared =
+        new TcpContext(
+            node.self(),
+            node.cluster(),
+            version,
+            node.clock().wallMillis(),
+            options,
+            node.clock(),
+            node.random(),
+            services,
+            new TransportMetrics(node.metrics()),
+            new Warnings(node.clock()),
+            new SparePayloads(),
+            new FailedVisits());
+    this.server = bind(new InetSocketAddress(local, options.listen().port()));
+    int port = ((InetSocketAddress) server.localAddress()).getPort();
+    this.address = new Address(options.listen().host(), port);
+    this.advertised =
+        options.advertise().isEmpty() && local.isAnyLocalAddress()
+            ? AdvertisedAddress.guessed(LocalHosts.candidates(), address)
+            : AdvertisedAddress.fixed(
+                new Address(options.advertise().orElse(address.host()), port));
+  }
+
+  /** Other nodes and this one reach each other by {@code host}, an address of this machine. */
+  private void advertise(InetAddress host) {
+    if (advertised.isProvisional() && LocalHosts.isForOthers(host)) {
+      Address former = advertised.current();
+      advertised.usedWithPeer(LocalHosts.describe(host));
+      Address chosen = advertised.current();
+      if (!chosen.equals(former)) {
+        NettyLoops.log.info("advertised address chosen node={} advertised={}", self(), chosen);
+      }
+    }
+  }
+
+  /** Advertises the local end of the route to {@code hosts}, unless the address is certain. */
+  private void advertiseRouteTo(List<InetAddress> hosts, int port) {
+    for (InetAddress host : hosts) {
+      if (advertised.isProvisional() && !host.isLoopbackAddress()) {
+        LocalHosts.towards(new InetSocketAddress(host, port)).ifPresent(this::advertise);
+      }
+    }
+  }
+
+  /** Refuses peers that could never be reached, rather than trying to reach them for ever. */
+  private static void checkPeers(List<Address> peers, Security security) {
+    for (Address peer : peers) {
+      InetAddress host = Background.literal(peer.host());
+      String problem = host == null ? "" : security.dialProblem(host);
+      if (!problem.isEmpty()) {
+        throw new IllegalArgumentException("peer " + peer + " cannot be reached: " + problem);
+      }
+    }
+  }
+
+  @Override
+  public NodeId self() {
+    return shared.self();
+  }
+
+  @Override
+  public Address address() {
+    return address;
+  }
+
+  @Override
+  public synchronized void setPeer(NodeId peer, Address address) {
+    Objects.requireNonNull(address, "address");
+    if (peer.equals(self())) {
+      throw new IllegalArgumentException("peer must be another node, was " + peer + " itself");
+    }
+    if (closed) {
+      return;
+    }
+    Link link = links.get(peer);
+    if (link == null) {
+      links.put(peer, newLink(peer, address, true));
+    } else {
+      link.moveTo(address);
+    }
+  }
+
+  @Override
+  public synchronized void suggestPeer(NodeId peer, Address address) {
+    Objects.requireNonNull(address, "address");
+    if (closed || peer.equals(self())) {
+      return;
+    }
+    Link link = links.get(peer);
+    if (link == null) {
+      links.put(peer, newLink(peer, address, false));
+    } else {
+      link.suggest(address);
+    }
+  }
+
+  /** {@code set} says whether {@code address}, which may be null, was set and not suggested. */
+  private Link newLink(NodeId peer, Address address, boolean set) {
+    return new Link(shared, this, peer, new PeerAddresses(address, set), loops.next());
+  }
+
+  @Override
+  public Address advertised() {
+    return advertised.current();
+  }
+
+  @Override
+  public CompletableFuture<List<NodeId>> meet(Address address) {
+    NettyLoop loop = loops.next();
+    Meeting meeting = new Meeting();
+    try {
+      loop.execute(
+          () ->
+              background.resolve(
+                  address.host(),
+                  loop,
+                  (resolved, problem) -> {
+                    advertiseRouteTo(resolved, address.port());
+                    if (!problem.isEmpty()) {
+                      shared.failedVisits().failed(address, problem);
+                    }
+                    meeting.visit(
+                        resolved.stream().filter(host -> isAnother(host, address.port())).toList(),
+                        address.port(),
+                        (to, outcome) -> greet(to, loop, outcome));
+                  }));
+    } catch (RejectedExecutionException e) {
+      // The transport has closed.
+      return CompletableFuture.completedFuture(List.of());
+    }
+    return meeting.future();
+  }
+
+  /** Returns whether a node at {@code host} may be spoken to, and is not this one. */
+  private boolean isAnother(InetAddress host, int port) {
+    InetAddress local = ((InetSocketAddress) server.localAddress()).getAddress();
+    boolean same = local.isAnyLocalAddress() ? LocalHosts.isOwn(host) : local.equals(host);
+    if (same && port == address.port()) {
+      return false;
+    }
+    String problem = shared.options().security().dialProblem(host);
+    if (!problem.isEmpty()) {
+      shared.failedVisits().failed(new Address(host.getHostAddress(), port), problem);
+    }
+    return problem.isEmpty();
+  }
+
+  private static void onLoop(NettyLoop loop, Runnable task) {
+    if (loop.inLoop()) {
+      task.run();
+    } else {
+      loop.execute(task);
+    }
+  }
+
+  /** Finds out who is at {@code to}, unless that is known; tells null if nobody is. */
+  private void greet(InetSocketAddress to, NettyLoop loop, Consumer<NodeId> outcome) {
+    Optional<Link> known = links.values().stream().filter(link -> link.isAt(to)).findAny();
+    if (known.isPresent()) {
+      outcome.accept(known.get().peer());
+      return;
+    }
+    CompletableFuture<Optional<NodeId>> found = new CompletableFuture<>();
+    CompletableFuture<Optional<NodeId>> underWay = visits.putIfAbsent(to, found);
+    if (underWay != null) {
+      new Scope(loop, clock(), "a visit")
+          .then(underWay, (node, failure) -> outcome.accept(node.orElse(null)));
+      return;
+    }
+    Address place = new Address(to.getAddress().getHostAddress(), to.getPort());
+    VisitingConnection visit =
+        new VisitingConnection(
+            shared,
+            place,
+            node -> {
+              Optional<NodeId> other = Optional.ofNullable(node).filter(id -> !id.equals(self()));
+              other.ifPresent(peer -> suggestPeer(peer, place));
+              visits.remove(to);
+              outcome.accept(other.orElse(null));
+              found.complete(other);
+            });
+    connect(to, loop, visit, visit::failed);
+  }
+
+  @Override
+  public void forgetPeer(NodeId peer) {
+    Link link = links.get(peer);
+    if (link != null) {
+      link.forget(
+          () -> {
+            if (links.remove(peer, link)) {
+              link.close("peer " + peer + " has left", () -> {});
+            }
+          });
+    }
+  }
+
+  @Override
+  public void reserveConnection(NodeId peer) {
+    reserved.add(peer);
+  }
+
+  @Override
+  public synchronized void removePeer(NodeId peer) {
+    reserved.remove(peer);
+    Link link = links.remove(peer);
+    if (link != null) {
+      link.close("peer " + peer + " was removed", () -> {});
+    }
+  }
+
+  @Override
+  public Endpoint open(String service, EventLoop loop, Handler handler) {
+    return services.open(service, loop, handler);
+  }
+
+  @Override
+  public boolean send(ServiceEndpoint from, NodeId to, byte[] payload) {
+    Link link = links.get(to);
+    return link != null && link.send(from, payload);
+  }
+
+  @Override
+  public void request(OutgoingRequest request) {
+    Link link = links.get(request.to);
+    link = link == null ? awaited(request.to) : link;
+    if (link == null) {
+      request.refuseUnknown(self());
+    } else {
+      link.request(request);
+    }
+  }
+
+  /** A link on which requests wait until {@code peer} is found; null if nobody looks for peers. */
+  private synchronized Link awaited(NodeId peer) {
+    boolean looks = !closed && shared.options().peers().isPresent() && !peer.equals(self());
+    if (looks && !links.containsKey(peer) && links.size() < MAX_PEERS) {
+      links.put(peer, newLink(peer, null, false));
+    }
+    return links.get(peer);
+  }
+
+  @Override
+  public void cancel(OutgoingRequest request) {
+    if (request.carriedBy instanceof Link link) {
+      link.cancel(request);
+    }
+  }
+
+  @Override
+  public boolean isWritable(NodeId to) {
+    Link link = links.get(to);
+    return link != null && link.isWritable();
+  }
+
+  @Override
+  public int level(NodeId peer) {
+    Link link = links.get(peer);
+    return link == null ? Hello.VERSION : link.level();
+  }
+
+  @Override
+  public void flush() {
+    new TreeMap<>(links).values().forEach(Link::flush);
+  }
+
+  @Override
+  public void closed(ServiceEndpoint endpoint) {
+    services.remove(endpoint);
+    new TreeMap<>(links).values().forEach(link -> link.endpointClosed(endpoint));
+  }
+
+  @Override
+  public byte[] array(int bytes) {
+    byte[] spare = shared.spares().find(bytes);
+    return spare.length == bytes ? spare : new byte[bytes];
+  }
+
+  @Override
+  public void recycle(byte[] payload) {
+    shared.spares().give(payload);
+  }
+
+  @Override
+  public int maxPayloadBytes() {
+    return shared.limits().maxPayloadBytes();
+  }
+
+  @Override
+  public Clock clock() {
+    return shared.clock();
+  }
+
+  /**
+   * Stops accepting, fails what is pending and says goodbye. Waits up to a second for the goodbyes
+   * to leave, unless on an event loop.
+   */
+  public void close() {
+    List<AcceptedConnection> callers;
+    synchronized (this) {
+      if (closed) {
+        return;
+      }
+      closed = true;
+      callers = List.copyOf(accepted.values());
+    }
+    server.close();
+    services.close();
+    List<Link> leaving = List.copyOf(new TreeMap<>(links).values());
+    links.clear();
+    CountDownLatch open = new CountDownLatch(leaving.size() + callers.size());
+    leaving.forEach(link -> link.close("transport is closed", open::countDown));
+    callers.forEach(caller -> caller.goodbye(self() + " is closing", open::countDown));
+    if (loops.all().stream().noneMatch(NettyLoop::inLoop)) {
+      awaitGoodbyes(open);
+    }
+    tls.close();
+  }
+
+  private void awaitGoodbyes(CountDownLatch open) {
+    if (!Uninterrupted.await(
+        TimeUnit.SECONDS.toNanos(CLOSE_SECONDS),
+        nanos -> open.await(nanos, TimeUnit.NANOSECONDS))) {
+      NettyLoops.log.debug("connections still open after close count={}", open.getCount());
+    }
+  }
+
+  @Override
+  public void dial(
+      Address to, int attempt, NettyLoop loop, DialedConnection connection, Failed failed) {
+    background.resolve(
+        to.host(),
+        loop,
+        (resolved, problem) -> {
+          InetAddress host = resolved.isEmpty() ? null : resolved.get(attempt % resolved.size());
+          // A peer may have guessed the address of its bridge, which this machine has too.
+          if (host != null && advertised.isProvisional() && !LocalHosts.isOwn(host)) {
+            advertiseRouteTo(List.of(host), to.port());
+          }
+          String trouble = host == null ? problem : shared.options().security().dialProblem(host);
+          if (trouble.isEmpty()) {
+            connect(new InetSocketAddress(host, to.port()), loop, connection, failed);
+          } else {
+            failed.failed(trouble);
+          }
+        });
+  }
+
+  private void connect(InetSocketAddress to, NettyLoop loop, Connection connection, Failed failed) {
+    ChannelFuture connected =
+        new Bootstrap()
+            .group(loop.netty())
+            .channel(loops.kind().socket())
+            .option(ChannelOption.TCP_NODELAY, true)
+            .option(ChannelOption.SO_KEEPALIVE, true)
+            .option(
+                ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) shared.timeouts().connect().toMillis())
+            .handler(
+                new ChannelInitializer<>() {
+                  @Override
+                  protected void initChannel(Channel channel) {
+                    ChannelPipeline pipeline = channel.pipeline();
+                    tls.addClient(pipeline);
+                    pipeline.addLast(connection);
+                  }
+                })
+            .connect(to);
+    connected.addListener(
+        done -> {
+          if (!done.isSuccess()) {
+            // Without a channel, for want of descriptors say, another thread tells of it.
+            onLoop(loop, () -> failed.failed(String.valueOf(done.cause().getMessage())));
+          }
+        });
+  }
+
+  private Channel bind(InetSocketAddress local) {
+    TransportLimits limits = shared.limits();
+    ChannelFuture bound =
+        new ServerBootstrap()
+            .group(loops.group())
+            .channel(loops.kind().serverSocket())
+            .option(ChannelOption.SO_BACKLOG, BACKLOG)
+            .option(ChannelOption.SO_REUSEADDR, true)
+            .handler(new Admission(limits, shared.metrics(), shared.warnings(), reserved::size))
+            .childOption(ChannelOption.TCP_NODELAY, true)
+            .childOption(ChannelOption.SO_KEEPALIVE, true)
+            .childOption(
+                ChannelOption.WRITE_BUFFER_WATER_MARK,
+                new WriteBufferWaterMark(limits.lowWaterBytes(), limits.highWaterBytes()))
+            .childHandler(
+                new ChannelInitializer<>() {
+                  @Override
+                  protected void initChannel(Channel channel) {
+                    ChannelPipeline pipeline = channel.pipeline();
+                    tls.addServer(pipeline);
+                    pipeline.addLast(new AcceptedConnection(shared, TcpTransport.this));
+                  }
+                })
+            .bind(local)
+            .awaitUninterruptibly();
+    if (!bound.isSuccess()) {
+      tls.close();
+      Throwable cause = bound.cause();
+      throw new IllegalStateException(
+          "cannot listen at " + local + ": " + cause.getMessage(), cause);
+    }
+    return bound.channel();
+  }
+
+  @Override
+  public String admit(AcceptedConnection connection, Hello hello, Runnable proceed) {
+    AcceptedConnection former;
+    synchronized (this) {
+      if (closed) {
+        return "closing";
+      }
+      former = accepted.get(hello.node());
+      if (former != null && former.hello().incarnation() > hello.incarnation()) {
+        return "a newer incarnation of " + hello.node() + " is connected";
+      }
+      int limit = shared.limits().maxConnections();
+      if (former == null && accepted.size() >= limit && !reserved.contains(hello.node())) {
+        shared.metrics().refusedConnections.increment();
+        return self() + " has reached its limit of " + limit + " connections (maxConnections)";
+      }
+      if (former != null && former.hello().incarnation() < hello.incarnation()) {
+        former.defendAgainst(connection);
+        return "";
+      }
+      accepted.put(hello.node(), connection);
+    }
+    if (former == null) {
+      proceed.run();
+    } else {
+      former.replaceBy(connection, proceed);
+    }
+    return "";
+  }
+
+  @Override
+  public void established(AcceptedConnection connection, NodeId peer) {
+    Admission.proven(connection.context().channel());
+    if (connection.context().channel().localAddress() instanceof InetSocketAddress here) {
+      advertise(here.getAddress());
+    }
+    services.connected(peer);
+    Link back = links.get(peer);
+    if (back != null) {
+      back.heardOf(connection.hello().incarnation());
+    }
+  }
+
+  @Override
+  public void ended(AcceptedConnection connection) {
+    Hello hello = connection.hello();
+    if (hello == null) {
+      return;
+    }
+    synchronized (this) {
+      accepted.remove(hello.node(), connection);
+    }
+    if (connection.isEstablished()) {
+      services.disconnected(hello.node());
+    }
+  }
+}

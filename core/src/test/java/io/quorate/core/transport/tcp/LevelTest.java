@@ -1,0 +1,130 @@
+package io.quorate.core.transport.tcp;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.core.Clock;
+import io.quorate.core.EventLoop;
+import io.quorate.core.MetricsRegistry;
+import io.quorate.core.NodeId;
+import io.quorate.core.transport.Address;
+import io.quorate.core.transport.Endpoint;
+import io.quorate.core.transport.Handler;
+import io.quorate.core.transport.Network;
+import io.quorate.core.transport.Request;
+import io.quorate.core.transport.TransportOptions;
+import java.net.ServerSocket;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Tests that two nodes use the newest protocol version that both speak. */
+class LevelTest {
+  private static final NodeId A = NodeId.of("a");
+  private static final NodeId B = NodeId.of("b");
+  private static final Duration LONG = Duration.ofMinutes(1);
+  private static final byte[] HELLO = "hello".getBytes(StandardCharsets.US_ASCII);
+  private static final Clock CLOCK =
+      new Clock() {
+        @Override
+        public long monotonicNanos() {
+          return System.nanoTime();
+        }
+
+        @Override
+        public long wallMillis() {
+          return System.currentTimeMillis();
+        }
+      };
+
+  private final List<Node> nodes = new ArrayList<>();
+
+  /** A node that speaks all versions up to its own, with a service that echoes. */
+  private final class Node {
+    private final NettyLoops loops;
+    private final Background background;
+    private final TcpTransport transport;
+    private final Endpoint endpoint;
+
+    private Node(NodeId id, int version, Address listen) {
+      loops = new NettyLoops("level-" + id + "-", 1, System::nanoTime);
+      background = new Background("level-" + id + "-background");
+      transport =
+          new TcpTransport(
+              new Network.Node(id, "test", 1, CLOCK, new MetricsRegistry(), new Random(1)),
+              TransportOptions.defaults().withListen(listen),
+              loops,
+              background,
+              version);
+      EventLoop loop = loops.named("svc");
+      endpoint =
+          transport.open(
+              "svc",
+              loop,
+              new Handler() {
+                @Override
+                public void onRequest(Request request) {
+                  request.respond(request.payload());
+                }
+              });
+      nodes.add(this);
+    }
+
+    private void close() {
+      transport.close();
+      background.close();
+      loops.close();
+    }
+  }
+
+  @AfterEach
+  void close() {
+    nodes.forEach(Node::close);
+  }
+
+  @Test
+  void it_is_the_lower_of_the_newest_that_each_speaks_and_follows_who_answers() throws Exception {
+    Node a = new Node(A, 3, new Address("127.0.0.1", 0));
+    Node b = new Node(B, 2, new Address("127.0.0.1", 0));
+    a.transport.setPeer(B, b.transport.address());
+    assertThat(a.endpoint.level(B)).as("nobody has answered yet").isEqualTo(1);
+
+    assertThat(ask(a, B)).isEqualTo(HELLO);
+    assertThat(a.endpoint.level(B)).isEqualTo(2);
+
+    Address address = b.transport.address();
+    b.close();
+    new Node(B, 1, address);
+    // Requests are refused until the older node has been found.
+    CompletableFuture<byte[]> answer = a.endpoint.request(B, HELLO, LONG);
+    while (answer.handle((bytes, failure) -> failure != null).get(1, TimeUnit.MINUTES)) {
+      answer = a.endpoint.request(B, HELLO, LONG);
+    }
+    assertThat(a.endpoint.level(B)).isEqualTo(1);
+  }
+
+  @Test
+  void a_released_node_is_greeted_in_its_own_version() throws Exception {
+    try (ServerSocket server = RawPeer.listen()) {
+      Node a = new Node(A, 2, new Address("127.0.0.1", 0));
+      a.transport.setPeer(B, new Address("127.0.0.1", server.getLocalPort()));
+      CompletableFuture<byte[]> answer = a.endpoint.request(B, HELLO, LONG);
+
+      try (RawPeer released = RawPeer.accept(server, "b")) {
+        long id = released.read(Frame.REQUEST).id();
+        assertThat(a.endpoint.level(B)).isEqualTo(1);
+        released.send(Wire.about(Frame.RESPONSE, id, HELLO));
+        assertThat(answer.get(1, TimeUnit.MINUTES)).isEqualTo(HELLO);
+      }
+    }
+  }
+
+  private static byte[] ask(Node from, NodeId to) throws Exception {
+    return from.endpoint.request(to, HELLO, LONG).get(1, TimeUnit.MINUTES);
+  }
+}
