@@ -10,6 +10,7 @@ module io.quorate.core {
   requires static io.netty.transport.classes.epoll;
 
   exports io.quorate.core;
+  exports io.quorate.core.admin;
   exports io.quorate.core.callback to
       io.quorate.consensus,
       io.quorate.kafka,

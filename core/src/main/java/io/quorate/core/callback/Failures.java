@@ -23,6 +23,12 @@ public final class Failures {
     return text == null ? failure.getClass().getName() : Text.excerpt(text, text.length());
   }
 
+  /** The message of a failure for an operator; its class name if it has no message. */
+  public static String reason(Throwable failure) {
+    Throwable cause = cause(failure);
+    return cause.getMessage() == null ? text(cause) : cause.getMessage();
+  }
+
   /** The cause of a future's failure, without the wrappers that the future added. */
   public static Throwable cause(Throwable failure) {
     return failure instanceof CompletionException && failure.getCause() != null

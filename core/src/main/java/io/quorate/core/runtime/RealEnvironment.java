@@ -10,6 +10,8 @@ import io.quorate.core.MemoryShares;
 import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
+import io.quorate.core.admin.Admin;
+import io.quorate.core.admin.Report;
 import io.quorate.core.callback.OpenReplies;
 import io.quorate.core.callback.OwnedComponents;
 import io.quorate.core.callback.Uninterrupted;
@@ -19,6 +21,7 @@ import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Datagrams;
 import io.quorate.core.transport.Network;
 import io.quorate.core.transport.Transport;
+import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.Optional;
@@ -110,7 +113,14 @@ public final class RealEnvironment implements Environment {
     this.watchdog =
         new LoopWatchdog(threadPrefix + "watchdog", loops, new Duties(), clock, options.metrics());
     options.transport().peers().ifPresent(peers -> PeerFinder.start(this, peers, storage));
+    // From the start, so that a node without this service is known to run an older release.
+    Report files = Report.of("directory", options.dataDirectory().map(RealEnvironment::absolute));
+    Admin.of(this).register("node", "files", () -> CompletableFuture.completedFuture(files));
     keeper.start(threadPrefix + "open");
+  }
+
+  private static String absolute(Path directory) {
+    return directory.toAbsolutePath().toString();
   }
 
   /** Futures that depend on this one pass it on as it is, which takes no memory. */

@@ -53,6 +53,11 @@ final class SimTransport implements Transport {
   }
 
   @Override
+  public boolean isLocal() {
+    return true;
+  }
+
+  @Override
   public Address address() {
     return owner.node().address();
   }

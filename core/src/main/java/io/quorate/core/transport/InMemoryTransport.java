@@ -43,6 +43,11 @@ final class InMemoryTransport implements Transport, Carrier, AutoCloseable {
   }
 
   @Override
+  public boolean isLocal() {
+    return true;
+  }
+
+  @Override
   public Address address() {
     return address;
   }

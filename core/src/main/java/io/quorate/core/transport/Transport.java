@@ -2,7 +2,9 @@ package io.quorate.core.transport;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
+import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -66,6 +68,16 @@ public interface Transport {
    * lock out a member that restarts. Idempotent; lasts until {@link #removePeer}.
    */
   default void reserveConnection(NodeId peer) {}
+
+  /** The end of the validity of this node's certificate; empty without TLS. */
+  default Optional<Instant> certificateExpiry() {
+    return Optional.empty();
+  }
+
+  /** Returns whether only processes of this machine can connect to this node. */
+  default boolean isLocal() {
+    return false;
+  }
 
   /** Forgets {@code peer}: closes connections to it; pending requests to it fail. */
   void removePeer(NodeId peer);

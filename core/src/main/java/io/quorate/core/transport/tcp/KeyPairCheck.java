@@ -14,6 +14,7 @@ import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
 import java.security.spec.InvalidKeySpecException;
 import java.security.spec.PKCS8EncodedKeySpec;
+import java.time.Instant;
 import java.util.Base64;
 import java.util.List;
 import java.util.regex.Matcher;
@@ -79,6 +80,15 @@ final class KeyPairCheck {
     } catch (IOException e) {
       NettyLoops.log.debug("private key not read file={}", privateKey, e);
       return "";
+    }
+  }
+
+  /** The end of the validity of the first certificate in the file. */
+  static Instant expiry(Path certificates) throws IOException {
+    try {
+      return first(certificates).getNotAfter().toInstant();
+    } catch (GeneralSecurityException e) {
+      throw new IOException(e.getMessage(), e);
     }
   }
 

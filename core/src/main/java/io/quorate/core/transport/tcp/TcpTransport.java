@@ -27,6 +27,7 @@ import io.quorate.core.transport.rpc.ServiceEndpoint;
 import io.quorate.core.transport.rpc.Services;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -199,6 +200,16 @@ public final class TcpTransport
   /** {@code set} says whether {@code address}, which may be null, was set and not suggested. */
   private Link newLink(NodeId peer, Address address, boolean set) {
     return new Link(shared, this, peer, new PeerAddresses(address, set), loops.next());
+  }
+
+  @Override
+  public Optional<Instant> certificateExpiry() {
+    return tls.expiry();
+  }
+
+  @Override
+  public boolean isLocal() {
+    return ((InetSocketAddress) server.localAddress()).getAddress().isLoopbackAddress();
   }
 
   @Override

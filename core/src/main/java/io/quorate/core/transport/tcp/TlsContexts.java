@@ -15,8 +15,10 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermission;
+import java.time.Instant;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 
 /** The TLS of one node, or its absence. New connections take what was read last. Thread-safe. */
@@ -28,7 +30,8 @@ final class TlsContexts {
   private volatile Loaded loaded;
   private volatile boolean closed;
 
-  private record Loaded(SslContext server, SslContext client, List<FileTime> changed) {}
+  private record Loaded(
+      SslContext server, SslContext client, List<FileTime> changed, Instant expiry) {}
 
   private TlsContexts(TlsOptions options, long handshakeMillis) {
     this.options = options;
@@ -49,6 +52,11 @@ final class TlsContexts {
     TlsContexts contexts = new TlsContexts(tls.options(), handshakeMillis);
     background.repeat(tls.options().reloadPeriod(), contexts::reload);
     return contexts;
+  }
+
+  /** The end of the validity of the certificate in use; empty without TLS. */
+  Optional<Instant> expiry() {
+    return Optional.ofNullable(loaded).map(Loaded::expiry);
   }
 
   void addClient(ChannelPipeline pipeline) {
@@ -127,7 +135,7 @@ final class TlsContexts {
               // The peer is identified by its node id, not by its address.
               .endpointIdentificationAlgorithm(null)
               .build();
-      return new Loaded(server, client, changed);
+      return new Loaded(server, client, changed, KeyPairCheck.expiry(options.certificates()));
     } catch (IllegalArgumentException e) {
       throw new IllegalArgumentException(
           e.getMessage() + KeyPairCheck.adviceFor(options.privateKey()), e);

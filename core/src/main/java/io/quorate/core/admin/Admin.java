@@ -1,0 +1,266 @@
+package io.quorate.core.admin;
+
+import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
+import io.quorate.core.MetricsRegistry;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.Registration;
+import io.quorate.core.Text;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.codec.MalformedException;
+import io.quorate.core.transport.Endpoint;
+import io.quorate.core.transport.Handler;
+import io.quorate.core.transport.Request;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.function.BiConsumer;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The reports and actions of one node. The library's components register themselves, so every
+ * application serves them on its transport, without code and without another port. Thread-safe.
+ *
+ * <p>Every peer that the transport admits may read reports. Actions, including those that read
+ * values, are for operators: with TLS, the peers that {@link #allow} or the system property {@code
+ * quorate.operators} names; without TLS, all peers of a node that listens on a loopback address.
+ */
+public final class Admin {
+  private static final Logger log = LoggerFactory.getLogger(Admin.class);
+  private static final String SERVICE = "quorate.admin";
+  private static final String OPERATORS = "quorate.operators";
+  private static final String EXPIRY = "transport_certificate_expiry_seconds";
+  private static final Duration PATIENCE = Duration.ofMillis(1_500);
+
+  private final Environment environment;
+  private final Scope scope;
+  private final Components components;
+  private final Transfers transfers;
+  private final Endpoint endpoint;
+  private final Set<String> operators = new ConcurrentSkipListSet<>();
+
+  /** An answer for an HTTP server. */
+  public record Page(int status, String contentType, String body) {}
+
+  private Admin(Environment environment) {
+    this.environment = environment;
+    EventLoop loop = environment.eventLoop("admin");
+    this.scope = new Scope(loop, environment.clock(), "admin service");
+    this.components = new Components(environment, scope);
+    this.transfers = new Transfers(environment, scope);
+    Arrays.stream(System.getProperty(OPERATORS, "").split(","))
+        .map(String::strip)
+        .filter(name -> !name.isEmpty())
+        .forEach(operators::add);
+    this.endpoint = environment.transport().open(SERVICE, loop, new Requests());
+    if (environment.transport().certificateExpiry().isPresent()) {
+      environment.metrics().describe(EXPIRY, "End of the certificate's validity, since 1970.");
+      environment
+          .metrics()
+          .gauge(
+              EXPIRY,
+              () -> environment.transport().certificateExpiry().orElseThrow().getEpochSecond());
+    }
+  }
+
+  /** The service of a node. */
+  public static Admin of(Environment environment) {
+    return environment.shared(Admin.class, () -> new Admin(environment));
+  }
+
+  /** Lets the peers with these names run actions; their certificates prove the names. */
+  public void allow(Collection<NodeId> names) {
+    names.forEach(name -> operators.add(name.value()));
+  }
+
+  /**
+   * Shows {@code component} to operators, in place of an earlier one with this kind and name.
+   *
+   * @param name the same on all nodes
+   * @return removes the component when closed
+   */
+  public Registration register(String kind, String name, Operable component) {
+    return components.register(
+        Text.requireName("kind", kind),
+        Objects.requireNonNull(name, "name"),
+        Objects.requireNonNull(component, "component"));
+  }
+
+  /**
+   * Calls {@code listener} with {@code KIND/NAME} and the component, for each present and later
+   * component whose nodes can change. The listener runs on the registering thread.
+   */
+  public Registration onMovable(BiConsumer<String, Operable.Movable> listener) {
+    return components.onMovable(Objects.requireNonNull(listener, "listener"));
+  }
+
+  /** The report of this node and its {@code components}. */
+  public CompletableFuture<Report> report() {
+    return Reply.of(environment, components.report());
+  }
+
+  /**
+   * The reports of all {@code nodes} that the components name; needs no quorum. The {@code state}
+   * of a node is {@code up}, {@code silent}, or {@code older} for a release without this service.
+   *
+   * @param patience the time after which a node counts as silent
+   */
+  public CompletableFuture<Report> gather(Duration patience) {
+    if (patience.isNegative() || patience.isZero()) {
+      throw new IllegalArgumentException("patience must be positive, was " + patience);
+    }
+    return Reply.of(environment, gatherNow(patience));
+  }
+
+  private CompletableFuture<Report> gatherNow(Duration patience) {
+    return scope.call(
+        () -> new Gathering(node -> send(node, "report", Report.EMPTY, patience)).run(self()));
+  }
+
+  private NodeId self() {
+    return environment.self();
+  }
+
+  /**
+   * Sends a request to the service of {@code node}.
+   *
+   * @param action {@code report}, {@code gather}, or an action of the component that the fields
+   *     {@code kind} and {@code name} of {@code arguments} select
+   */
+  public CompletableFuture<Report> ask(
+      NodeId node, String action, Report arguments, Duration timeout) {
+    return Reply.of(environment, send(node, action, arguments, timeout));
+  }
+
+  private CompletableFuture<Report> send(
+      NodeId node, String action, Report arguments, Duration timeout) {
+    Report request = arguments.with("action", action);
+    return node.equals(self())
+        ? scope.call(() -> answer(node, request))
+        : endpoint
+            .request(node, ReportFormat.encode(request), timeout)
+            .thenApply(ReportFormat::decodeAnswer);
+  }
+
+  /**
+   * Answers a GET request of any HTTP server: {@code /ready}, {@code /metrics}, {@code /report} for
+   * this node and {@code /cluster} for all nodes. Other paths get status 404.
+   */
+  public CompletableFuture<Page> page(String path) {
+    return switch (path) {
+      case "/ready" -> report().thenApply(Admin::readiness);
+      case "/report" -> report().thenApply(Admin::json);
+      case "/cluster" -> gather(PATIENCE).thenApply(Admin::json);
+      case "/metrics" -> metrics();
+      default -> CompletableFuture.completedFuture(text(404, "no such page"));
+    };
+  }
+
+  private static Page readiness(Report node) {
+    return node.reports("components").stream()
+        .filter(part -> part.has("failure") || part.has("ready") && !part.flag("ready"))
+        .findFirst()
+        .map(part -> text(503, part.text("kind") + " " + part.text("name") + " is not ready"))
+        .orElse(text(200, "ready"));
+  }
+
+  private CompletableFuture<Page> metrics() {
+    if (!(environment.metrics() instanceof MetricsRegistry registry)) {
+      return CompletableFuture.completedFuture(text(404, "the application exports the metrics"));
+    }
+    StringBuilder body = new StringBuilder();
+    try {
+      registry.writePrometheus(body);
+    } catch (IOException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+    return CompletableFuture.completedFuture(
+        new Page(200, "text/plain; version=0.0.4; charset=utf-8", body.toString()));
+  }
+
+  private static Page json(Report report) {
+    return new Page(200, "application/json", report.toJson());
+  }
+
+  private static Page text(int status, String line) {
+    return new Page(status, "text/plain; charset=utf-8", line + "\n");
+  }
+
+  /** On the loop. */
+  private CompletableFuture<Report> answer(NodeId from, Report request) {
+    String action = request.text("action");
+    if (action.equals("report")) {
+      return components.report();
+    } else if (action.equals("gather")) {
+      long millis = request.has("millis") ? request.number("millis") : PATIENCE.toMillis();
+      return gatherNow(Duration.ofMillis(Math.max(1, Math.min(60_000, millis))));
+    }
+    Optional<String> objection = objection(from);
+    if (objection.isPresent()) {
+      log.warn("action refused peer={} action={}", from, Text.quote(action));
+      throw new RefusedException(objection.get());
+    }
+    if (Transfers.continues(action)) {
+      return transfers.resume(from, action, request);
+    }
+    Operable component = components.find(request.text("kind"), request.text("name"));
+    log.info(
+        "action operator={} action={} component={}",
+        from,
+        Text.quote(action),
+        Text.quote(request.text("kind") + "/" + request.text("name")));
+    return switch (action) {
+      case "backup" -> transfers.beginBackup(from, component, request);
+      case "restore" -> transfers.beginRestore(from, component);
+      default -> components.call(() -> component.act(action, request.with("operator", from)));
+    };
+  }
+
+  private Optional<String> objection(NodeId from) {
+    boolean tls = environment.transport().certificateExpiry().isPresent();
+    if (from.equals(self())
+        || (tls ? operators.contains(from.value()) : environment.transport().isLocal())) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        tls
+            ? from + " is not an operator of node " + self() + "; list it in -D" + OPERATORS
+            : "node " + self() + " has no TLS, and runs actions only if it listens on loopback");
+  }
+
+  private final class Requests implements Handler {
+    @Override
+    public void onRequest(Request request) {
+      Supplier<CompletableFuture<Report>> work =
+          () -> answer(request.from(), ReportFormat.decodeRequest(request.payload()));
+      scope.then(scope.call(work), (result, failure) -> reply(request, result, failure));
+    }
+
+    private void reply(Request request, Report result, Throwable failure) {
+      if (failure instanceof RefusedException
+          || failure instanceof IllegalArgumentException
+          || failure instanceof MalformedException) {
+        request.refuse(Failures.reason(failure));
+      } else if (failure != null) {
+        request.fail(Failures.reason(failure));
+      } else {
+        try {
+          request.respond(ReportFormat.encode(result));
+        } catch (IllegalArgumentException tooLarge) {
+          request.fail("the answer is too large: " + tooLarge.getMessage());
+        }
+      }
+    }
+  }
+}

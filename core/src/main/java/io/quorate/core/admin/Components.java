@@ -1,0 +1,139 @@
+package io.quorate.core.admin;
+
+import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
+import io.quorate.core.RefusedException;
+import io.quorate.core.Registration;
+import io.quorate.core.Text;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.BiConsumer;
+import java.util.function.Supplier;
+
+/** The registered components of a node, and the report that they make together. Thread-safe. */
+final class Components {
+  /** A component that hangs must not hide the others. */
+  private static final long REPORT_NANOS = 1_000_000_000L;
+
+  private static final String RELEASE =
+      Objects.requireNonNullElse(Admin.class.getPackage().getImplementationVersion(), "unknown");
+
+  private final Environment environment;
+  private final Scope scope;
+  private final SortedMap<String, Entry> entries = new ConcurrentSkipListMap<>();
+  private final List<BiConsumer<String, Operable.Movable>> listeners = new CopyOnWriteArrayList<>();
+
+  /** Not a record, since a closed registration must remove only its own entry. */
+  private static final class Entry {
+    final Report title;
+    final Operable component;
+
+    Entry(String kind, String name, Operable component) {
+      this.title = Report.of("kind", kind).with("name", name);
+      this.component = component;
+    }
+  }
+
+  Components(Environment environment, Scope scope) {
+    this.environment = environment;
+    this.scope = scope;
+  }
+
+  Registration register(String kind, String name, Operable component) {
+    String key = kind + "/" + name;
+    Entry entry = new Entry(kind, name, component);
+    entries.put(key, entry);
+    listeners.forEach(listener -> announce(listener, key, entry));
+    return () -> entries.remove(key, entry);
+  }
+
+  Registration onMovable(BiConsumer<String, Operable.Movable> listener) {
+    listeners.add(listener);
+    entries.forEach((key, entry) -> announce(listener, key, entry));
+    return () -> listeners.remove(listener);
+  }
+
+  private static void announce(
+      BiConsumer<String, Operable.Movable> listener, String key, Entry entry) {
+    if (entry.component instanceof Operable.Movable movable) {
+      listener.accept(key, movable);
+    }
+  }
+
+  Operable find(String kind, String name) {
+    Entry entry = entries.get(kind + "/" + name);
+    if (entry == null) {
+      throw new RefusedException(
+          "node " + environment.self() + " has not opened " + Text.quote(kind + " " + name));
+    }
+    return entry.component;
+  }
+
+  /** Calls a method of a component, which may be code of a user. */
+  <T> CompletableFuture<T> call(Supplier<CompletableFuture<T>> method) {
+    return scope.blocking(environment.callbackExecutor(), method::get).thenCompose(next -> next);
+  }
+
+  CompletableFuture<Report> report() {
+    return scope.call(this::collect);
+  }
+
+  private CompletableFuture<Report> collect() {
+    List<CompletableFuture<Report>> parts = new ArrayList<>();
+    for (Entry entry : entries.values()) {
+      parts.add(inTime(call(entry.component::report)).thenApply(entry.title::with));
+    }
+    CompletableFuture<Report> disk =
+        inTime(scope.blocking(environment.blockingExecutor("admin"), this::disk));
+    return CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new))
+        .thenCombine(
+            disk,
+            (all, space) ->
+                Report.of("node", environment.self())
+                    .with("state", "up")
+                    .with("address", environment.transport().advertised())
+                    .with("zone", environment.zone())
+                    .with("release", RELEASE)
+                    .with("wallMillis", environment.clock().wallMillis())
+                    .with("certificateExpiryMillis", expiryMillis())
+                    .with("disk", space)
+                    .with("components", parts.stream().map(CompletableFuture::join).toList()));
+  }
+
+  private Optional<Long> expiryMillis() {
+    return environment.transport().certificateExpiry().map(Instant::toEpochMilli);
+  }
+
+  private Report disk() {
+    try {
+      return Report.of("usableBytes", environment.storage().usableBytes());
+    } catch (IllegalStateException withoutDirectory) {
+      return Report.EMPTY;
+    }
+  }
+
+  /** Completes with the report, or with the reason why it is missing. */
+  private CompletableFuture<Report> inTime(CompletableFuture<Report> report) {
+    CompletableFuture<Report> result = new CompletableFuture<>();
+    EventLoop.Timer limit =
+        scope.schedule(
+            REPORT_NANOS, () -> result.complete(Report.of("unreported", "no report in a second")));
+    scope.then(
+        report.thenApply(Objects::requireNonNull),
+        (value, failure) -> {
+          limit.cancel();
+          result.complete(
+              failure == null ? value : Report.of("unreported", Failures.reason(failure)));
+        });
+    return result;
+  }
+}

@@ -1,0 +1,58 @@
+package io.quorate.core.admin;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.Text;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.util.SortedSet;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * A component as operators see it; see {@link Admin#register}. Methods are called on the callback
+ * executor, may run at the same time, and may throw.
+ */
+@FunctionalInterface
+public interface Operable {
+  /**
+   * Describes this node's part, without asking other nodes. Every peer can read the result, so it
+   * must contain no data of users. These fields have a meaning for all components:
+   *
+   * <ul>
+   *   <li>{@code members}: the nodes of the component, whose reports are gathered too;
+   *   <li>{@code ready}: false keeps the node from being ready;
+   *   <li>{@code failure}: the reason why this part has stopped;
+   *   <li>{@code backup}: true if {@link #backup} and {@link #restore} are supported.
+   * </ul>
+   */
+  CompletableFuture<Report> report();
+
+  /** Runs an action for an operator. The default refuses all actions. */
+  default CompletableFuture<Report> act(String action, Report arguments) {
+    throw new RefusedException("there is no action " + Text.quote(action));
+  }
+
+  /**
+   * Writes all data of the component, and completes with the number of items.
+   *
+   * @param out may block
+   */
+  default CompletableFuture<Long> backup(OutputStream out, Report arguments) {
+    throw new RefusedException("the component has no backup");
+  }
+
+  /**
+   * Reads what {@link #backup} has written, and completes with the number of items.
+   *
+   * @param in may block
+   */
+  default CompletableFuture<Long> restore(InputStream in) {
+    throw new RefusedException("the component has no backup");
+  }
+
+  /** A component whose nodes the list of a cluster can change. */
+  interface Movable extends Operable {
+    /** Makes the component use exactly {@code nodes}; may be repeated, on any node. */
+    CompletableFuture<?> use(SortedSet<NodeId> nodes);
+  }
+}

@@ -1,0 +1,2 @@
+/** Reports and actions for operators, which every node serves on its transport. */
+package io.quorate.core.admin;
