@@ -66,12 +66,17 @@ final class JoiningStore<K, V> extends MemberStore implements MergingStore<K, V>
     required("merge", merge);
     return EventualNode.open(environment, members, options, "merging")
         .thenApply(
-            node ->
-                new JoiningStore<>(
-                    node,
-                    new Values<>(keys, values, options.maxValueBytes(), node.maxPayloadBytes()),
-                    empty,
-                    merge));
+            node -> {
+              JoiningStore<K, V> store =
+                  new JoiningStore<>(
+                      node,
+                      new Values<>(keys, values, options.maxValueBytes(), node.maxPayloadBytes()),
+                      empty,
+                      merge);
+              store.register(
+                  environment, "merging", options, new EventualOperations.Merging(store));
+              return store;
+            });
   }
 
   /** The held cell; empty if it is deleted or has expired. */

@@ -39,10 +39,18 @@ final class LastWriterStore<K, V> extends MemberStore implements EventualStore<K
     required("values", values);
     return EventualNode.open(environment, members, options, "eventual")
         .thenApply(
-            node ->
-                new LastWriterStore<>(
-                    node,
-                    new Values<>(keys, values, options.maxValueBytes(), node.maxPayloadBytes())));
+            node -> {
+              LastWriterStore<K, V> store =
+                  new LastWriterStore<>(
+                      node,
+                      new Values<>(keys, values, options.maxValueBytes(), node.maxPayloadBytes()));
+              store.register(
+                  environment,
+                  "eventual",
+                  options,
+                  new EventualOperations.LastWriter<>(store, keys, values));
+              return store;
+            });
   }
 
   @Override

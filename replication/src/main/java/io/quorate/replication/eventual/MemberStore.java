@@ -2,8 +2,14 @@ package io.quorate.replication.eventual;
 
 import static io.quorate.replication.calls.Values.required;
 
+import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.Registration;
+import io.quorate.core.admin.Admin;
+import io.quorate.core.admin.Operable;
+import io.quorate.core.admin.Report;
+import io.quorate.replication.calls.Calls;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.scan.Scan;
@@ -14,6 +20,7 @@ import java.util.concurrent.CompletableFuture;
 /** The common part of a member's stores, whichever way they resolve conflicts. */
 abstract class MemberStore {
   final EventualNode node;
+  private volatile Registration operations = () -> {};
 
   MemberStore(EventualNode node) {
     this.node = node;
@@ -35,6 +42,25 @@ abstract class MemberStore {
 
   static RefusedException damaged(Throwable failure) {
     return new RefusedException("the value is damaged on this node", failure);
+  }
+
+  /** Shows this store to operators until it closes. */
+  final void register(
+      Environment environment, String kind, EventualOptions options, Operable operable) {
+    String name = options.name().isEmpty() ? options.local().directory() : options.name();
+    operations = Admin.of(environment).register(kind, name, operable);
+  }
+
+  final CompletableFuture<Report> report() {
+    return node.calls()
+        .begin(
+            Calls.NO_LIMIT,
+            result ->
+                result.complete(
+                    Report.of("backup", true)
+                        .with("members", node.table().topology().nodes())
+                        .with("writable", node.table().store().isWritable())
+                        .with("keys", node.table().size())));
   }
 
   /** Scans all keys of this member. */
@@ -71,10 +97,12 @@ abstract class MemberStore {
   }
 
   public CompletableFuture<Void> shutdown() {
+    operations.close();
     return node.shutdown();
   }
 
   public void close() {
+    operations.close();
     node.shutdown();
   }
 }

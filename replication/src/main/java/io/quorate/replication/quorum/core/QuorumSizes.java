@@ -23,6 +23,11 @@ public record QuorumSizes(int readReplicas, int writeReplicas) implements Quorum
     return writeReplicas == 0 ? Quota.majority(replicas) : Math.min(writeReplicas, replicas);
   }
 
+  /** The number of {@code replicas} that may fail while reads and writes still have a quorum. */
+  public int spare(int replicas) {
+    return replicas - Math.max(read(replicas), write(replicas));
+  }
+
   @Override
   public int catchUp(int members) {
     return members - Math.min(write(members), Quota.majority(members)) + 1;

@@ -5,6 +5,8 @@ import static io.quorate.replication.calls.Values.required;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.Registration;
+import io.quorate.core.admin.Admin;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.Tag;
@@ -48,6 +50,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   private final Environment environment;
   private final QuorumNode node;
   private final Values<K, V> values;
+  private volatile Registration operations = () -> {};
 
   private TypedQuorumStore(Environment environment, QuorumNode node, Values<K, V> values) {
     this.environment = environment;
@@ -70,7 +73,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     required("values", values);
     return Endings.untilClosed(
             environment, () -> new Opening(environment, options).fixed(placement))
-        .thenApply(node -> over(environment, node, keys, values, options));
+        .thenApply(node -> over(environment, node, keys, values, options, false));
   }
 
   public static <K, V> CompletableFuture<QuorumStore<K, V>> open(
@@ -86,7 +89,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     required("options", options);
     return Endings.untilClosed(
             environment, () -> new Opening(environment, options).following(register))
-        .thenApply(node -> over(environment, node, keys, values, options));
+        .thenApply(node -> over(environment, node, keys, values, options, true));
   }
 
   private static <K, V> QuorumStore<K, V> over(
@@ -94,10 +97,23 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
       QuorumNode node,
       Codec<K> keys,
       Codec<V> values,
-      QuorumOptions options) {
+      QuorumOptions options,
+      boolean movable) {
     int maxValueBytes = options.limits().maxValueBytes();
-    return new TypedQuorumStore<>(
-        environment, node, new Values<>(keys, values, maxValueBytes, node.maxPayloadBytes()));
+    TypedQuorumStore<K, V> store =
+        new TypedQuorumStore<>(
+            environment, node, new Values<>(keys, values, maxValueBytes, node.maxPayloadBytes()));
+    QuorumSizes quorums = QuorumSizes.of(options);
+    store.operations =
+        Admin.of(environment)
+            .register(
+                "quorum",
+                options.name().isEmpty() ? options.local().directory() : options.name(),
+                movable
+                    ? new QuorumOperations.Changing<>(
+                        store, keys, values, environment.self(), quorums)
+                    : new QuorumOperations<>(store, keys, values, environment.self(), quorums));
+    return store;
   }
 
   @Override
@@ -292,11 +308,13 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
 
   @Override
   public CompletableFuture<Void> shutdown() {
+    operations.close();
     return Reply.of(environment, node.shutdown());
   }
 
   @Override
   public void close() {
+    operations.close();
     node.shutdown();
   }
 }
