@@ -4,6 +4,7 @@ module io.quorate.consensus {
   requires io.quorate.partitioning;
   requires org.slf4j;
 
+  exports io.quorate.consensus.cluster;
   exports io.quorate.consensus.coordination;
   exports io.quorate.consensus.election;
   exports io.quorate.consensus.raft;

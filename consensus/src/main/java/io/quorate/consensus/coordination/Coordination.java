@@ -4,6 +4,7 @@ import io.quorate.consensus.election.DistributedLock;
 import io.quorate.consensus.election.LeaderElection;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.replica.OwnKeys;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.SharedCounter;
 import io.quorate.consensus.store.SharedSemaphore;
@@ -46,6 +47,15 @@ public final class Coordination implements AutoCloseable {
   private static final Duration LOCK_TTL = Duration.ofSeconds(10);
   private static final int MAX_COUNTERS = 1_000;
 
+  /** Marks the store as part of a component. Users reach it too, so keys are still copied. */
+  private static final OwnKeys KEYS =
+      new OwnKeys() {
+        @Override
+        public byte[] encode(byte[] key) {
+          return key.clone();
+        }
+      };
+
   private final ConsistentStore<byte[], byte[]> all;
 
   /** The store for locks and elections, with the names of their owners. */
@@ -65,20 +75,19 @@ public final class Coordination implements AutoCloseable {
   private final NodeList nodes;
   private final Registration environmentEnd;
 
+  /** Empty if this process is outside the group. */
+  private final Optional<CoordinationOperations> operations;
+
   private Coordination(ConsistentStore<byte[], byte[]> all, Optional<RaftNode<?, ?, ?>> node) {
     this.all = all;
     this.owners = view("owner/", Codec.STRING, Codec.STRING);
     ConsistentStore<String, Listing> listings = view(NodeList.PREFIX, Codec.STRING, Listing.CODEC);
-    this.nodes = new NodeList(listings, GROUP, node, Coordination::votersAmong);
+    this.nodes = new NodeList(listings, GROUP, node, NodeList::votersAmong);
     this.limits = new OpenLimits(all);
     this.jobs = new OpenJobs(all.environment());
+    this.operations = node.map(member -> new CoordinationOperations(all, jobs).register());
     this.environmentEnd =
         all.environment().onClose(() -> CompletableFuture.allOf(jobs.stopBriefly(), limits.end()));
-  }
-
-  /** Four voters survive no more failures than three, and more than five slow down each write. */
-  private static int votersAmong(int listed) {
-    return listed < 5 ? 3 : 5;
   }
 
   /**
@@ -89,7 +98,7 @@ public final class Coordination implements AutoCloseable {
    */
   public static Coordination open(Raft raft, Collection<NodeId> members) {
     ConsistentStore<byte[], byte[]> all =
-        ConsistentStore.open(raft, GROUP, members, Codec.BYTES, Codec.BYTES);
+        ConsistentStore.open(raft, GROUP, members, KEYS, Codec.BYTES);
     return new Coordination(all, Optional.of(all.node()));
   }
 
@@ -111,10 +120,16 @@ public final class Coordination implements AutoCloseable {
 
   /** The store called {@code name}. */
   public <K, V> ConsistentStore<K, V> store(String name, Codec<K> keys, Codec<V> values) {
-    return view("store/" + Text.requireName("store", name) + "/", keys, values);
+    ConsistentStore<K, V> store =
+        view("store/" + Text.requireName("store", name) + "/", keys, values);
+    operations.ifPresent(own -> own.showStore(name, keys, values));
+    return store;
   }
 
-  /** Returns a single value, for components that need agreement of all nodes. */
+  /**
+   * Returns a single value, for components that need agreement of all nodes. The backup of a whole
+   * cluster leaves such values out.
+   */
   public AgreedValue<byte[]> item(String name) {
     return all.item(bytes("item/" + Text.requireName("item", name)));
   }

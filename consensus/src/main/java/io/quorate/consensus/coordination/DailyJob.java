@@ -8,6 +8,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.Metrics;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
+import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.Waits;
@@ -56,6 +57,7 @@ final class DailyJob implements Registration {
   private final LocalTime time;
   private final ZoneId zone;
   private final Consumer<? super DailyRun> job;
+  private volatile Report lastRun = Report.EMPTY;
   private final Metrics.Counter completed;
   private final Metrics.Counter failures;
   private final Metrics.Counter overruns;
@@ -282,14 +284,24 @@ final class DailyJob implements Registration {
     try {
       job.accept(run);
       completed.increment();
+      noteRun(false);
       scope.execute(() -> end(due));
     } catch (Throwable e) {
       log.error("daily job failed job={} due={}", name, run.due(), e);
+      noteRun(true);
       failures.increment();
       scope.execute(() -> endAfterFailure(due));
     } finally {
       insideRun.remove();
     }
+  }
+
+  private void noteRun(boolean failed) {
+    lastRun = Report.of("endedMillis", environment.clock().wallMillis()).with("failed", failed);
+  }
+
+  Report report() {
+    return Report.of("job", name).with(lastRun);
   }
 
   /** A failed run has ended, unless the shutdown may have broken it by closing its resources. */

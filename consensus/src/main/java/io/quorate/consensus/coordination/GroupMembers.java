@@ -7,6 +7,8 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedSet;
@@ -14,7 +16,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.IntSupplier;
+import java.util.function.IntUnaryOperator;
+import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 
 /** A Raft group of which all nodes are members, and a few of them voters. */
@@ -25,7 +28,10 @@ final class GroupMembers implements NodeList.Component {
   private static final int PROBES_UNTIL_ABSENT = 12;
 
   private final RaftNode<?, ?, ?> group;
-  private final IntSupplier voters;
+
+  /** The number of voters, given the number of listed nodes. */
+  private final IntUnaryOperator voters;
+
   private final RunningNodes running;
 
   /** True if a change has failed since this node was removed; its own log may not show that. */
@@ -34,7 +40,10 @@ final class GroupMembers implements NodeList.Component {
   /** The unanswered probes in a row, for each voter that has any. Guarded by itself. */
   private final Map<NodeId, Integer> unanswered = new TreeMap<>();
 
-  GroupMembers(RaftNode<?, ?, ?> group, IntSupplier voters, RunningNodes running) {
+  /** The zones of the nodes that answered the last probe. */
+  private volatile Map<NodeId, String> zones = new TreeMap<>();
+
+  GroupMembers(RaftNode<?, ?, ?> group, IntUnaryOperator voters, RunningNodes running) {
     this.group = group;
     this.voters = voters;
     this.running = running;
@@ -60,6 +69,9 @@ final class GroupMembers implements NodeList.Component {
     synchronized (unanswered) {
       unanswered.keySet().retainAll(probed);
     }
+    if (!probed.isEmpty()) {
+      running.zones(nodes).whenComplete((known, never) -> zones = known);
+    }
     for (NodeId voter : probed) {
       running.ask(voter).whenComplete((answer, failure) -> recordProbe(voter, failure == null));
     }
@@ -81,11 +93,37 @@ final class GroupMembers implements NodeList.Component {
     }
   }
 
-  /** Returns whether more of {@code nodes} should vote, not counting absent voters. */
+  /** Returns whether more of {@code nodes}, or others, should vote. */
   boolean lacksVoters(SortedSet<NodeId> nodes) {
     SortedSet<NodeId> present = group.status().configuration().voters();
-    return present.size() < Math.min(voters.getAsInt(), nodes.size())
-        || present.stream().anyMatch(this::isAbsent);
+    return present.size() < Math.min(voters.applyAsInt(nodes.size()), nodes.size())
+        || present.stream().anyMatch(this::isAbsent)
+        || !spread(present, nodes).equals(present);
+  }
+
+  /**
+   * Replaces one voter of the most crowded zone by a learner of the emptiest one, if that evens out
+   * the zones. Changes nothing while the zone of a voter is unknown, since that voter may be down.
+   */
+  private SortedSet<NodeId> spread(SortedSet<NodeId> present, SortedSet<NodeId> nodes) {
+    Map<NodeId, String> known = zones;
+    if (present.isEmpty() || !present.stream().allMatch(known::containsKey)) {
+      return present;
+    }
+    ToLongFunction<NodeId> crowd =
+        node -> present.stream().filter(voter -> known.get(voter).equals(known.get(node))).count();
+    NodeId leaving = Collections.max(present, Comparator.comparingLong(crowd));
+    SortedSet<NodeId> next = new TreeSet<>(present);
+    nodes.stream()
+        .filter(node -> known.containsKey(node) && !present.contains(node))
+        .min(Comparator.comparingLong(crowd))
+        .filter(learner -> crowd.applyAsLong(learner) + 1 < crowd.applyAsLong(leaving))
+        .ifPresent(
+            learner -> {
+              next.remove(leaving);
+              next.add(learner);
+            });
+    return next;
   }
 
   /**
@@ -96,10 +134,10 @@ final class GroupMembers implements NodeList.Component {
   @Override
   public CompletableFuture<?> use(SortedSet<NodeId> nodes) {
     SortedSet<NodeId> present = group.status().configuration().voters();
-    int count = Math.min(voters.getAsInt(), nodes.size());
+    int count = Math.min(voters.applyAsInt(nodes.size()), nodes.size());
     List<NodeId> absent = nodes.stream().filter(present::contains).filter(this::isAbsent).toList();
     if (present.size() == count && nodes.containsAll(present) && absent.isEmpty()) {
-      return set(present, nodes);
+      return set(spread(present, nodes), nodes);
     }
     List<NodeId> kept = nodes.stream().filter(present::contains).toList();
     List<NodeId> others = nodes.stream().filter(node -> !present.contains(node)).toList();

@@ -18,6 +18,7 @@ import io.quorate.consensus.store.Transaction;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
 import java.util.ArrayList;
@@ -92,7 +93,7 @@ final class ListDriver {
     this.scope = scope;
     this.running = new RunningNodes(environment, group.group());
     this.minVoters = minVoters;
-    components.put(OWN, new GroupMembers(group, () -> voters, running));
+    components.put(OWN, new GroupMembers(group, listed -> voters, running));
     roundLater();
   }
 
@@ -108,6 +109,18 @@ final class ListDriver {
     synchronized (components) {
       return new LinkedHashMap<>(components);
     }
+  }
+
+  /** Any thread: the list as this node knows it. */
+  CompletableFuture<Report> report() {
+    return read(Read.LOCAL)
+        .thenApply(
+            stored ->
+                Report.of("group", group.group())
+                    .with("members", stored.get(LIST).nodes())
+                    .with("changing", stored.get(LIST).number() != stored.get(FOLLOWED).number())
+                    .with("problem", stored.get(PROBLEM).problem())
+                    .with("followers", stored.get(FOLLOWED).components()));
   }
 
   private void roundLater() {
@@ -199,6 +212,16 @@ final class ListDriver {
           .put(LIST, Listing.of(wanted.number() + 1, present.members()))
           .put(FOLLOWED, Listing.of(wanted.number(), present.members()))
           .put(FOUNDERS, Listing.of(1, present.voters()))
+          .commit()
+          .whenComplete((outcome, failure) -> logRetry(failure));
+      return;
+    }
+    if (followed.number() == wanted.number()
+        && !present.isJoint()
+        && !followed.nodes().equals(present.members())) {
+      // The members were changed without the list, which must not undo that.
+      ifUnchanged(stored)
+          .put(LIST, Listing.of(wanted.number() + 1, present.members()))
           .commit()
           .whenComplete((outcome, failure) -> logRetry(failure));
       return;

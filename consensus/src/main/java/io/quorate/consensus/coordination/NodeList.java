@@ -7,6 +7,7 @@ import static io.quorate.consensus.coordination.Listing.REQUEST;
 
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.replica.Ends;
+import io.quorate.consensus.replica.GroupOwners;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.consensus.time.Spans;
@@ -14,6 +15,8 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.admin.Admin;
+import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Reply;
@@ -30,6 +33,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import java.util.function.IntUnaryOperator;
 import java.util.function.Supplier;
@@ -47,12 +51,12 @@ import org.slf4j.LoggerFactory;
  * nodes.add(NodeId.of("n4"), Duration.ofMinutes(5));
  * }</pre>
  *
- * <p>The list begins with the members of the group of {@link Coordination}; from then on, change
- * the members of this group only here. The group has three voters, or five once five nodes are
- * listed; a group that began with more keeps them. The leader of the group changes the components,
- * one after another, and repeats steps that fail. So all processes in the group must register the
- * same components. New nodes come first to the components that were registered first, and leave
- * them last, unless they are dead and being replaced. Thread-safe.
+ * <p>The list begins with the members of the group of {@link Coordination}, and takes over later
+ * changes of these members. The group has three voters, or five once five nodes are listed, spread
+ * over zones; a group that began with more keeps them. The leader of the group changes the
+ * components, one after another, and repeats steps that fail. So all processes in the group must
+ * register the same components. New nodes come first to the components that were registered first,
+ * and leave them last, unless they are dead and being replaced. Thread-safe.
  */
 public final class NodeList implements AutoCloseable {
   /** The number of voters for a group in which every node votes. */
@@ -88,6 +92,7 @@ public final class NodeList implements AutoCloseable {
   private final Optional<RaftNode<?, ?, ?>> group;
 
   private final Optional<ListDriver> driver;
+  private final List<Registration> owned = new CopyOnWriteArrayList<>();
 
   NodeList(
       ConsistentStore<String, Listing> store,
@@ -104,6 +109,10 @@ public final class NodeList implements AutoCloseable {
             "the list of nodes");
     this.running = new RunningNodes(store.environment(), groupName);
     this.driver = group.map(own -> new ListDriver(store, own, scope, minVoters));
+    if (group.isPresent()) {
+      owned.add(
+          Admin.of(store.environment()).register("list", groupName, new ListOperations(this)));
+    }
   }
 
   /**
@@ -123,6 +132,11 @@ public final class NodeList implements AutoCloseable {
 
   private static ConsistentStore<String, Listing> viewOf(ConsistentStore<String, ?> store) {
     return store.view(PREFIX, Codec.STRING, Listing.CODEC);
+  }
+
+  /** Four voters survive no more failures than three, and more than five slow down each write. */
+  static int votersAmong(int listed) {
+    return listed < 5 ? 3 : 5;
   }
 
   private static void requireOdd(int voters) {
@@ -157,7 +171,34 @@ public final class NodeList implements AutoCloseable {
    */
   public void follow(String name, int voters, RaftNode<?, ?, ?> member) {
     requireOdd(voters);
-    follow(name, new GroupMembers(Objects.requireNonNull(member, "member"), () -> voters, running));
+    follow(name, member, listed -> voters);
+  }
+
+  /**
+   * As {@link #follow(String, int, RaftNode)}, with at least {@code minVoters} voters, and with
+   * five once five nodes are listed.
+   */
+  public void followGrowing(String name, int minVoters, RaftNode<?, ?, ?> member) {
+    requireOdd(minVoters);
+    follow(name, member, listed -> Math.max(minVoters, votersAmong(listed)));
+  }
+
+  private void follow(String name, RaftNode<?, ?, ?> member, IntUnaryOperator voters) {
+    follow(name, new GroupMembers(Objects.requireNonNull(member, "member"), voters, running));
+    if (group.isPresent()) {
+      owned.add(GroupOwners.of(store.environment()).own(member, this::changeFor));
+    }
+  }
+
+  /** Carries out a change of members that was asked of a group which follows this list. */
+  CompletableFuture<Void> changeFor(
+      SortedSet<NodeId> joining, SortedSet<NodeId> leaving, Duration patience) {
+    return change(List.copyOf(joining), List.copyOf(leaving), patience);
+  }
+
+  /** The list as this node knows it, with the reason why a component does not follow yet. */
+  CompletableFuture<Report> report() {
+    return driver.orElseThrow().report();
   }
 
   /** The listed nodes. */
@@ -464,6 +505,7 @@ public final class NodeList implements AutoCloseable {
   /** Stops changing components on this process. */
   @Override
   public void close() {
+    owned.forEach(Registration::close);
     scope.close();
   }
 }

@@ -2,6 +2,7 @@ package io.quorate.consensus.coordination;
 
 import io.quorate.consensus.store.lease.Handover;
 import io.quorate.core.Environment;
+import io.quorate.core.admin.Report;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -50,6 +51,11 @@ final class OpenJobs {
     return stopped.isDone()
         ? stopped
         : Handover.limit(environment, stopped).thenRun(() -> present().forEach(DailyJob::abandon));
+  }
+
+  /** The name of each job, and its last run on this node. */
+  List<Report> report() {
+    return present().stream().map(DailyJob::report).toList();
   }
 
   private List<DailyJob> present() {

@@ -4,7 +4,9 @@ import io.quorate.consensus.raft.apply.Group;
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.core.CoreOptions;
 import io.quorate.consensus.raft.core.Electorate;
+import io.quorate.consensus.raft.node.GroupInspection;
 import io.quorate.consensus.raft.node.NodeHost;
+import io.quorate.consensus.raft.node.RaftDriver;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
@@ -183,7 +185,10 @@ public final class Raft implements AutoCloseable {
               Objects.requireNonNull(machine, "machine"),
               Objects.requireNonNull(commands, "commands"),
               Objects.requireNonNull(results, "results"));
-      return new RaftNode<>(host, host.start(group), machine);
+      RaftDriver<C, R> driver = host.start(group);
+      RaftNode<C, R, M> node = new RaftNode<>(host, driver, machine);
+      GroupOperations.register(node, new GroupInspection(driver), host.environment());
+      return node;
     }
 
     /**

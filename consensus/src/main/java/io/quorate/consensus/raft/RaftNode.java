@@ -6,6 +6,7 @@ import io.quorate.consensus.raft.core.Refusal;
 import io.quorate.consensus.raft.node.LateRegistration;
 import io.quorate.consensus.raft.node.NodeHost;
 import io.quorate.consensus.raft.node.RaftDriver;
+import io.quorate.consensus.replica.GroupOwners;
 import io.quorate.consensus.time.Spans;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
@@ -216,6 +217,8 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
   /**
    * Makes {@code node} a voter, from any member and whoever leads; nothing happens if it is one. It
    * first catches up without a vote. It has to run the group, opened without members of its own.
+   * If the group follows a list of nodes, this call changes the list, as do {@link #removeMember},
+   * {@link #replaceMember} and {@link #changeMembers}.
    *
    * @param patience how long that may take; then the future fails, and {@code node} may be left as a
    *     learner, until this is called again or {@link #removeMember}
@@ -248,6 +251,10 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
     if (!Collections.disjoint(in, out)) {
       throw new IllegalArgumentException(
           "a node cannot join and leave in one change, was " + in + " and " + out);
+    }
+    Optional<GroupOwners.Owner> owner = GroupOwners.of(host.environment()).ownerOf(this);
+    if (owner.isPresent()) {
+      return owner.get().change(in, out, patience);
     }
     return change(
         now -> {

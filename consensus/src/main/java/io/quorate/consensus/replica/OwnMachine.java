@@ -1,5 +1,6 @@
 package io.quorate.consensus.replica;
 
+import io.quorate.consensus.raft.Frozen;
 import io.quorate.consensus.raft.StateMachine;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.lsm.RunFile;
@@ -102,6 +103,14 @@ public interface OwnMachine<C, R> extends StateMachine<C, R> {
    */
   default CompletableFuture<Boolean> reclaim() {
     return CompletableFuture.completedFuture(false);
+  }
+
+  /**
+   * Captures the state in a form that is equal on all replicas, wherever they keep it. The result
+   * is written exactly once.
+   */
+  default Frozen comparable() {
+    return freeze();
   }
 
   /** Returns whether the group may stop its heartbeats while it is idle. */

@@ -3,6 +3,7 @@ package io.quorate.consensus.replica;
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.Registration;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
 import java.util.Optional;
@@ -79,4 +80,7 @@ public interface Replica<C, R> {
    * monotonic clock, empty while it does not lead. Call this on {@link #loop}.
    */
   OptionalLong confirmedNanos();
+
+  /** Closes {@code registration} when the group is closed on this node. */
+  void closeWithGroup(Registration registration);
 }

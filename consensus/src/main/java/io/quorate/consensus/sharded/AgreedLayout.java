@@ -86,6 +86,11 @@ final class AgreedLayout implements Registration {
     return Optional.ofNullable(newest);
   }
 
+  /** Returns whether any node has formed the store. */
+  CompletableFuture<Boolean> exists() {
+    return agreed.read().thenApply(Optional::isPresent);
+  }
+
   /** Completes with the first layout, however long that takes. */
   CompletableFuture<ShardLayout> first() {
     return first.copy();

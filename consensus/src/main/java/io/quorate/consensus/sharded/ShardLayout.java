@@ -137,6 +137,18 @@ record ShardLayout(
             : table.with(member(node, zones)).after());
   }
 
+  /** The layout with exactly {@code nodes} as members; the same if it has these. */
+  ShardLayout on(List<NodeId> nodes, Map<NodeId, String> zones) {
+    ShardLayout next = this;
+    for (NodeId node : nodes) {
+      next = next.with(node, zones);
+    }
+    for (NodeId member : members()) {
+      next = nodes.contains(member) ? next : next.without(member);
+    }
+    return next;
+  }
+
   /** The layout after {@code node} was removed; the same if it is no member. */
   ShardLayout without(NodeId node) {
     if (!members().contains(node)) {

@@ -16,7 +16,9 @@ import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.Registration;
 import io.quorate.core.Text;
+import io.quorate.core.admin.Admin;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
@@ -60,6 +62,7 @@ public final class ShardedStore<K, V> implements AutoCloseable {
   private final ShardAccess access;
   private final Transactions transactions;
   private final AgreedLayout layout;
+  private final Registration operations;
 
   /** The replicas on this node; empty if it can have none. */
   private final Optional<ShardHost> host;
@@ -100,6 +103,12 @@ public final class ShardedStore<K, V> implements AutoCloseable {
             Objects.requireNonNull(agreed, "agreed"),
             host.map(AgreedLayout.Follower.class::cast));
     host.ifPresent(ShardHost::start);
+    ShardBackup backup = new ShardBackup(environment, name, shards, access, this::now);
+    this.operations =
+        host.isEmpty()
+            ? () -> {}
+            : Admin.of(environment)
+                .register("sharded", name, new ShardOperations<>(this, keys, values, backup));
   }
 
   /**
@@ -440,9 +449,40 @@ public final class ShardedStore<K, V> implements AutoCloseable {
     return Reply.of(environment, layout.change(now -> now.without(node), limit, members));
   }
 
+  /**
+   * Spreads the shards over exactly {@code nodes}, in one change; otherwise as {@link #addMember}.
+   * Does nothing if the store is not formed.
+   */
+  public CompletableFuture<Void> changeNodes(Collection<NodeId> nodes, Duration patience) {
+    Duration limit = Spans.requirePositive("patience", patience);
+    List<NodeId> wanted = List.copyOf(nodes);
+    if (wanted.isEmpty()) {
+      throw new IllegalArgumentException("nodes must not be empty");
+    }
+    return Reply.of(
+        environment,
+        layout
+            .exists()
+            .thenCompose(
+                formed ->
+                    formed
+                        ? members
+                            .zones(wanted)
+                            .thenCompose(
+                                zones ->
+                                    layout.change(now -> now.on(wanted, zones), limit, members))
+                        : CompletableFuture.completedFuture(null)));
+  }
+
+  /** The newest layout that this node knows; empty until the store is formed. */
+  Optional<ShardLayout> layout() {
+    return layout.newest();
+  }
+
   /** Closes the replicas on this node; other nodes continue. */
   @Override
   public void close() {
+    operations.close();
     scope.close();
     layout.close();
     host.ifPresent(replicas -> scope.execute(replicas::close));

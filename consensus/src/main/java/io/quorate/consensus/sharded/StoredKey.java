@@ -19,7 +19,8 @@ import java.util.zip.CRC32C;
  * 16     the id of a transaction that has ended
  *
  * 3      0 3 0 for the heartbeat of a transaction, 0 3 1 for the turn at a contended key
- * n      the id of the transaction, or the CRC32C of the key
+ *        0 3 2 while a backup pauses the commits across shards
+ * n      the id of the transaction, the CRC32C of the key, or nothing
  * 1      255, so that earlier releases see neither a lock nor a value
  * </pre>
  *
@@ -35,6 +36,7 @@ final class StoredKey {
   private static final int ADVISORY = 3;
   private static final int HEARTBEAT = 0;
   private static final int TURN = 1;
+  private static final int PAUSE = 2;
 
   private StoredKey() {}
 
@@ -48,6 +50,16 @@ final class StoredKey {
     CRC32C crc = new CRC32C();
     crc.update(key);
     return advisory(TURN).int32((int) crc.getValue()).int8(ESCAPED).finish();
+  }
+
+  /** The key that keeps a shard from deciding transactions over several shards. */
+  static byte[] pause() {
+    return advisory(PAUSE).int8(ESCAPED).finish();
+  }
+
+  /** The first key after those of all transactions. */
+  static byte[] afterTransactions() {
+    return new byte[] {0, ADVISORY};
   }
 
   private static ByteWriter advisory(int kind) {

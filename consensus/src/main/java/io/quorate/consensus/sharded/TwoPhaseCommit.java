@@ -180,7 +180,7 @@ final class TwoPhaseCommit {
     Footprint own = parts.getOrDefault(home, Footprint.empty());
     byte[] key = StoredKey.transaction(hold.id());
     Transaction<byte[], byte[]> transaction = own.check(shards.get(home));
-    transaction.ifAbsent(key).put(key, verdict);
+    transaction.ifAbsent(key).ifAbsent(StoredKey.pause()).put(key, verdict);
     own.held().keySet().forEach(held -> transaction.delete(StoredKey.lock(held)));
     own.writes().forEach((written, write) -> write.addTo(transaction, written));
     return transaction

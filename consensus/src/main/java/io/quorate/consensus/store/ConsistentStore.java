@@ -12,6 +12,7 @@ import io.quorate.consensus.replica.OwnKeys;
 import io.quorate.consensus.store.access.Access;
 import io.quorate.consensus.store.access.Backup;
 import io.quorate.consensus.store.access.LocalAccess;
+import io.quorate.consensus.store.access.LocalStores;
 import io.quorate.consensus.store.access.RemoteAccess;
 import io.quorate.consensus.store.access.StoreMember;
 import io.quorate.consensus.store.access.StoreQueries;
@@ -119,8 +120,11 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
     var node =
         raft.group(name).members(members).open(machine, StoreCommand.CODEC, StoreResult.CODEC);
     StoreMember member = new StoreMember(ClientService.idOf(name), node, machine).begin();
+    LocalAccess access =
+        new LocalAccess(node, machine, member, Decoding.of(keys, values) != Decoding.CALLBACK);
+    LocalStores.of(raft.environment()).add(name, access, keys, values);
     return new ConsistentStore<>(
-        new LocalAccess(node, machine, member, Decoding.of(keys, values) != Decoding.CALLBACK),
+        access,
         new KeptValues(raft.environment(), raft.options().maxCommandBytes()),
         keys,
         values);
@@ -301,8 +305,12 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
         Objects.requireNonNull(viewValues, "viewValues"));
   }
 
-  /** One key, for parts of the library that need something on which all nodes agree. */
+  /**
+   * One key, for parts of the library that need something on which all nodes agree. The backup of a
+   * whole cluster leaves this key out.
+   */
   public AgreedValue<V> item(K key) {
+    access.markAgreed(encode(key));
     return new StoreItem<>(encoded(values), encode(key));
   }
 

@@ -40,6 +40,9 @@ final class Releases implements AutoCloseable {
   /** Supports the trimming of topics. */
   private static final int TRIMS = 3;
 
+  /** Supports the restore of backups, and the moving of groups. */
+  private static final int REPAIRS = 4;
+
   private static final Duration SHORT_PATIENCE = Duration.ofSeconds(1);
 
   private static final Duration PATIENCE = Duration.ofSeconds(5);
@@ -67,7 +70,7 @@ final class Releases implements AutoCloseable {
                   public void onRequest(Request request) {
                     request.respond(
                         new ByteWriter(1 + Long.BYTES)
-                            .int8(TRIMS)
+                            .int8(REPAIRS)
                             .int64(clock.wallMillis())
                             .toByteArray());
                   }
@@ -85,6 +88,9 @@ final class Releases implements AutoCloseable {
   }
 
   private static int levelOf(BrokerCommand command) {
+    if (command instanceof BrokerCommand.Load || command instanceof BrokerCommand.Seek) {
+      return REPAIRS;
+    }
     if (command instanceof BrokerCommand.Trim) {
       return TRIMS;
     }
@@ -100,7 +106,9 @@ final class Releases implements AutoCloseable {
    * Returns whether a node can be downgraded again once its log is truncated after {@code command}.
    */
   static boolean mayGoBackAfter(BrokerCommand command) {
-    return levelOf(command) == CHANGES || levelOf(command) == TRIMS;
+    return levelOf(command) == CHANGES
+        || levelOf(command) == TRIMS
+        || command instanceof BrokerCommand.Seek;
   }
 
   private SortedSet<NodeId> others() {
@@ -135,6 +143,7 @@ final class Releases implements AutoCloseable {
           switch (level) {
             case CHANGES -> "topics are changed and deleted";
             case MESSAGES_FOR_LATER -> "messages for later are accepted";
+            case REPAIRS -> "topics are restored and groups are moved";
             default -> "lower size limits take effect at once";
           };
       throw new RefusedException(

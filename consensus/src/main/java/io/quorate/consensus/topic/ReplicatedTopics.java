@@ -8,6 +8,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
+import io.quorate.core.admin.Admin;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BusOptions;
@@ -164,6 +165,11 @@ public final class ReplicatedTopics extends TopicsBus {
                 },
                 Read.LOCAL));
     repeat(scope, FREE_DISK_NANOS, broker, () -> freeDisk(node));
+    machine
+        .replica()
+        .closeWithGroup(
+            Admin.of(environment)
+                .register("topics", name, new TopicOperations(node, broker)));
     return new ReplicatedTopics(environment, node, broker, busOptions.apply(machine.replica()));
   }
 

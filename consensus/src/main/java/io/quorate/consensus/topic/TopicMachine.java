@@ -21,6 +21,8 @@ import io.quorate.core.pubsub.BrokerCore;
 import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.BrokerSnapshot;
 import io.quorate.core.pubsub.Outcome;
+import io.quorate.core.pubsub.TopicPattern;
+import io.quorate.core.pubsub.TopicStatus;
 import io.quorate.core.pubsub.host.HistoryFiles;
 import io.quorate.core.pubsub.host.WallTimes;
 import io.quorate.core.pubsub.host.WallTimesFile;
@@ -306,6 +308,20 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
 
   private BrokerEffect withWallTime(BrokerEffect effect) {
     return times == null ? effect : times.withWallTime(effect);
+  }
+
+  /** Covers sizes and positions; the files of messages have their own checksums. */
+  @Override
+  public Frozen comparable() {
+    List<TopicStatus> topics = core.topics(TopicPattern.of("**"));
+    return out -> {
+      for (TopicStatus topic : topics) {
+        ByteWriter status = new ByteWriter().text(topic.topic());
+        topic.partitions().forEach(part -> status.int64(part.toSequence()).int64(part.bytes()));
+        topic.groups().forEach((name, group) -> status.text(name).int64(group.lag()));
+        out.write(status.finish());
+      }
+    };
   }
 
   @Override

@@ -55,6 +55,43 @@ public sealed interface BrokerCommand {
     }
   }
 
+  /**
+   * Appends messages of a backup; one outcome. As with {@link Delete}, all members must support it.
+   *
+   * @param partition the partition of messages without a key, modulo the number of partitions
+   * @param settledBy groups that skip these messages, unless they have earlier ones to receive.
+   *     Missing groups are created
+   */
+  record Load(String topic, int partition, List<String> settledBy, List<Message> messages)
+      implements BrokerCommand {
+    public Load {
+      TopicPattern.requireTopic(topic);
+      if (partition < 0) {
+        throw new IllegalArgumentException("partition must not be negative, was " + partition);
+      }
+      settledBy = List.copyOf(settledBy);
+      settledBy.forEach(group -> Text.requireName("group", group));
+      messages = List.copyOf(messages);
+    }
+  }
+
+  /**
+   * Moves a group, even while it has members; their open deliveries are fenced. A missing group is
+   * created. As with {@link Delete}, all members must support it.
+   *
+   * @param sequences the next message of each partition
+   */
+  record Seek(String topic, String group, List<Long> sequences) implements BrokerCommand {
+    public Seek {
+      TopicPattern.requireTopic(topic);
+      Text.requireName("group", group);
+      sequences = List.copyOf(sequences);
+      if (sequences.stream().anyMatch(sequence -> sequence < 0)) {
+        throw new IllegalArgumentException("sequences must not be negative, were " + sequences);
+      }
+    }
+  }
+
   /** Changes the options of a topic; may be repeated. As {@link Delete}, since 0.2. */
   record Change(String topic, TopicOptions options) implements BrokerCommand {
     public Change {

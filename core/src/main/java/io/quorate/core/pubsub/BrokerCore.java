@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.function.LongSupplier;
@@ -130,6 +131,19 @@ public final class BrokerCore {
   /** The status of the topics that match {@code pattern}, by name. */
   public List<TopicStatus> topics(TopicPattern pattern) {
     return machine.topics(pattern);
+  }
+
+  /** A stored message, with its place in its partition or among the messages for later. */
+  public record Item(long sequence, Message message) {}
+
+  /**
+   * The next stored messages from the sequence {@code from} on: about {@code maxBytes}, but at
+   * least one message unless there is none. Changes nothing.
+   *
+   * @param partition empty for the messages that wait for their {@link Message#deliverAt}
+   */
+  public List<Item> read(String topic, OptionalInt partition, long from, int maxBytes) {
+    return machine.read(topic, partition, from, maxBytes);
   }
 
   /** The number of messages for later that still wait, for each topic that has had some. */

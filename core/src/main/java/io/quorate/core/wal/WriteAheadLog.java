@@ -2,6 +2,7 @@ package io.quorate.core.wal;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import java.util.Optional;
 import java.util.SortedSet;
@@ -47,6 +48,16 @@ public interface WriteAheadLog extends AutoCloseable {
   static CompletableFuture<WriteAheadLog> open(
       Environment environment, String directory, EventLoop loop, WalOptions options) {
     return Opening.open(environment, directory, loop, options);
+  }
+
+  /**
+   * The {@link WalOptions#identity} of the log in {@code directory}; empty if there is none. Blocks.
+   */
+  static Optional<String> identityIn(Storage storage, String directory) {
+    String path = directory + "/manifest";
+    return storage.exists(path)
+        ? Optional.of(Manifest.load(storage, path).identity())
+        : Optional.empty();
   }
 
   /**

@@ -95,6 +95,9 @@ public final class Applier<C, R> {
   private volatile long nextDeadlineMillis = Long.MAX_VALUE;
   private volatile long stateBytes;
 
+  /** The index at which a batch is interrupted for queries; see {@link #readAt}. */
+  private volatile long exactIndex;
+
   /**
    * Creates an applier that is paused until {@link #resume}, after the stored state is restored.
    */
@@ -158,6 +161,15 @@ public final class Applier<C, R> {
             query.refuse(why);
           }
         });
+  }
+
+  /**
+   * As {@link #read}, but before any later entry is applied, unless that has happened already or a
+   * later call names another index.
+   */
+  public void readAt(long index, Query query) {
+    exactIndex = index;
+    read(index, query);
   }
 
   /** Serves {@code reader} on the calling thread, unless the state is in use. */
@@ -452,6 +464,9 @@ public final class Applier<C, R> {
         commands.apply(firstIndex + next, entries.get(next), completion(next));
         next++;
         appliedIndex = firstIndex + next - 1;
+        if (firstIndex + next - 1 == exactIndex) {
+          serveQueries();
+        }
         int done = next - from;
         if (done % ENTRIES_PER_LOOK == 0
             && (done >= ENTRIES_PER_SLICE || clock.getAsLong() - endNanos >= 0)) {

@@ -77,4 +77,7 @@ public sealed interface Input {
    * acknowledged entries; never to be used while the lost majority may come back.
    */
   record ForceConfiguration(Electorate target, long nowNanos) implements Input {}
+
+  /** Gives a node without log and members its initial members, as a restart with them would. */
+  record Found(Electorate members, long nowNanos) implements Input {}
 }

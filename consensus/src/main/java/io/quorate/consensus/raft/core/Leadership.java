@@ -284,6 +284,14 @@ public final class Leadership {
     lost = true;
   }
 
+  long largestLag() {
+    long lag = 0;
+    for (Progress peer : replication.peers()) {
+      lag = Math.max(lag, state.commitIndex - peer.matchIndex);
+    }
+    return lag;
+  }
+
   /** Returns whether the member {@code node} can vote now, see {@link MemberView#ready}. */
   boolean isReady(NodeId node) {
     Progress peer = replication.peer(node);

@@ -65,6 +65,13 @@ public final class LogView {
     reset(base);
   }
 
+  /** The log that a node has recovered from its files. */
+  public static LogView of(SnapshotMark base, List<Entry> entries) {
+    LogView log = new LogView(base);
+    entries.forEach(log::append);
+    return log;
+  }
+
   /** Forgets everything and begins again behind {@code base}. */
   void reset(SnapshotMark base) {
     rows.truncate(0);
@@ -99,7 +106,7 @@ public final class LogView {
     return lastIndex;
   }
 
-  long lastTerm() {
+  public long lastTerm() {
     return lastTerm;
   }
 

@@ -67,8 +67,7 @@ public final class RaftCore {
       Recovered recovered,
       long firstTerm,
       long nowNanos) {
-    LogView log = new LogView(recovered.mark());
-    recovered.entries().forEach(log::append);
+    LogView log = LogView.of(recovered.mark(), recovered.entries());
     this.state = new NodeState(self, options, log, recovered.term(), recovered.vote(), firstTerm);
     this.state.nowNanos = nowNanos;
     this.latestSnapshot = recovered.snapshot();
@@ -94,6 +93,16 @@ public final class RaftCore {
   /** This node with the id of its directory. */
   public Member member() {
     return state.member;
+  }
+
+  /** Returns whether this node's vote counts, with its present directory. */
+  public boolean votes() {
+    return state.log.configuration().votes(state.member);
+  }
+
+  /** The committed entries that the member furthest behind lacks; 0 unless this node leads. */
+  public long largestLag() {
+    return leadership == null ? 0 : leadership.largestLag();
   }
 
   /** Returns whether this node does not count because its directory is a copy. */
@@ -250,6 +259,8 @@ public final class RaftCore {
       following.received(i.id(), i.mark());
     } else if (input instanceof Input.ForceConfiguration i) {
       force(i.target());
+    } else if (input instanceof Input.Found i) {
+      found(i.members());
     } else if (input instanceof Input.Rest i) {
       if (mayRest()) {
         leadership.admit();
@@ -520,6 +531,14 @@ public final class RaftCore {
     state.append(
         List.of(
             Entry.of(Proposal.configuration(alone), state.term, state.log.lastTimeMillis())));
+  }
+
+  private void found(Electorate members) {
+    if (state.log.lastIndex() == 0 && state.log.configuration().voters().isEmpty()) {
+      state.log.reset(SnapshotMark.initial(members));
+      timer.start(state.nowNanos, members.isOnly(state.self));
+      election.takeTurn();
+    }
   }
 
   private boolean leaderIsFresh() {

@@ -5,6 +5,7 @@ import io.quorate.consensus.raft.storage.SnapshotFiles;
 import io.quorate.consensus.replica.Replica;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.Registration;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
@@ -114,6 +115,11 @@ public final class GroupReplica<C, R> implements Replica<C, R> {
       // The environment is closed, so the status no longer changes.
       follower.accept(board.status());
     }
+  }
+
+  @Override
+  public void closeWithGroup(Registration registration) {
+    state.closed.whenComplete((done, never) -> registration.close());
   }
 
   @Override

@@ -15,6 +15,7 @@ import io.quorate.core.OperationException;
 import io.quorate.core.callback.Scope;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * The state of one group on this node: its core, its journal and its applier. The parts of the
@@ -36,6 +37,9 @@ final class GroupState<C, R> {
     /** Reports that the state machine has failed. Any thread. */
     void applierStopped(RaftStoppedException why);
   }
+
+  /** Completes when the group is closed on this node; a failure does not close it. */
+  final CompletableFuture<Void> closed = new CompletableFuture<>();
 
   private final NodeResources node;
   private final Group<C, R> group;

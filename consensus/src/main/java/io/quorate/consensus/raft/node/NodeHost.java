@@ -48,6 +48,9 @@ import org.slf4j.LoggerFactory;
 public final class NodeHost {
   private static final Logger log = LoggerFactory.getLogger(NodeHost.class);
 
+  /** Precedes the name of the node in the identity of its log. */
+  static final String IDENTITY = "raft of node ";
+
   private final Environment environment;
   private final RaftOptions options;
   private final EventLoop loop;
@@ -327,7 +330,7 @@ public final class NodeHost {
     openingLog = true;
     new LogOpening(
             environment,
-            Settings.wal(options, "raft of node " + environment.self()),
+            Settings.wal(options, IDENTITY + environment.self()),
             options.repair(),
             loop,
             node.blocking())

@@ -66,6 +66,9 @@ final class NodeResources {
   /** Groups that must fetch their data from other nodes. Set before any group starts. */
   private SortedSet<String> fetching = new TreeSet<>();
 
+  /** Groups of which this node is to become the only voter. Owned by the loop. */
+  private final SortedSet<String> recovering = new TreeSet<>();
+
   NodeResources(
       Environment environment, RaftOptions options, GroupMemory memory, Compaction compaction) {
     this.environment = environment;
@@ -90,6 +93,7 @@ final class NodeResources {
   void useLog(LogOpening.Opened opened) {
     wal = opened.log();
     fetching = opened.fetching();
+    recovering.addAll(opened.recovering());
     birth = opened.birth();
   }
 
@@ -170,6 +174,11 @@ final class NodeResources {
   /** The initial members of a group that has no log here. */
   Electorate firstMembers(Group<?, ?> group) {
     return wasRepaired(group.name()) ? Electorate.of(List.of()) : group.members();
+  }
+
+  /** Returns true, once, if an operator has ordered the recovery of {@code group}. */
+  boolean takeRecoveryOrder(String group) {
+    return recovering.remove(group);
   }
 
   /** Returns whether damaged data of {@code group} has been set aside on this node. */

@@ -289,6 +289,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
       board.meters().close();
       started.completeExceptionally(failure());
     }
+    state.closed.complete(null);
   }
 
   private void stop(RaftStoppedException why) {

@@ -117,7 +117,8 @@ public final class StatusBoard<C, R> {
     if (last.role() == core.role()
         && last.term() == core.term()
         && last.leader().equals(core.leader())
-        && last.configurationIndex() == log.configurationIndex()) {
+        && last.configurationIndex() == log.configurationIndex()
+        && (last.configurationIndex() > 0 || hasSameVoters(last, log))) {
       return;
     }
     show(
@@ -130,6 +131,11 @@ public final class StatusBoard<C, R> {
             log.lastIndex(),
             log.configurationIndex(),
             log.configuration().configuration()));
+  }
+
+  /** The initial members have no index of their own, and may be set after the start. */
+  private static boolean hasSameVoters(RaftStatus last, LogView log) {
+    return last.configuration().voters().size() == log.configuration().voters().size();
   }
 
   /** This node takes part no more. */

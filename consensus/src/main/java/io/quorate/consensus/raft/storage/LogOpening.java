@@ -7,6 +7,7 @@ import io.quorate.core.callback.Failures;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.wal.WalOptions;
 import io.quorate.core.wal.WriteAheadLog;
+import java.util.List;
 import java.util.OptionalLong;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
@@ -31,12 +32,19 @@ public final class LogOpening {
    *
    * @param birth in which this node takes part
    * @param fetching the groups that must get what they had here from the others
+   * @param recovering the groups that have {@link RecoveryOrders}
    */
-  public record Opened(WriteAheadLog log, long birth, SortedSet<String> fetching) {}
+  public record Opened(
+      WriteAheadLog log, long birth, SortedSet<String> fetching, List<String> recovering) {}
 
-  private record Found(String directory, SortedSet<String> fetching) {}
+  private record Found(String directory, SortedSet<String> fetching, List<String> recovering) {}
 
-  public LogOpening(Environment environment, WalOptions walOptions, boolean repair, EventLoop loop, Executor blocking) {
+  public LogOpening(
+      Environment environment,
+      WalOptions walOptions,
+      boolean repair,
+      EventLoop loop,
+      Executor blocking) {
     this.environment = environment;
     this.walOptions = walOptions;
     this.repair = repair;
@@ -75,12 +83,15 @@ public final class LogOpening {
     if (repair) {
       home.checkSnapshots();
     }
-    return new Found(home.log(), home.fetching());
+    return new Found(
+        home.log(), home.fetching(), new RecoveryOrders(environment.storage()).groups());
   }
 
   private CompletableFuture<Opened> openLog(Found found) {
     return WriteAheadLog.open(environment, found.directory(), loop, walOptions)
-        .thenApplyAsync(opened -> new Opened(opened, birth(opened), found.fetching()), blocking)
+        .thenApplyAsync(
+            opened -> new Opened(opened, birth(opened), found.fetching(), found.recovering()),
+            blocking)
         .thenApplyAsync(opened -> opened, loop);
   }
 

@@ -68,6 +68,9 @@ public interface Access extends AutoCloseable {
   /** The index up to which changes are immediately known here; 0 if unknown. */
   long appliedIndex();
 
+  /** Notes that a component keeps its layout under {@code key}, which no restore may take back. */
+  default void markAgreed(byte[] key) {}
+
   /** Declines a turn that was granted to the caller. */
   void decline(Turn turn);
 

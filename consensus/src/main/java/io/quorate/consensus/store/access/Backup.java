@@ -3,6 +3,7 @@ package io.quorate.consensus.store.access;
 import io.quorate.consensus.store.state.Change;
 import io.quorate.consensus.store.state.Range;
 import io.quorate.consensus.store.state.StoreCommand;
+import io.quorate.core.Environment;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.Failures;
@@ -21,6 +22,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -47,23 +49,37 @@ public final class Backup {
     this.threads = StreamThreads.of(access.environment());
   }
 
+  /** A store at one moment, and the log time from which remaining lifetimes are computed. */
+  public record Capture(Access.Moment moment, long nowMillis) {}
+
   public CompletableFuture<Long> write(OutputStream out) {
-    return Reply.of(
-        access.environment(),
-        access
-            .freeze()
-            .thenCompose(
-                now ->
-                    threads
-                        .use(
-                            blocking ->
-                                presentMillis(now)
-                                    .thenApplyAsync(
-                                        contained(millis -> write(now, millis, out)), blocking))
-                        .whenComplete((count, failure) -> now.close())));
+    return write(UnaryOperator.identity(), out);
   }
 
-  /** The log time from which remaining lifetimes are computed. */
+  /** Writes each key as {@code keys} returns it, and leaves it out if that is null. */
+  public CompletableFuture<Long> write(UnaryOperator<byte[]> keys, OutputStream out) {
+    return Reply.of(
+        access.environment(), capture().thenCompose(now -> write(List.of(now), keys, out)));
+  }
+
+  /** As above, for several stores of this node in one stream; closes the captures. */
+  public CompletableFuture<Long> write(
+      List<Capture> captures, UnaryOperator<byte[]> keys, OutputStream out) {
+    return threads
+        .use(
+            blocking ->
+                CompletableFuture.completedFuture(captures)
+                    .thenApplyAsync(contained(all -> writeAll(all, keys, out)), blocking))
+        .whenComplete((count, failure) -> captures.forEach(each -> each.moment().close()));
+  }
+
+  /** The store as it is now. Write the result, or close its moment. */
+  public CompletableFuture<Capture> capture() {
+    return access
+        .freeze()
+        .thenCompose(now -> presentMillis(now).thenApply(millis -> new Capture(now, millis)));
+  }
+
   private CompletableFuture<Long> presentMillis(Access.Moment now) {
     if (!now.expiring()) {
       return CompletableFuture.completedFuture(now.timeMillis());
@@ -81,9 +97,21 @@ public final class Backup {
             });
   }
 
-  private static long write(Access.Moment now, long nowMillis, OutputStream out)
+  private static long writeAll(List<Capture> captures, UnaryOperator<byte[]> keys, OutputStream out)
       throws IOException {
     BlockStream.Writer blocks = new BlockStream.Writer(out, MAGIC);
+    long count = 0;
+    for (Capture each : captures) {
+      count += write(each.moment(), each.nowMillis(), keys, blocks);
+    }
+    blocks.write(new ByteWriter());
+    out.flush();
+    return count;
+  }
+
+  private static long write(
+      Access.Moment now, long nowMillis, UnaryOperator<byte[]> keys, BlockStream.Writer blocks)
+      throws IOException {
     ByteWriter block = new ByteWriter();
     long[] count = new long[1];
     List<IOException> failed = new ArrayList<>();
@@ -93,8 +121,11 @@ public final class Backup {
             prefix,
             Range.endOf(prefix),
             (key, record) -> {
-              block.block(Arrays.copyOfRange(key, prefix.length, key.length));
-              block.block(record.value());
+              byte[] written = keys.apply(Arrays.copyOfRange(key, prefix.length, key.length));
+              if (written == null) {
+                return true;
+              }
+              block.block(written).block(record.value());
               // An item that is about to expire keeps one millisecond: 0 would mean no expiry.
               block.varint(
                   record.expiryMillis() == 0 ? 0 : Math.max(1, record.expiryMillis() - nowMillis));
@@ -114,8 +145,6 @@ public final class Backup {
     if (block.size() > 0) {
       write(blocks, block);
     }
-    write(blocks, block);
-    out.flush();
     return count[0];
   }
 
@@ -125,22 +154,36 @@ public final class Backup {
   }
 
   public CompletableFuture<Long> read(InputStream in) {
+    return read(access.environment(), in, this::put);
+  }
+
+  /** Passes the items of a backup to {@code put}, block by block. */
+  public static CompletableFuture<Long> read(
+      Environment environment,
+      InputStream in,
+      Function<List<Change>, CompletableFuture<Void>> put) {
     BlockStream.Reader blocks = new BlockStream.Reader(in, MAGIC, "backup", MAX_BLOCK_BYTES);
-    return Reply.of(access.environment(), threads.use(blocking -> putAll(blocks, 0, blocking)));
+    return Reply.of(
+        environment,
+        StreamThreads.of(environment).use(blocking -> putAll(blocks, 0, put, blocking)));
   }
 
   /** Restores block by block: the next one is read after this one is stored. */
-  private CompletableFuture<Long> putAll(
-      BlockStream.Reader blocks, long before, Executor blocking) {
+  private static CompletableFuture<Long> putAll(
+      BlockStream.Reader blocks,
+      long before,
+      Function<List<Change>, CompletableFuture<Void>> put,
+      Executor blocking) {
     return CompletableFuture.supplyAsync(
             () -> contained(any -> readBlock(blocks, before)).apply(null), blocking)
         .thenCompose(
             changes ->
                 changes.isEmpty()
                     ? CompletableFuture.completedFuture(before)
-                    : put(changes)
+                    : put.apply(changes)
                         .exceptionallyCompose(error -> interrupted(before, Failures.cause(error)))
-                        .thenCompose(done -> putAll(blocks, before + changes.size(), blocking)));
+                        .thenCompose(
+                            done -> putAll(blocks, before + changes.size(), put, blocking)));
   }
 
   /** Adds to {@code cause} that earlier blocks have taken effect. */

@@ -16,8 +16,11 @@ import io.quorate.core.Environment;
 import io.quorate.core.Registration;
 import io.quorate.core.lsm.ByteTree;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.function.Function;
 
 /** Access through the replica on this node. */
@@ -25,9 +28,13 @@ public final class LocalAccess implements Access {
   /** Larger scans use a frozen state, so that later commands need not wait. */
   private static final int QUICK_ITEMS = 256;
 
+  /** Far more than the components of a node. */
+  private static final int MAX_AGREED = 10_000;
+
   private final RaftNode<StoreCommand, StoreResult, StoreMachine> node;
   private final StoreMachine machine;
   private final StoreMember member;
+  private final Set<byte[]> agreed = new ConcurrentSkipListSet<>(Arrays::compareUnsigned);
   private final boolean quick;
 
   /**
@@ -94,6 +101,27 @@ public final class LocalAccess implements Access {
         replica.nextDeadlineMillis().isPresent(),
         replica.records().freeze(),
         StoreMachine.lowest());
+  }
+
+  @Override
+  public void markAgreed(byte[] key) {
+    if (agreed.size() < MAX_AGREED) {
+      agreed.add(key);
+    }
+  }
+
+  boolean isAgreed(byte[] key) {
+    return agreed.contains(key);
+  }
+
+  /** The number of callers that wait for {@code key}; only the leader knows any. */
+  public int waiting(byte[] key) {
+    return machine.lines().waiting(new KeyFilter(key, true));
+  }
+
+  /** Closes {@code registration} when the store is closed on this node. */
+  public void closeWithStore(Registration registration) {
+    machine.replica().closeWithGroup(registration);
   }
 
   @Override

@@ -116,6 +116,11 @@ public final class ViewAccess implements Access {
   }
 
   @Override
+  public void markAgreed(byte[] key) {
+    store.markAgreed(full(key));
+  }
+
+  @Override
   public CompletableFuture<Moment> freeze() {
     return store.freeze().thenApply(moment -> moment.of(full(moment.prefix())));
   }

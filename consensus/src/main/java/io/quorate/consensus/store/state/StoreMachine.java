@@ -7,6 +7,7 @@ import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.consensus.replica.Replica;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.lsm.ByteTree;
 import io.quorate.core.lsm.RunFile;
@@ -20,6 +21,7 @@ import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.zip.CRC32C;
 
 /** The replica of a store. */
 public final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
@@ -254,6 +256,28 @@ public final class StoreMachine implements OwnMachine<StoreCommand, StoreResult>
   public Frozen freeze() {
     removedBytes.set(0);
     return records.snapshot(index);
+  }
+
+  @Override
+  public Frozen comparable() {
+    Records.View view = records.freeze();
+    return out -> {
+      CRC32C sum = new CRC32C();
+      ByteWriter item = new ByteWriter();
+      try (view) {
+        view.visit(
+            EMPTY,
+            null,
+            (key, record) -> {
+              item.clear();
+              item.block(key).block(record.value());
+              item.int64(record.version()).int64(record.expiryMillis());
+              sum.update(item.array(), 0, item.size());
+              return true;
+            });
+      }
+      out.write(new ByteWriter().int64(sum.getValue()).finish());
+    };
   }
 
   @Override

@@ -111,6 +111,12 @@ public final class WaitQueues {
     return empty;
   }
 
+  /** The number of callers that wait for {@code resource}. */
+  public synchronized int waiting(KeyFilter resource) {
+    Line line = lines.first(resource);
+    return line == null ? 0 : line.waiting.size();
+  }
+
   /** Adds a caller to its line, or updates the request of a caller that is in the line. */
   public synchronized void join(Turn turn, Caller caller, Records records, long nowNanos) {
     Line line = lines.first(turn.resource());

@@ -9,6 +9,7 @@ import io.quorate.core.pubsub.TopicPattern;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Function;
 
 /**
  * Commands as bytes: {@code int8 version 1 | int8 kind | fields}, values as in {@link Fields}.
@@ -38,11 +39,13 @@ import java.util.List;
  *                | varint messages | (varint deliverAtMillis, or 0 for none | Message)*
  * 19 Clock       varint wallMillis
  * 20 Trim        text topic
+ * 21 Load        text topic | varint partition | varint groups | text* | varint messages | Message*
+ * 22 Seek        text topic | text group | varint partitions | varint*
  * </pre>
  *
- * <p>16 and 17 are unknown to 0.1, 18 and 19 to all releases up to 8c4e70f, and 20 to those up to
- * e35e56a9: their replicas stop at them. 12 was a Settle without counts, each of one delivery; it
- * is still read.
+ * <p>16 and 17 are unknown to 0.1, 18 and 19 to all releases up to 8c4e70f, and 20 to 22 to those up
+ * to e35e56a9: their replicas stop at them. 12 was a Settle without counts, each of one delivery;
+ * it is still read.
  */
 public final class BrokerCommandCodec implements Codec<BrokerCommand> {
   private static final int VERSION = 1;
@@ -70,7 +73,7 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
    */
   public static boolean storesMessages(byte[] bytes) {
     int kind = bytes.length > 1 ? bytes[1] : 0;
-    return kind == 3 || kind == 4 || kind == 18;
+    return kind == 3 || kind == 4 || kind == 18 || kind == 21;
   }
 
   @Override
@@ -141,6 +144,14 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
       Fields.write(out.int8(17).text(change.topic()), change.options());
     } else if (command instanceof BrokerCommand.Trim trim) {
       out.int8(20).text(trim.topic());
+    } else if (command instanceof BrokerCommand.Load load) {
+      out.int8(21).text(load.topic()).varint(load.partition()).varint(load.settledBy().size());
+      load.settledBy().forEach(out::text);
+      out.varint(load.messages().size());
+      load.messages().forEach(message -> messages.write(out, message));
+    } else if (command instanceof BrokerCommand.Seek seek) {
+      out.int8(22).text(seek.topic()).text(seek.group()).varint(seek.sequences().size());
+      seek.sequences().forEach(out::varint);
     } else {
       throw new AssertionError("unhandled command " + command);
     }
@@ -193,6 +204,11 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
       case 18 -> new BrokerCommand.Schedule(Fields.name(in), Fields.producer(in), scheduled(in));
       case 19 -> new BrokerCommand.Clock(in.varint());
       case 20 -> new BrokerCommand.Trim(Fields.name(in));
+      case 21 ->
+          new BrokerCommand.Load(
+              Fields.name(in), Fields.number(in), list(in, Fields::name), several(in));
+      case 22 ->
+          new BrokerCommand.Seek(Fields.name(in), Fields.name(in), list(in, ByteReader::varint));
       default -> throw in.malformed("no broker command " + kind);
     };
   }
@@ -205,6 +221,14 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
         Fields.optionalName(in),
         Fields.start(in),
         Fields.number(in));
+  }
+
+  private static <T> List<T> list(ByteReader in, Function<ByteReader, T> element) {
+    List<T> list = new ArrayList<>();
+    for (int left = in.count(1, "elements"); left > 0; left--) {
+      list.add(element.apply(in));
+    }
+    return list;
   }
 
   private List<Message> several(ByteReader in) {

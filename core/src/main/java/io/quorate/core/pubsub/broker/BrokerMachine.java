@@ -22,6 +22,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -119,6 +120,10 @@ public final class BrokerMachine {
 
   public List<TopicStatus> topics(TopicPattern pattern) {
     return PatternIndex.matching(turn.topics, pattern).stream().map(Topic::status).toList();
+  }
+
+  public List<BrokerCore.Item> read(String topic, OptionalInt partition, long from, int maxBytes) {
+    return new TopicRepairs(turn).read(topic, partition, from, maxBytes);
   }
 
   public SortedMap<String, Long> scheduledMessages() {
@@ -241,6 +246,12 @@ public final class BrokerMachine {
     }
     if (command instanceof BrokerCommand.Trim trim) {
       return new TopicChanges(turn).trim(trim.topic());
+    }
+    if (command instanceof BrokerCommand.Load load) {
+      return new TopicRepairs(turn).load(load);
+    }
+    if (command instanceof BrokerCommand.Seek seek) {
+      return new TopicRepairs(turn).seek(seek);
     }
     if (command instanceof BrokerCommand.Change change) {
       return withDeadLetters(

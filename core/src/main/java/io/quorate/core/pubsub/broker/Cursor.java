@@ -426,6 +426,15 @@ final class Cursor extends Timed {
   }
 
   /** Changes where {@code message} is. */
+  /** Continues at {@code sequence}, and forgets all open deliveries. */
+  void seek(long sequence) {
+    held.clear();
+    List<Unsettled> open = new ArrayList<>(unsettled.values());
+    open.forEach(this::settle);
+    next = sequence;
+    turn.markDirty(this);
+  }
+
   private void move(Unsettled message, State state, long atMillis) {
     if (message.later != null) {
       deadlines.remove(message);

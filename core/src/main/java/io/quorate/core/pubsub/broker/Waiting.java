@@ -6,6 +6,7 @@ import io.quorate.core.pubsub.Message;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.PriorityQueue;
 import java.util.TreeMap;
 
@@ -145,6 +146,20 @@ final class Waiting extends Timed {
   }
 
   /** {@code block of bits for the delivered entries | } {@link Chunk#describe}. */
+  /** The first waiting message from the number {@code from} on; null if there is none. */
+  Entry atOrAfter(long from) {
+    for (Shelf shelf :
+        shelves.tailMap(Objects.requireNonNullElse(shelves.floorKey(from), 0L)).values()) {
+      Entry[] entries = memory.entriesOf(shelf.chunk);
+      for (int i = shelf.chunk.from; i < shelf.chunk.to; i++) {
+        if (!shelf.gone.get(i) && entries[i].sequence() >= from) {
+          return entries[i];
+        }
+      }
+    }
+    return null;
+  }
+
   private static byte[] describe(Shelf shelf) {
     return new ByteWriter()
         .block(shelf.gone.toByteArray())

@@ -1,0 +1,137 @@
+package io.quorate.consensus.cluster;
+
+import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.time.Spans;
+import io.quorate.consensus.topic.TopicsOptions;
+import io.quorate.core.EnvironmentOptions;
+import io.quorate.core.NodeId;
+import io.quorate.core.Text;
+import io.quorate.core.transport.Address;
+import io.quorate.core.transport.TlsOptions;
+import io.quorate.core.transport.TransportOptions;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.UnaryOperator;
+
+/**
+ * The settings of a {@link Cluster} on one node.
+ *
+ * @param founders the nodes with which the cluster begins; the same on all nodes, for ever
+ * @param removalAfter the time after which a silent node is removed, so that its shards and keys
+ *     are rebuilt on other nodes; three nodes always stay. Empty to remove no node
+ */
+public record ClusterOptions(
+    EnvironmentOptions environment,
+    SortedSet<NodeId> founders,
+    RaftOptions raft,
+    TopicsOptions topics,
+    Optional<Duration> removalAfter) {
+  public ClusterOptions {
+    Objects.requireNonNull(environment, "environment");
+    founders = Collections.unmodifiableSortedSet(new TreeSet<>(founders));
+    if (founders.isEmpty()) {
+      throw new IllegalArgumentException("founders must not be empty");
+    }
+    Objects.requireNonNull(raft, "raft");
+    Objects.requireNonNull(topics, "topics");
+    removalAfter.ifPresent(time -> Spans.requirePositive("removalAfter", time));
+  }
+
+  /**
+   * The settings for a node of the cluster {@code quorate}, with its files in {@code
+   * quorate-data/NAME}. Addresses other than loopback need {@linkplain #withTls TLS}.
+   *
+   * @param node the name of a founder, or {@code NAME=HOST:PORT}
+   * @param founders {@code NAME=HOST:PORT} of each founder, separated by commas
+   */
+  public static ClusterOptions of(String node, String founders) {
+    SortedMap<NodeId, Address> first = new TreeMap<>();
+    for (String each : founders.split(",", -1)) {
+      Map.Entry<NodeId, Address> founder = parse("founders", each);
+      if (first.containsValue(founder.getValue())
+          || first.put(founder.getKey(), founder.getValue()) != null) {
+        throw new IllegalArgumentException(
+            "founders must have different names and addresses, were " + Text.quote(founders));
+      }
+    }
+    Map.Entry<NodeId, Address> self = node.contains("=") ? parse("node", node) : find(node, first);
+    Address address = self.getValue();
+    boolean loopback =
+        address.host().startsWith("127.") || List.of("localhost", "::1").contains(address.host());
+    // The name of a container may not resolve yet when it starts.
+    TransportOptions transport =
+        TransportOptions.defaults()
+            .withListen(loopback ? address : new Address("0.0.0.0", address.port()))
+            .withAdvertise(address.host())
+            .withPeers(List.copyOf(first.values()));
+    return new ClusterOptions(
+        EnvironmentOptions.of(self.getKey(), "quorate")
+            .withTransport(transport)
+            .withDataDirectory(Path.of("quorate-data", self.getKey().value())),
+        new TreeSet<>(first.keySet()),
+        RaftOptions.defaults(),
+        TopicsOptions.defaults(),
+        Optional.empty());
+  }
+
+  private static Map.Entry<NodeId, Address> find(String node, Map<NodeId, Address> founders) {
+    NodeId id = NodeId.of(node.strip());
+    if (!founders.containsKey(id)) {
+      throw new IllegalArgumentException(
+          "node must be one of " + founders.keySet() + " or NAME=HOST:PORT, was " + id);
+    }
+    return Map.entry(id, founders.get(id));
+  }
+
+  private static Map.Entry<NodeId, Address> parse(String argument, String text) {
+    String[] parts = text.split("=", 2);
+    String form = argument + " must have the form NAME=HOST:PORT, was " + Text.quote(text);
+    if (parts.length < 2) {
+      throw new IllegalArgumentException(form);
+    }
+    try {
+      return Map.entry(NodeId.of(parts[0].strip()), Address.parse(parts[1].strip()));
+    } catch (IllegalArgumentException e) {
+      throw new IllegalArgumentException(form + ": " + e.getMessage(), e);
+    }
+  }
+
+  /** Keeps the files of this node in {@code directory}. */
+  public ClusterOptions withDirectory(Path directory) {
+    return withEnvironment(options -> options.withDataDirectory(directory));
+  }
+
+  /** Uses mutual TLS with every peer. */
+  public ClusterOptions withTls(TlsOptions tls) {
+    return withEnvironment(options -> options.withTls(tls));
+  }
+
+  /** Changes other settings of the node, such as its zone, its metrics or its peers. */
+  public ClusterOptions withEnvironment(UnaryOperator<EnvironmentOptions> change) {
+    return new ClusterOptions(change.apply(environment), founders, raft, topics, removalAfter);
+  }
+
+  /** Changes the settings of all Raft groups. */
+  public ClusterOptions withRaft(RaftOptions raft) {
+    return new ClusterOptions(environment, founders, raft, topics, removalAfter);
+  }
+
+  /** Changes the settings of the topics. */
+  public ClusterOptions withTopics(TopicsOptions topics) {
+    return new ClusterOptions(environment, founders, raft, topics, removalAfter);
+  }
+
+  /** Sets {@link #removalAfter}. */
+  public ClusterOptions withRemovalAfter(Duration silence) {
+    return new ClusterOptions(environment, founders, raft, topics, Optional.of(silence));
+  }
+}

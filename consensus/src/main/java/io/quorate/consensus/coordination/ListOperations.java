@@ -1,0 +1,31 @@
+package io.quorate.consensus.coordination;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.Text;
+import io.quorate.core.admin.Operable;
+import io.quorate.core.admin.Report;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+
+/** The report and the actions of a list of nodes. */
+record ListOperations(NodeList list) implements Operable {
+  @Override
+  public CompletableFuture<Report> report() {
+    return list.report();
+  }
+
+  @Override
+  public CompletableFuture<Report> act(String action, Report arguments) {
+    NodeId node = NodeId.of(arguments.text("node"));
+    Duration patience = Duration.ofMillis(arguments.number("millis"));
+    CompletableFuture<Void> changed =
+        switch (action) {
+          case "add" -> list.add(node, patience);
+          case "remove" -> list.remove(node, patience);
+          case "replace" -> list.replace(node, NodeId.of(arguments.text("successor")), patience);
+          default -> throw new RefusedException("a list has no action " + Text.quote(action));
+        };
+    return changed.thenApply(done -> Report.EMPTY);
+  }
+}

@@ -1,0 +1,117 @@
+package io.quorate.consensus.raft;
+
+import io.quorate.consensus.raft.node.GroupInspection;
+import io.quorate.consensus.replica.GroupOwners;
+import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.Registration;
+import io.quorate.core.Text;
+import io.quorate.core.admin.Admin;
+import io.quorate.core.admin.Operable;
+import io.quorate.core.admin.Report;
+import java.time.Duration;
+import java.util.List;
+import java.util.SortedSet;
+import java.util.concurrent.CompletableFuture;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The report and the actions of a Raft group on this node. Thread-safe. */
+final class GroupOperations implements Operable {
+  private static final Logger log = LoggerFactory.getLogger(RaftNode.class);
+
+  private final RaftNode<?, ?, ?> node;
+  private final GroupInspection inspection;
+  private final Environment environment;
+
+  /** The checksum that the action {@code capture} has asked for last. */
+  private volatile CompletableFuture<Report> checksum =
+      CompletableFuture.completedFuture(Report.EMPTY);
+
+  private GroupOperations(
+      RaftNode<?, ?, ?> node, GroupInspection inspection, Environment environment) {
+    this.node = node;
+    this.inspection = inspection;
+    this.environment = environment;
+  }
+
+  /** Serves operators until the group closes, and carries out a recovery that they have ordered. */
+  static void register(
+      RaftNode<?, ?, ?> node, GroupInspection inspection, Environment environment) {
+    GroupOperations operations = new GroupOperations(node, inspection, environment);
+    Registration registration = Admin.of(environment).register("group", node.group(), operations);
+    MemberGauges gauges = new MemberGauges(node, inspection, environment);
+    inspection.whenClosed(
+        () -> {
+          registration.close();
+          gauges.close();
+        });
+    inspection.recoverIfOrdered(operations::recover).whenComplete(operations::recovered);
+  }
+
+  /** The other members stay as learners, so that they follow this node when they return. */
+  private CompletableFuture<Void> recover() {
+    SortedSet<NodeId> others = node.status().configuration().members();
+    others.remove(environment.self());
+    return node.unsafeForceMembers(Configuration.of(List.of(environment.self()), others));
+  }
+
+  private void recovered(Object result, Throwable failure) {
+    if (failure != null && node.failure().isEmpty()) {
+      log.error("recovery not finished, the next start repeats it group={}", node.group(), failure);
+    }
+  }
+
+  @Override
+  public CompletableFuture<Report> report() {
+    return inspection.details().thenApply(details -> describe(node.status()).with(details));
+  }
+
+  private Report describe(RaftStatus status) {
+    Configuration members = status.configuration();
+    return Report.of("ready", status.leader().isPresent())
+        .with("failure", node.failure().map(Throwable::getMessage))
+        .with("role", status.role())
+        .with("leader", status.leader())
+        .with("term", status.term())
+        .with("commitIndex", status.commitIndex())
+        .with("appliedIndex", status.appliedIndex())
+        .with("lastIndex", status.lastIndex())
+        .with("members", members.members())
+        .with("voters", members.voters())
+        .with("outgoing", members.outgoing())
+        .with("listed", GroupOwners.of(environment).ownerOf(node).isPresent());
+  }
+
+  @Override
+  public CompletableFuture<Report> act(String action, Report arguments) {
+    return switch (action) {
+      case "move-leader" ->
+          (arguments.has("to") ? node.transferTo(NodeId.of(arguments.text("to"))) : node.resign())
+              .thenApply(done -> Report.EMPTY);
+      case "change-members" ->
+          node.changeMembers(
+                  nodes(arguments, "joining"),
+                  nodes(arguments, "leaving"),
+                  Duration.ofMillis(arguments.number("millis")))
+              .thenApply(done -> Report.EMPTY);
+      case "found" -> inspection.found(nodes(arguments, "voters"));
+      case "capture" -> capture(arguments.number("index"));
+      case "advance" -> inspection.advance(arguments.number("index"));
+      case "checksum" -> checksum.copy();
+      default -> throw new RefusedException("a group has no action " + Text.quote(action));
+    };
+  }
+
+  private CompletableFuture<Report> capture(long index) {
+    checksum =
+        inspection.checksumAt(index).thenApply(sum -> Report.of("index", index).with("sum", sum));
+    return CompletableFuture.completedFuture(
+        Report.of("passed", node.status().appliedIndex() > index));
+  }
+
+  private static List<NodeId> nodes(Report arguments, String name) {
+    return arguments.texts(name).stream().map(NodeId::of).toList();
+  }
+}

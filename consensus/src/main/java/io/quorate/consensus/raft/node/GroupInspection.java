@@ -1,0 +1,163 @@
+package io.quorate.consensus.raft.node;
+
+import io.quorate.consensus.raft.Frozen;
+import io.quorate.consensus.raft.RaftStoppedException;
+import io.quorate.consensus.raft.apply.Applier;
+import io.quorate.consensus.raft.core.Electorate;
+import io.quorate.consensus.raft.core.Input;
+import io.quorate.consensus.raft.core.Proposal;
+import io.quorate.consensus.raft.storage.RecoveryOrders;
+import io.quorate.consensus.replica.OwnMachine;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.admin.Report;
+import io.quorate.core.callback.Scope;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import java.util.zip.CRC32C;
+import java.util.zip.CheckedOutputStream;
+
+/** The access of operators to the inner state of a group on this node. Thread-safe. */
+public final class GroupInspection {
+  private static final int MAX_EMPTY_ENTRIES = 4_096;
+
+  private final GroupState<?, ?> state;
+  private final NodeResources node;
+  private final Eligibility eligibility;
+  private final CompletableFuture<Void> started;
+  private final Scope scope;
+
+  public GroupInspection(RaftDriver<?, ?> driver) {
+    this.state = driver.state();
+    this.node = state.node();
+    this.eligibility = driver.eligibility();
+    this.started = driver.started;
+    // A group that has stopped still reports, which its own scope would refuse.
+    this.scope = new Scope(node.loop(), node.environment().clock(), "raft");
+  }
+
+  /** Runs {@code task} when the group is closed on this node. */
+  public void whenClosed(Runnable task) {
+    state.closed.whenComplete((done, never) -> task.run());
+  }
+
+  /** The facts that the public status lacks. */
+  public CompletableFuture<Report> details() {
+    return onLoop(
+        () ->
+            !state.isRunning()
+                ? Report.of("running", false)
+                : Report.of("running", true)
+                    .with("votes", state.core().votes())
+                    .with("largestLag", state.core().largestLag())
+                    .with("lastTerm", state.log().lastTerm())
+                    .with("obstacle", eligibility.whyNotLead()));
+  }
+
+  /** See {@link Input.Found}. */
+  public CompletableFuture<Report> found(Collection<NodeId> voters) {
+    return whileRunning(
+        () -> {
+          if (node.wasRepaired(state.name())) {
+            throw new RefusedException("the files of this node were damaged");
+          }
+          state.step(new Input.Found(Electorate.of(voters), state.nowNanos()));
+          voters.forEach(node.environment().transport()::reserveConnection);
+          state.awake();
+        });
+  }
+
+  /** Appends some empty entries if the log ends before {@code index}, on the leader. */
+  public CompletableFuture<Report> advance(long index) {
+    return whileRunning(
+        () -> {
+          int missing = (int) Math.min(MAX_EMPTY_ENTRIES, index - state.log().lastIndex());
+          if (!state.leads()) {
+            throw new RefusedException("this node does not lead");
+          } else if (missing > 0) {
+            state.step(
+                new Input.Propose(Collections.nCopies(missing, Proposal.noop()), state.nowNanos()));
+          }
+        });
+  }
+
+  /** The checksum of the state at exactly {@code index}; refused if this node is beyond it. */
+  public CompletableFuture<Long> checksumAt(long index) {
+    CompletableFuture<Frozen> captured = new CompletableFuture<>();
+    state.applier().readAt(index, new Capture(index, captured));
+    return captured.thenCompose(
+        frozen ->
+            scope.blocking(node.environment().blockingExecutor("raft-verify"), () -> sum(frozen)));
+  }
+
+  private static long sum(Frozen frozen) throws IOException {
+    try (CheckedOutputStream out =
+        new CheckedOutputStream(OutputStream.nullOutputStream(), new CRC32C())) {
+      frozen.writeTo(out);
+      return out.getChecksum().getValue();
+    }
+  }
+
+  private final class Capture implements Applier.Query {
+    private final long index;
+    private final CompletableFuture<Frozen> result;
+
+    Capture(long index, CompletableFuture<Frozen> result) {
+      this.index = index;
+      this.result = result;
+    }
+
+    @Override
+    public void serve() {
+      try {
+        if (state.applier().appliedIndex() != index) {
+          throw new RefusedException("this node has passed index " + index);
+        }
+        result.complete(
+            state.group().machine() instanceof OwnMachine<?, ?> own
+                ? own.comparable()
+                : state.group().machine().freeze());
+      } catch (RuntimeException e) {
+        result.completeExceptionally(e);
+      }
+    }
+
+    @Override
+    public void refuse(RaftStoppedException why) {
+      result.completeExceptionally(why);
+    }
+  }
+
+  /** Calls {@code recovery} once the group runs, if an operator has ordered that. */
+  public CompletableFuture<?> recoverIfOrdered(Supplier<CompletableFuture<Void>> recovery) {
+    // The group starts on the loop.
+    return started.thenCompose(
+        running ->
+            node.takeRecoveryOrder(state.name())
+                ? recovery
+                    .get()
+                    .thenRunAsync(
+                        () -> new RecoveryOrders(node.storage()).remove(state.name()),
+                        node.blocking())
+                : CompletableFuture.<Void>completedFuture(null));
+  }
+
+  private CompletableFuture<Report> whileRunning(Runnable step) {
+    return onLoop(
+        () -> {
+          if (!state.isRunning()) {
+            throw new RefusedException("the group does not run on this node");
+          }
+          step.run();
+          return Report.of("lastIndex", state.log().lastIndex());
+        });
+  }
+
+  private CompletableFuture<Report> onLoop(Supplier<Report> step) {
+    return scope.call(() -> CompletableFuture.completedFuture(step.get()));
+  }
+}

@@ -1,0 +1,141 @@
+package io.quorate.consensus.raft.node;
+
+import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.raft.client.ClientService;
+import io.quorate.consensus.raft.core.Electorate;
+import io.quorate.consensus.raft.core.LogView;
+import io.quorate.consensus.raft.core.RaftCore;
+import io.quorate.consensus.raft.core.Replay;
+import io.quorate.consensus.raft.core.SnapshotMark;
+import io.quorate.consensus.raft.core.Units;
+import io.quorate.consensus.raft.storage.Home;
+import io.quorate.consensus.raft.storage.RecoveryOrders;
+import io.quorate.consensus.raft.storage.SnapshotFiles;
+import io.quorate.consensus.raft.storage.SnapshotParts;
+import io.quorate.consensus.raft.storage.WalJournal;
+import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
+import io.quorate.core.admin.Report;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.codec.MalformedException;
+import io.quorate.core.storage.Storage;
+import io.quorate.core.storage.StorageException;
+import io.quorate.core.wal.WriteAheadLog;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * The Raft files of a node that does not run. The log stays locked until {@link #close}, so the
+ * node cannot start meanwhile. Results complete on an event loop.
+ */
+public final class StoppedNode {
+  private final Environment environment;
+  private final Storage storage;
+  private final Scope scope;
+  private final WriteAheadLog log;
+
+  private StoppedNode(Environment environment, Scope scope, WriteAheadLog log) {
+    this.environment = environment;
+    this.storage = environment.storage();
+    this.scope = scope;
+    this.log = log;
+  }
+
+  /** The name of the node to which {@code storage} belongs; empty if it has no log. Blocks. */
+  public static Optional<String> owner(Storage storage) {
+    return WriteAheadLog.identityIn(storage, new Home(storage).log())
+        .filter(identity -> identity.startsWith(NodeHost.IDENTITY))
+        .map(identity -> identity.substring(NodeHost.IDENTITY.length()));
+  }
+
+  /** Opens and checks the log; fails if the node runs, or if the log is damaged. */
+  public static CompletableFuture<StoppedNode> open(Environment environment) {
+    EventLoop loop = environment.eventLoop(ClientService.LOOP);
+    Scope scope = new Scope(loop, environment.clock(), "the stopped node");
+    return scope
+        .blocking(environment.blockingExecutor("raft"), () -> new Home(environment.storage()).log())
+        .thenCompose(
+            directory ->
+                WriteAheadLog.open(
+                    environment,
+                    directory,
+                    loop,
+                    Settings.wal(RaftOptions.defaults(), NodeHost.IDENTITY + environment.self())))
+        .thenApply(log -> new StoppedNode(environment, scope, log));
+  }
+
+  /** Reads and checks the snapshot and the log of each group. */
+  public CompletableFuture<List<Report>> groups() {
+    List<Report> reports = new ArrayList<>();
+    return scope
+        .blocking(environment.blockingExecutor("raft"), () -> new Home(storage).groups())
+        .thenCompose(
+            groups -> {
+              CompletableFuture<?> all = CompletableFuture.completedFuture(null);
+              for (String group : groups) {
+                all = all.thenCompose(before -> read(group)).thenAccept(reports::add);
+              }
+              return all;
+            })
+        .thenApply(
+            done ->
+                reports.stream()
+                    .filter(group -> group.has("damage") || group.number("lastIndex") > 0)
+                    .toList());
+  }
+
+  private CompletableFuture<Report> read(String group) {
+    return scope
+        .call(() -> journalOf(group).recover())
+        .thenCompose(
+            units ->
+                scope.blocking(environment.blockingExecutor("raft"), () -> describe(group, units)))
+        .thenApply(Report.of("group", group)::with);
+  }
+
+  /** The journal is only read, so no unit ever becomes durable. */
+  private WalJournal journalOf(String group) {
+    EventLoop loop = environment.eventLoop(ClientService.LOOP);
+    return new WalJournal(log.log(ClientService.idOf(group), loop), new WalJournal.Syncs(), null);
+  }
+
+  private Report describe(String group, List<byte[]> units) {
+    try {
+      Optional<SnapshotFiles.Stored> newest = new SnapshotFiles(storage, group).newest();
+      newest.ifPresent(stored -> new SnapshotParts(storage, group).check(stored.parts()));
+      SnapshotMark mark =
+          newest
+              .map(SnapshotFiles.Stored::mark)
+              .orElse(SnapshotMark.initial(Electorate.of(List.of())));
+      Replay replay = new Replay();
+      units.forEach(unit -> Units.decode(unit, replay));
+      RaftCore.Recovered recovered =
+          replay.finish(mark, newest.map(SnapshotFiles.Stored::id).orElse(null));
+      LogView entries = LogView.of(mark, recovered.entries());
+      return Report.of("snapshotIndex", mark.index())
+          .with("lastIndex", entries.lastIndex())
+          .with("voters", entries.configuration().voters())
+          .with("learners", entries.configuration().learners())
+          .with("ordered", new RecoveryOrders(storage).groups().contains(group));
+    } catch (StorageException | MalformedException | IllegalStateException e) {
+      return Report.of("damage", Failures.reason(e));
+    }
+  }
+
+  /** Makes the node the only voter of {@code groups} when it next opens them. */
+  public CompletableFuture<Void> orderRecovery(Collection<String> groups) {
+    List<String> chosen = List.copyOf(groups);
+    return CompletableFuture.runAsync(
+        () -> chosen.forEach(new RecoveryOrders(storage)::add),
+        environment.blockingExecutor("raft"));
+  }
+
+  /** Completes when the node may start. */
+  public CompletableFuture<Void> close() {
+    return log.shutdown();
+  }
+}

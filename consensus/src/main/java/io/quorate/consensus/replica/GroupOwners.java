@@ -1,0 +1,44 @@
+package io.quorate.consensus.replica;
+
+import io.quorate.consensus.raft.RaftNode;
+import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
+import io.quorate.core.Registration;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListMap;
+
+/** The groups of a node whose members follow a list of nodes. Thread-safe. */
+public final class GroupOwners {
+  private final Map<String, Owned> groups = new ConcurrentSkipListMap<>();
+
+  /** Changes the list that a group follows. */
+  public interface Owner {
+    CompletableFuture<Void> change(
+        SortedSet<NodeId> joining, SortedSet<NodeId> leaving, Duration patience);
+  }
+
+  private record Owned(RaftNode<?, ?, ?> group, Owner owner) {}
+
+  private GroupOwners() {}
+
+  public static GroupOwners of(Environment environment) {
+    return environment.shared(GroupOwners.class, GroupOwners::new);
+  }
+
+  /** Passes changes of the members of {@code group} to {@code owner}, until the result closes. */
+  public Registration own(RaftNode<?, ?, ?> group, Owner owner) {
+    Owned owned = new Owned(group, owner);
+    groups.put(group.group(), owned);
+    return () -> groups.remove(group.group(), owned);
+  }
+
+  public Optional<Owner> ownerOf(RaftNode<?, ?, ?> group) {
+    return Optional.ofNullable(groups.get(group.group()))
+        .filter(owned -> owned.group().equals(group))
+        .map(Owned::owner);
+  }
+}

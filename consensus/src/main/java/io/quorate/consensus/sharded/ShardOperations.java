@@ -1,0 +1,85 @@
+package io.quorate.consensus.sharded;
+
+import io.quorate.consensus.store.Versioned;
+import io.quorate.core.NodeId;
+import io.quorate.core.admin.Operable;
+import io.quorate.core.admin.Report;
+import io.quorate.core.callback.KeyActions;
+import io.quorate.core.codec.Codec;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.SortedSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
+
+/** The report and the actions of a sharded store. Each shard also reports as a Raft group. */
+final class ShardOperations<K, V> extends KeyActions<K, V> implements Operable.Movable {
+  /** After this time, the list of nodes shows the reason of the delay and asks again. */
+  private static final Duration PATIENCE = Duration.ofSeconds(20);
+
+  private final ShardedStore<K, V> store;
+  private final ShardBackup backup;
+
+  ShardOperations(ShardedStore<K, V> store, Codec<K> keys, Codec<V> values, ShardBackup backup) {
+    super(keys, values);
+    this.store = store;
+    this.backup = backup;
+  }
+
+  @Override
+  public CompletableFuture<Report> report() {
+    Optional<ShardLayout> layout = store.layout();
+    return CompletableFuture.completedFuture(
+        Report.of("ready", layout.filter(known -> !known.forming()).isPresent())
+            .with("backup", true)
+            .with("members", store.members())
+            .with("shards", layout.map(ShardLayout::shards))
+            .with("replicas", layout.map(ShardLayout::replicas)));
+  }
+
+  @Override
+  public CompletableFuture<Report> act(String action, Report arguments) {
+    return switch (action) {
+      case "pause" -> backup.pause();
+      case "resume" -> backup.resume(arguments);
+      default -> super.act(action, arguments);
+    };
+  }
+
+  @Override
+  public CompletableFuture<?> use(SortedSet<NodeId> nodes) {
+    return store.changeNodes(nodes, PATIENCE);
+  }
+
+  @Override
+  public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
+    return backup.write(arguments.texts("groups"), out);
+  }
+
+  @Override
+  public CompletableFuture<Long> restore(InputStream in) {
+    return backup.read(in);
+  }
+
+  @Override
+  protected CompletableFuture<Optional<V>> get(K key) {
+    return store.get(key).thenApply(found -> found.map(Versioned::value));
+  }
+
+  @Override
+  protected CompletableFuture<?> put(K key, V value) {
+    return store.put(key, value);
+  }
+
+  @Override
+  protected CompletableFuture<?> delete(K key) {
+    return store.delete(key);
+  }
+
+  @Override
+  protected CompletableFuture<?> visit(byte[] prefix, BiConsumer<K, V> visitor) {
+    return store.forEach(item -> visitor.accept(item.key(), item.value()));
+  }
+}

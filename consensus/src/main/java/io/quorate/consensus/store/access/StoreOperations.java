@@ -1,0 +1,92 @@
+package io.quorate.consensus.store.access;
+
+import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.store.state.Change;
+import io.quorate.consensus.store.state.Found;
+import io.quorate.consensus.store.state.Range;
+import io.quorate.consensus.store.state.StoreCommand;
+import io.quorate.core.admin.Report;
+import io.quorate.core.callback.KeyActions;
+import io.quorate.core.codec.Codec;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
+
+/** The actions of a store, or of a view, which is backed up with the store that contains it. */
+public final class StoreOperations<K, V> extends KeyActions<K, V> {
+  private static final int PAGE_ITEMS = 256;
+
+  private final Access access;
+  private final Codec<K> keys;
+  private final Codec<V> values;
+
+  public StoreOperations(Access access, Codec<K> keys, Codec<V> values) {
+    super(keys, values);
+    this.access = access;
+    this.keys = keys;
+    this.values = values;
+  }
+
+  @Override
+  public CompletableFuture<Report> report() {
+    return CompletableFuture.completedFuture(
+        Report.of("group", access.node().group()).with("backup", access instanceof LocalAccess));
+  }
+
+  @Override
+  protected CompletableFuture<Optional<V>> get(K key) {
+    return access
+        .get(keys.encode(key), Read.LINEARIZABLE, Optional::ofNullable)
+        .thenApply(found -> found.map(record -> values.decode(record.value())));
+  }
+
+  @Override
+  protected CompletableFuture<?> put(K key, V value) {
+    return write(new Change(keys.encode(key), values.encode(value), 0));
+  }
+
+  @Override
+  protected CompletableFuture<?> delete(K key) {
+    return write(new Change(keys.encode(key), null, 0));
+  }
+
+  private CompletableFuture<?> write(Change change) {
+    return access.submit(new StoreCommand(List.of(), List.of(change), List.of()), done -> done);
+  }
+
+  @Override
+  protected CompletableFuture<?> visit(byte[] prefix, BiConsumer<K, V> visitor) {
+    return visit(prefix, Range.endOf(prefix), visitor);
+  }
+
+  private CompletableFuture<Void> visit(byte[] from, byte[] to, BiConsumer<K, V> visitor) {
+    return access
+        .scan(new Range(from, to, PAGE_ITEMS, true), Read.LINEARIZABLE, Access.Stretch::found)
+        .thenCompose(
+            page -> {
+              if (page.isEmpty()) {
+                return CompletableFuture.completedFuture(null);
+              }
+              for (Found item : page) {
+                visitor.accept(keys.decode(item.key()), values.decode(item.record().value()));
+              }
+              byte[] last = page.get(page.size() - 1).key();
+              return visit(Arrays.copyOf(last, last.length + 1), to, visitor);
+            });
+  }
+
+  @Override
+  public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
+    return new Backup(access)
+        .write(key -> access instanceof LocalAccess own && own.isAgreed(key) ? null : key, out);
+  }
+
+  @Override
+  public CompletableFuture<Long> restore(InputStream in) {
+    return new Backup(access).read(in);
+  }
+}

@@ -1,0 +1,238 @@
+package io.quorate.consensus.topic;
+
+import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.raft.Read;
+import io.quorate.core.RefusedException;
+import io.quorate.core.Text;
+import io.quorate.core.admin.Operable;
+import io.quorate.core.admin.Report;
+import io.quorate.core.pubsub.Broker;
+import io.quorate.core.pubsub.BrokerCommand;
+import io.quorate.core.pubsub.BrokerCore;
+import io.quorate.core.pubsub.DeadLetterReason;
+import io.quorate.core.pubsub.GroupStatus;
+import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.StartPosition;
+import io.quorate.core.pubsub.TopicPattern;
+import io.quorate.core.pubsub.TopicStatus;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+
+/** The report and the actions of replicated topics. Actions block their callback thread. */
+final class TopicOperations implements Operable {
+  /** The group whose position in a dead-letter topic marks the letters that were sent again. */
+  private static final String RESENT = "quorate-resent";
+
+  private static final String REASON_HEADERS = "quorate-dead-letter-";
+  private static final int MAX_PEEK_BYTES = 1 << 20;
+
+  private final TopicPages pages;
+
+  TopicOperations(RaftNode<TopicCommand, TopicResult, TopicMachine> node, Broker broker) {
+    this.pages = new TopicPages(node, broker);
+  }
+
+  @Override
+  public CompletableFuture<Report> report() {
+    return CompletableFuture.completedFuture(
+        Report.of("group", pages.node().group()).with("backup", true));
+  }
+
+  @Override
+  public CompletableFuture<Report> act(String action, Report arguments) {
+    if (action.equals("topics")) {
+      return pages
+          .node()
+          .read(machine -> describe(machine.core()), Read.LINEARIZABLE)
+          .thenApply(topics -> Report.of("topics", topics));
+    }
+    return CompletableFuture.completedFuture(
+        switch (action) {
+          case "peek" -> peek(topic(arguments), arguments);
+          case "rewind" -> rewind(topic(arguments), arguments);
+          case "resend" -> resend(topic(arguments), arguments.flag("execute"));
+          default -> throw new RefusedException("topics have no action " + Text.quote(action));
+        });
+  }
+
+  private static List<Report> describe(BrokerCore core) {
+    Map<String, Long> scheduled = core.scheduledMessages();
+    List<Report> topics = new ArrayList<>();
+    for (TopicStatus topic : core.topics(TopicPattern.of("**"))) {
+      List<Report> groups = new ArrayList<>();
+      topic.groups().forEach((name, group) -> groups.add(describe(name, group)));
+      List<TopicStatus.Stored> stored = topic.partitions();
+      topics.add(
+          Report.of("topic", topic.topic())
+              .with("partitions", stored.size())
+              .with("messages", stored.stream().mapToLong(TopicStatus.Stored::messages).sum())
+              .with("bytes", stored.stream().mapToLong(TopicStatus.Stored::bytes).sum())
+              .with("scheduled", scheduled.getOrDefault(topic.topic(), 0L))
+              .with("groups", groups));
+    }
+    return topics;
+  }
+
+  private static Report describe(String name, GroupStatus group) {
+    return Report.of("group", name).with("subscribers", group.members()).with("lag", group.lag());
+  }
+
+  private TopicStatus topic(Report arguments) {
+    String name = arguments.text("topic");
+    TopicPattern.requireTopic(name);
+    return pages.status(name).stream()
+        .findFirst()
+        .orElseThrow(() -> new RefusedException("there is no topic " + name));
+  }
+
+  /** The newest messages of each partition, or those from a sequence on. */
+  private Report peek(TopicStatus topic, Report arguments) {
+    long limit = arguments.number("limit");
+    if (limit < 1) {
+      throw new IllegalArgumentException("limit must be at least 1, was " + limit);
+    }
+    List<Report> messages = new ArrayList<>();
+    long bytes = 0;
+    for (int partition = 0; partition < topic.partitions().size(); partition++) {
+      long end = topic.partitions().get(partition).toSequence();
+      long from = arguments.has("from") ? arguments.number("from") : Math.max(0, end - limit);
+      List<BrokerCore.Item> page = pages.page(topic.topic(), OptionalInt.of(partition), from);
+      for (BrokerCore.Item item : page.subList(0, (int) Math.min(limit, page.size()))) {
+        if (bytes > MAX_PEEK_BYTES) {
+          return Report.of("messages", messages).with("more", true);
+        }
+        bytes += item.message().sizeBytes() + Long.SIZE;
+        messages.add(
+            Report.of("partition", partition)
+                .with("sequence", item.sequence())
+                .with("key", item.message().key())
+                .with("payload", item.message().bytes())
+                .with("reason", DeadLetterReason.of(item.message()).map(DeadLetterReason::reason)));
+      }
+    }
+    return Report.of("messages", messages).with("more", false);
+  }
+
+  /** Moves a group to the messages of the last {@code ageMillis}, if {@code execute} is set. */
+  private Report rewind(TopicStatus topic, Report arguments) {
+    String name = arguments.text("group");
+    GroupStatus group = topic.groups().get(name);
+    if (group == null) {
+      throw new RefusedException(
+          "there is no group " + Text.quote(name) + "; the topic has " + topic.groups().keySet());
+    }
+    List<Long> sequences = sequencesSince(topic, Duration.ofMillis(arguments.number("ageMillis")));
+    long repeated = 0;
+    long skipped = 0;
+    for (int partition = 0; partition < sequences.size(); partition++) {
+      long position =
+          Math.max(
+              group.positions().get(partition).sequence(),
+              topic.partitions().get(partition).fromSequence());
+      repeated += Math.max(0, position - sequences.get(partition));
+      skipped += Math.max(0, sequences.get(partition) - position);
+    }
+    if (arguments.flag("execute")) {
+      pages.submit(new BrokerCommand.Seek(topic.topic(), name, sequences));
+    }
+    return Report.of("repeated", repeated).with("skipped", skipped);
+  }
+
+  private List<Long> sequencesSince(TopicStatus topic, Duration age) {
+    BrokerCommand.Subscribe wish =
+        new BrokerCommand.Subscribe(
+            "operator",
+            1,
+            TopicPattern.of(topic.topic()),
+            Optional.empty(),
+            new StartPosition.Since(age),
+            1);
+    StartPosition start =
+        pages.node().read(machine -> locate(machine, wish, age), Read.LINEARIZABLE).join().start();
+    if (!(start instanceof StartPosition.Resume found)) {
+      throw new RefusedException("topic " + topic.topic() + " has been deleted");
+    }
+    return found.topics().get(topic.topic()).partitions().values().stream()
+        .map(StartPosition.Spot::next)
+        .toList();
+  }
+
+  /** Falls back on the broker's time, which equals wall time if the group had no outage. */
+  private static BrokerCommand.Subscribe locate(
+      TopicMachine machine, BrokerCommand.Subscribe wish, Duration age) {
+    BrokerCommand.Subscribe located = machine.locate(wish);
+    BrokerCore core = machine.core();
+    return located.start() instanceof StartPosition.Resume
+        ? located
+        : core.startingAt(wish, OptionalLong.of(core.nowMillis() - age.toMillis()));
+  }
+
+  /** Publishes the new letters of a dead-letter topic to their topics again. */
+  private Report resend(TopicStatus letters, boolean execute) {
+    List<Long> positions = new ArrayList<>();
+    GroupStatus resent = letters.groups().get(RESENT);
+    for (int partition = 0; partition < letters.partitions().size(); partition++) {
+      positions.add(resent == null ? 0 : resent.positions().get(partition).sequence());
+    }
+    Map<String, Long> counts = new TreeMap<>();
+    for (int partition = 0; partition < positions.size(); partition++) {
+      long end = letters.partitions().get(partition).toSequence();
+      while (positions.get(partition) < end) {
+        List<BrokerCore.Item> page =
+            pages.page(letters.topic(), OptionalInt.of(partition), positions.get(partition));
+        // A letter that fails again comes after the end, and is left for the next call.
+        page.stream()
+            .filter(item -> item.sequence() < end)
+            .forEach(item -> resend(item.message(), execute, counts));
+        long next = page.isEmpty() ? end : page.get(page.size() - 1).sequence() + 1;
+        positions.set(partition, Math.min(end, next));
+        if (execute && !counts.isEmpty()) {
+          pages.submit(new BrokerCommand.Seek(letters.topic(), RESENT, positions));
+        }
+      }
+    }
+    List<Report> targets = new ArrayList<>();
+    counts.forEach((topic, count) -> targets.add(Report.of("topic", topic).with("letters", count)));
+    return Report.of("targets", targets);
+  }
+
+  private void resend(Message letter, boolean execute, Map<String, Long> counts) {
+    Optional<DeadLetterReason> reason = DeadLetterReason.of(letter);
+    reason.ifPresent(known -> counts.merge(known.topic(), 1L, Long::sum));
+    if (execute && reason.isPresent()) {
+      Map<String, String> headers = new TreeMap<>(letter.headers());
+      headers.keySet().removeIf(header -> header.startsWith(REASON_HEADERS));
+      Message original = Message.received(letter.key().orElse(""), headers, letter.bytes());
+      pages.submit(
+          new BrokerCommand.Publish(reason.get().topic(), Optional.empty(), List.of(original)));
+    }
+  }
+
+  @Override
+  public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
+    try {
+      return CompletableFuture.completedFuture(TopicBackup.write(pages, out));
+    } catch (IOException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+  }
+
+  @Override
+  public CompletableFuture<Long> restore(InputStream in) {
+    try {
+      return CompletableFuture.completedFuture(TopicBackup.read(pages, in));
+    } catch (IOException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+  }
+}

@@ -1,0 +1,269 @@
+package io.quorate.consensus.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.sharded.ShardOptions;
+import io.quorate.consensus.sharded.ShardedStore;
+import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.core.Environment;
+import io.quorate.core.MetricsRegistry;
+import io.quorate.core.NodeId;
+import io.quorate.core.admin.Admin;
+import io.quorate.core.codec.Codec;
+import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.TopicKind;
+import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.Simulation;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Tests the entry point on simulated nodes, which all have the same settings. */
+class ClusterTest {
+  private static final String FOUNDERS = "n1=127.0.0.1:1,n2=127.0.0.1:2,n3=127.0.0.1:3";
+  private static final Duration MINUTE = Duration.ofMinutes(1);
+
+  private final Simulation simulation = Simulation.seeded(7);
+  private final Map<String, SimNode<Service>> nodes = new TreeMap<>();
+  private ClusterOptions options = ClusterOptions.of("n1", FOUNDERS);
+
+  private record Service(
+      Cluster cluster, ConsistentStore<String, Long> prices, ShardedStore<String, Long> accounts) {}
+
+  @AfterEach
+  void close() {
+    simulation.close();
+  }
+
+  private Service boot(Environment environment) {
+    Cluster cluster = Cluster.open(environment, options);
+    return new Service(
+        cluster,
+        cluster.store("prices", Codec.STRING, Codec.LONG),
+        cluster.sharded(
+            "accounts", Codec.STRING, Codec.LONG, new ShardOptions(4, 3, Optional.empty())));
+  }
+
+  private void start(String... names) {
+    for (String name : names) {
+      nodes.put(name, simulation.node(NodeId.of(name), this::boot));
+    }
+    simulation.run(Duration.ofMillis(1));
+  }
+
+  private Service on(String name) {
+    return nodes.get(name).service();
+  }
+
+  private <T> T await(CompletableFuture<T> future) {
+    return simulation.await(future, MINUTE.multipliedBy(5));
+  }
+
+  private void startAndWrite() {
+    start("n1", "n2", "n3");
+    await(on("n1").cluster().ready());
+    await(on("n1").prices().put("mug", 250L));
+    await(on("n1").accounts().put("ada", 10L));
+    await(on("n1").cluster().topics().create("orders", TopicOptions.of(TopicKind.DURABLE)));
+  }
+
+  private void add(String... names) {
+    for (String name : names) {
+      start(name);
+      await(on("n1").cluster().nodes().add(NodeId.of(name), MINUTE.multipliedBy(3)));
+    }
+  }
+
+  private void assertServes(String name) {
+    assertThat(await(on(name).prices().get("mug")).orElseThrow().value()).isEqualTo(250);
+    await(on(name).cluster().topics().publish("orders", Message.of("one")));
+  }
+
+  private List<String> voters(RaftNode<?, ?, ?> group) {
+    return group.status().configuration().voters().stream().map(NodeId::value).toList();
+  }
+
+  @Test
+  void nodes_start_in_any_order_and_a_write_waits_for_the_first_leader() {
+    start("n4", "n3");
+    CompletableFuture<Void> ready = on("n3").cluster().ready();
+    simulation.run(MINUTE);
+    start("n1");
+    simulation.run(MINUTE);
+    assertThat(ready).isNotDone();
+
+    start("n2");
+    await(on("n2").prices().put("mug", 250L));
+
+    await(ready);
+    assertThat(await(on("n3").prices().get("mug")).orElseThrow().value()).isEqualTo(250);
+    CompletableFuture<Void> later = on("n4").cluster().ready();
+    simulation.run(MINUTE);
+    assertThat(later).isNotDone();
+    await(on("n1").cluster().nodes().add(NodeId.of("n4"), MINUTE));
+    await(later);
+  }
+
+  @Test
+  void five_nodes_survive_two_failures_and_a_dead_founder_is_replaced_everywhere() {
+    startAndWrite();
+    add("n4", "n5");
+    nodes.get("n1").kill();
+    nodes.get("n2").kill();
+    simulation.run(Duration.ofSeconds(5));
+    assertServes("n4");
+
+    nodes.get("n2").restart();
+    start("n6");
+    await(on("n5").cluster().nodes().replace(NodeId.of("n1"), NodeId.of("n6"), MINUTE));
+
+    await(on("n6").cluster().ready());
+    List<String> all = List.of("n2", "n3", "n4", "n5", "n6");
+    assertThat(voters(on("n6").cluster().topics().node())).isEqualTo(all);
+    assertThat(on("n6").accounts().members().stream().map(NodeId::value)).hasSameElementsAs(all);
+    assertThat(await(on("n6").accounts().get("ada")).orElseThrow().value()).isEqualTo(10);
+  }
+
+  @Test
+  void founders_with_new_disks_do_not_form_a_second_cluster() {
+    startAndWrite();
+    nodes.values().forEach(SimNode::kill);
+    for (String name : List.of("n2", "n3")) {
+      nodes.get(name).wipe();
+      nodes.get(name).restart();
+    }
+    simulation.run(MINUTE);
+    nodes.get("n1").restart();
+    simulation.run(MINUTE);
+
+    assertThat(on("n2").cluster().coordination().node().status().leader()).isEmpty();
+    assertThat(on("n2").cluster().topics().node().status().leader()).isEmpty();
+  }
+
+  @Test
+  void a_founder_with_a_new_disk_receives_the_data() {
+    startAndWrite();
+    nodes.get("n2").kill();
+    nodes.get("n2").wipe();
+    nodes.get("n2").restart();
+    simulation.run(Duration.ofMillis(1));
+
+    await(on("n2").cluster().ready());
+    simulation.run(Duration.ofSeconds(10));
+    nodes.get("n1").kill();
+    simulation.run(Duration.ofSeconds(5));
+    assertServes("n2");
+  }
+
+  @Test
+  void a_change_of_one_group_changes_the_list_instead_of_being_undone() {
+    startAndWrite();
+    start("n4", "n5");
+
+    await(on("n2").cluster().topics().node().addMember(NodeId.of("n4"), MINUTE));
+    await(on("n2").cluster().coordination().node().addMember(NodeId.of("n5"), MINUTE));
+    simulation.run(MINUTE);
+
+    assertThat(await(on("n1").cluster().nodes().current())).hasSize(5);
+    assertThat(voters(on("n1").cluster().topics().node())).hasSize(5);
+  }
+
+  @Test
+  void a_node_that_stays_silent_is_removed_unless_only_three_would_be_left() {
+    options = options.withRemovalAfter(MINUTE.multipliedBy(2));
+    startAndWrite();
+    add("n4");
+    nodes.get("n2").kill();
+    simulation.run(MINUTE);
+    assertThat(await(on("n1").cluster().nodes().current())).hasSize(4);
+
+    simulation.run(MINUTE.multipliedBy(3));
+    nodes.get("n3").kill();
+    simulation.run(MINUTE.multipliedBy(4));
+
+    assertThat(on("n1").accounts().members().stream().map(NodeId::value))
+        .containsExactlyInAnyOrder("n1", "n3", "n4");
+    assertThat(await(on("n1").accounts().get("ada")).orElseThrow().value()).isEqualTo(10);
+  }
+
+  @Test
+  void voters_move_to_a_zone_that_has_none() {
+    simulation.network().zone("east", NodeId.of("n1"), NodeId.of("n2"));
+    simulation.network().zone("west", NodeId.of("n3"));
+    simulation.network().zone("north", NodeId.of("n4"));
+    startAndWrite();
+    add("n4");
+    simulation.run(MINUTE);
+
+    nodes.get("n1").kill();
+    nodes.get("n2").kill();
+    simulation.run(Duration.ofSeconds(5));
+
+    assertServes("n3");
+  }
+
+  @Test
+  void the_leader_s_metrics_show_a_dead_member() throws IOException {
+    startAndWrite();
+    String leader = on("n1").cluster().topics().node().status().leader().orElseThrow().value();
+    assertThat(scrape(leader)).contains("raft_silent_members{group=\"quorate-topics\"} 0");
+
+    nodes.get(leader.equals("n1") ? "n2" : "n1").kill();
+    await(on(leader).cluster().topics().publish("orders", Message.of("one")));
+
+    assertThat(scrape(leader))
+        .contains("raft_silent_members{group=\"quorate-topics\"} 1")
+        .containsPattern("raft_member_lag\\{group=\"quorate-topics\"} [1-9]");
+  }
+
+  /** The second of two readings, since each shows the measurement that the last one began. */
+  private String scrape(String node) throws IOException {
+    StringBuilder text = new StringBuilder();
+    for (int reading = 0; reading < 2; reading++) {
+      simulation.run(Duration.ofSeconds(15));
+      text.setLength(0);
+      ((MetricsRegistry) nodes.get(node).environment().metrics()).writePrometheus(text);
+    }
+    return text.toString();
+  }
+
+  @Test
+  void pages_show_readiness_and_reports_without_a_quorum() {
+    startAndWrite();
+    Admin admin = Admin.of(nodes.get("n1").environment());
+    assertThat(await(admin.page("/ready")).status()).isEqualTo(200);
+
+    nodes.get("n2").kill();
+    nodes.get("n3").kill();
+    on("n1").prices().put("cup", 1L);
+    simulation.run(Duration.ofSeconds(10));
+
+    assertThat(await(admin.page("/ready")).status()).isEqualTo(503);
+    assertThat(await(admin.page("/cluster")).body())
+        .contains("{\"node\":\"n1\",\"state\":\"up\"", "{\"node\":\"n2\",\"state\":\"silent\"")
+        .doesNotContain("mug", "ada", "orders");
+    assertThat(await(admin.page("/metrics")).body()).contains("raft_leader_known");
+    assertThat(await(admin.page("/other")).status()).isEqualTo(404);
+  }
+
+  @Test
+  void wrong_settings_are_named() {
+    assertThatThrownBy(() -> ClusterOptions.of("n4", FOUNDERS))
+        .hasMessage("node must be one of [n1, n2, n3] or NAME=HOST:PORT, was n4");
+    assertThatThrownBy(() -> ClusterOptions.of("n1", "n1=a:1,b:2"))
+        .hasMessageContaining("founders must have the form NAME=HOST:PORT, was \"b:2\"");
+    assertThatThrownBy(() -> ClusterOptions.of("n1", "n1=a:1,n2=a:1"))
+        .hasMessageContaining("different names and addresses");
+    assertThat(ClusterOptions.of("n4 = d:7400", " n1=a:1, n2=b:1").environment().self())
+        .isEqualTo(NodeId.of("n4"));
+  }
+}
