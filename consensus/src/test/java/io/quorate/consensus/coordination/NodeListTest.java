@@ -154,7 +154,8 @@ class NodeListTest {
     simulation.run(Duration.ofSeconds(5));
     int outside = leader();
     int other = (outside + 1) % 3;
-    await(nodes.get(other).service().events().node().removeMember(ids.get(outside), LIMIT));
+    List<NodeId> rest = List.of(ids.get(other), ids.get((outside + 2) % 3));
+    await(nodes.get(other).service().events().node().setMembers(rest, List.of(), LIMIT));
     simulation.run(Duration.ofSeconds(5));
 
     await(list(other).add(ids.get(3), LIMIT));
