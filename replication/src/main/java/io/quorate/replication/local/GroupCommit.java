@@ -127,7 +127,7 @@ final class GroupCommit {
   /** Begins a group if none is being staged; where the next record will be. */
   private int begin() {
     if (staging.size() == 0) {
-      if (tailSegment == 0 || tailOffset >= options.segmentBytes()) {
+      if (tailSegment == 0 || tailOffset >= files.segmentBytes()) {
         tailSegment++;
         tailOffset = RecordFormat.SEGMENT_HEADER_BYTES;
         newSegment = true;
@@ -341,9 +341,9 @@ final class GroupCommit {
     return full || room < reservedFromValues() + reserveBytes(RESERVED_FROM_VALUES);
   }
 
-  /** Returns whether the disk can hold the copy of a segment. */
-  boolean hasRoomToMerge() {
-    return room >= files.stepBytes();
+  /** Returns whether the disk can hold the copy of the oldest segment. */
+  boolean hasRoomToMerge(long liveBytes) {
+    return room >= files.mergeBytes(liveBytes);
   }
 
   private long reservedFromValues() {
@@ -352,7 +352,7 @@ final class GroupCommit {
   }
 
   private long reserveBytes(int segments) {
-    boolean large = files.totalBytes() > (long) SEGMENTS_WITHOUT_RESERVE * options.segmentBytes();
+    boolean large = files.totalBytes() > (long) SEGMENTS_WITHOUT_RESERVE * files.segmentBytes();
     return large ? segments * files.stepBytes() : 0;
   }
 

@@ -8,7 +8,8 @@ import io.quorate.core.storage.Storage;
  * @param directory where, below the node's data directory
  * @param durability what durable means
  * @param sorted whether keys are kept in order, for {@link LocalStore#scan}
- * @param segmentBytes how long a log file grows; 4 KiB to 1 GiB
+ * @param segmentBytes how long a log file grows; 4 KiB to 1 GiB. On a small disk, files end at a
+ *     sixteenth of the space that the store can use, but not below 1 MiB
  * @param cacheBytes how many bytes of values stay in memory; less if all caches and queues of the
  *     process together want more than a quarter of its heap
  * @param snapshotEveryBytes how much log may grow until the index is written out again, which bounds

@@ -67,7 +67,7 @@ public interface LocalStore {
   boolean isWritable();
 
   /**
-   * Returns whether the disk takes tombstones and {@link #forget}. A large store keeps a reserve
+   * Returns whether the disk takes tombstones and {@link #forget}. A store keeps a reserve
    * for them, so this may be true on a full disk.
    */
   default boolean takesDeletions() {

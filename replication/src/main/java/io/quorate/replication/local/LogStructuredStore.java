@@ -275,7 +275,7 @@ final class LogStructuredStore implements LocalStore {
 
   /** Returns whether the disk is full or nearly so, and merging can make room. */
   boolean needsRoom() {
-    return commit.isNearlyFull() && commit.hasRoomToMerge();
+    return commit.isNearlyFull() && commit.hasRoomToMerge(liveBytes());
   }
 
   @Override

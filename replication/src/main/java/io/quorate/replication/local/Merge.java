@@ -49,9 +49,9 @@ final class Merge {
     if (running || oldest == 0) {
       return;
     }
-    long garbage = store.logBytes() - store.liveBytes() - options.segmentBytes();
+    long garbage = store.logBytes() - store.liveBytes() - files.segmentBytes();
     boolean due =
-        garbage > store.liveBytes() + options.segmentBytes() || isDueForRoom(oldest, garbage);
+        garbage > store.liveBytes() + files.segmentBytes() || isDueForRoom(oldest, garbage);
     if (due && oldest < store.tailSegment()) {
       running = true;
       next(oldest, RecordFormat.SEGMENT_HEADER_BYTES);
@@ -63,7 +63,7 @@ final class Merge {
     if (!store.needsRoom()) {
       return false;
     }
-    if (oldest >= passEnd && garbage - leastGarbage >= options.segmentBytes() / 2) {
+    if (oldest >= passEnd && garbage - leastGarbage >= files.segmentBytes() / 2) {
       passEnd = store.tailSegment();
       leastGarbage = garbage;
     }

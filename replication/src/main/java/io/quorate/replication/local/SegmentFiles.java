@@ -22,6 +22,10 @@ import java.util.concurrent.ConcurrentSkipListMap;
  */
 final class SegmentFiles implements AutoCloseable {
   private static final int MAX_PIECE_BYTES = 1 << 20;
+
+  /** A small disk holds at least so many segments, so that a few of them can be its reserve. */
+  private static final int SEGMENTS_PER_DISK = 16;
+
   private static final String PREFIX = "segment-";
   /** An empty file by which later releases keep earlier ones out; of no other meaning. */
   private static final String FENCE = "2147483647";
@@ -37,19 +41,25 @@ final class SegmentFiles implements AutoCloseable {
   private final String directory;
   private final boolean forced;
   private final int pieceBytes;
-  private final int segmentBytes;
+  private final int maxSegmentBytes;
+
+  /** The length at which a segment ends, by the last measurement of the disk. */
+  private volatile int segmentBytes;
+
   /** Open segments. The one map that several threads share. */
   private final ConcurrentSkipListMap<Integer, StorageFile> files = new ConcurrentSkipListMap<>();
   private long allocated;
   /** Written by the executor that writes the log, read by the loop. */
   private volatile long totalBytes;
   private volatile int oldest;
+  private volatile long oldestBytes;
 
   SegmentFiles(Storage storage, LocalOptions options) {
     this.storage = storage;
     this.directory = options.directory();
     this.forced = options.durability() == LocalOptions.Durability.FORCED;
-    this.segmentBytes = options.segmentBytes();
+    this.maxSegmentBytes = options.segmentBytes();
+    this.segmentBytes = maxSegmentBytes;
     this.pieceBytes = Math.min(MAX_PIECE_BYTES, options.segmentBytes());
     storage.createDirectories(directory);
     for (String name : storage.list(directory)) {
@@ -68,11 +78,26 @@ final class SegmentFiles implements AutoCloseable {
   private void count() {
     totalBytes = files.values().stream().mapToLong(StorageFile::size).sum();
     oldest = files.isEmpty() ? 0 : files.firstKey();
+    oldestBytes =
+        files.isEmpty() ? 0 : Math.min(maxSegmentBytes, files.firstEntry().getValue().size());
   }
 
   /** Room that groups may take, besides what the next pieces may need; negative if even that lacks. */
   long roomBytes() {
-    return storage.usableBytes() - 2L * pieceBytes;
+    long usableBytes = storage.usableBytes();
+    long shareBytes = usableBytes / SEGMENTS_PER_DISK + totalBytes / SEGMENTS_PER_DISK;
+    segmentBytes = (int) Math.max(pieceBytes, Math.min(maxSegmentBytes, shareBytes));
+    return usableBytes - 2L * pieceBytes;
+  }
+
+  /** The length at which a segment ends: that of the options, or less on a small disk. */
+  int segmentBytes() {
+    return segmentBytes;
+  }
+
+  /** The room that merging the oldest segment needs, if the whole log has {@code liveBytes}. */
+  long mergeBytes(long liveBytes) {
+    return Math.max(segmentBytes, Math.min(oldestBytes, liveBytes)) + pieceBytes;
   }
 
   /** The room that the records of one segment take while they are written, with a piece ahead. */
