@@ -2,16 +2,21 @@ package io.quorate.core.membership;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 
 /**
  * Asks one member after the other whether it is there, and answers when asked. Members are taken in
- * rounds of random order, so that each is asked within a bounded time.
+ * rounds of random order, so that each is asked within a bounded time. A distant member has its
+ * measured round trip in addition to the times of the options.
  *
  * @see <a href="https://www.cs.cornell.edu/projects/Quicksilver/public_pdfs/SWIM.pdf">SWIM,
  *     sections 3.1 and 4.3</a>
@@ -23,19 +28,38 @@ final class Prober {
   /** The probe under way. */
   private static final class Probe {
     final Member target;
+    /** The number of the first ping. Each step adds 1, so an answer tells its round trip. */
     final long sequence;
+
     final long stepNanos;
+
+    /** The time that the distance to the target adds to the first and the last step. */
+    final long travelNanos;
+
+    final long[] sentNanos = new long[STEPS];
     long dueNanos;
     int step;
     List<Member> helpers = List.of();
     int nacks;
     boolean answered;
 
-    Probe(Member target, long sequence, long nowNanos, long stepNanos) {
+    Probe(Member target, long sequence, long nowNanos, long stepNanos, long roundTripNanos) {
       this.target = target;
       this.sequence = sequence;
       this.stepNanos = stepNanos;
-      this.dueNanos = nowNanos + stepNanos;
+      this.travelNanos = roundTripNanos < stepNanos / 2 ? 0 : roundTripNanos;
+      this.dueNanos = nowNanos + stepNanos + travelNanos;
+    }
+
+    boolean hasSent(long number) {
+      return number >= sequence && number <= sequence + Math.min(step, STEPS - 1);
+    }
+  }
+
+  /** The last two round trips to a member. The shorter one counts: the other may be a pause. */
+  private record Distance(long lastNanos, long formerNanos) {
+    long nanos() {
+      return Math.min(lastNanos, formerNanos);
     }
   }
 
@@ -51,6 +75,8 @@ final class Prober {
   /** Others' probes that this member has on its hands at once; more are not taken on. */
   private static final int MAX_ERRANDS = 256;
 
+  private static final int MAX_FAILED = 8;
+
   private final Roster roster;
   private final MembershipOptions.Timing timing;
   private final Lifeguard lifeguard;
@@ -58,6 +84,11 @@ final class Prober {
   private final RandomGenerator random;
   private final List<NodeId> round = new ArrayList<>();
   private final TreeMap<Long, Errand> errands = new TreeMap<>();
+  private final TreeMap<NodeId, Distance> distances = new TreeMap<>();
+
+  /** The last probes that have failed. A late answer to one of them still tells a round trip. */
+  private final Deque<Probe> failed = new ArrayDeque<>();
+
   private long lastSequence;
   private long nextProbeNanos;
   private long nextCallNanos;
@@ -131,19 +162,21 @@ final class Prober {
       return runErrand(address, request, nowNanos);
     }
     if (message instanceof Message.Ack ack) {
+      measure(from, ack.sequence(), nowNanos);
       return answered(from, ack.sequence());
     }
     if (message instanceof Message.Nack nack) {
-      current.filter(probe -> probe.sequence == nack.sequence()).ifPresent(probe -> probe.nacks++);
+      current.filter(probe -> probe.hasSent(nack.sequence())).ifPresent(probe -> probe.nacks++);
     }
     return List.of();
   }
 
   private void begin(Member target, long nowNanos, long interval, List<Out> out) {
-    lastSequence++;
-    Probe probe = new Probe(target, lastSequence, nowNanos, interval / STEPS);
+    long roundTripNanos = distances.getOrDefault(target.id(), new Distance(0, 0)).nanos();
+    Probe probe = new Probe(target, lastSequence + 1, nowNanos, interval / STEPS, roundTripNanos);
+    lastSequence += STEPS;
     current = Optional.of(probe);
-    ping(probe, out);
+    ping(probe, nowNanos, out);
   }
 
   /** One datagram may get lost: each step asks again, and from the third on others ask too. */
@@ -152,20 +185,25 @@ final class Prober {
       return;
     }
     probe.step++;
-    probe.dueNanos = nowNanos + probe.stepNanos;
+    probe.dueNanos = nowNanos + probe.stepNanos + (probe.step == STEPS - 1 ? probe.travelNanos : 0);
     if (probe.step == STEPS) {
       current = Optional.empty();
+      failed.add(probe);
+      if (failed.size() > MAX_FAILED) {
+        failed.remove();
+      }
       fail(probe, nowNanos);
       return;
     }
-    ping(probe, out);
+    ping(probe, nowNanos, out);
     if (probe.step >= DIRECT_STEPS) {
       askOthers(probe, out);
     }
   }
 
-  private void ping(Probe probe, List<Out> out) {
-    Message ping = new Message.Ping(probe.sequence, probe.target.id());
+  private void ping(Probe probe, long nowNanos, List<Out> out) {
+    probe.sentNanos[probe.step] = nowNanos;
+    Message ping = new Message.Ping(probe.sequence + probe.step, probe.target.id());
     out.add(new Out(probe.target.address(), ping, Optional.of(probe.target.id())));
   }
 
@@ -214,8 +252,24 @@ final class Prober {
             });
   }
 
+  /** Takes one round trip from each probe that the target itself answers. */
+  private void measure(NodeId from, long sequence, long nowNanos) {
+    Stream.concat(current.filter(probe -> !probe.answered).stream(), failed.stream())
+        .filter(probe -> probe.hasSent(sequence) && probe.target.id().equals(from))
+        .findFirst()
+        .ifPresent(
+            probe -> {
+              long nanos = nowNanos - probe.sentNanos[(int) (sequence - probe.sequence)];
+              distances.merge(
+                  from,
+                  new Distance(nanos, nanos),
+                  (before, now) -> new Distance(nanos, before.lastNanos()));
+              failed.removeIf(other -> other.target.id().equals(from));
+            });
+  }
+
   private List<Out> answered(NodeId from, long sequence) {
-    if (current.isPresent() && current.get().sequence == sequence) {
+    if (current.isPresent() && current.get().hasSent(sequence)) {
       Probe probe = current.get();
       if (!probe.answered) {
         probe.answered = true;
@@ -268,6 +322,7 @@ final class Prober {
             .map(Member::id)
             .filter(id -> !id.equals(roster.self().id()))
             .forEach(round::add);
+        distances.keySet().retainAll(new TreeSet<>(round));
         if (round.isEmpty()) {
           return Optional.empty();
         }
