@@ -1,12 +1,16 @@
 package io.quorate.core.flow;
 
+import io.quorate.core.Environment;
+import io.quorate.core.MemoryBudget;
+
 /**
  * Limits the bytes that a bulk transfer has in flight to one peer. Not thread-safe.
  *
  * <p>The limit doubles with each round trip while answers come as fast as on an empty link. It
  * settles where a round trip takes 1.5 times as long. The link is then full, and heartbeats and
  * commands wait behind the transfer for at most half a round trip. Delay is the signal, as in FAST
- * TCP, because a connection hides losses.
+ * TCP, because a connection hides losses. The queue also stays below the transport's high-water
+ * mark, at which the messages of other components would be refused.
  *
  * <pre>{@code
  * while (window.hasRoom() && source.hasMore()) {
@@ -25,6 +29,13 @@ public final class Window {
   private static final int MAX_PIECE_BYTES = 512 << 10;
   private static final int PIECES = 8;
 
+  /** Enough for 1 Gbit/s over 500 ms. */
+  private static final long MAX_BYTES = 64 << 20;
+
+  private static final int PART_OF_BUDGET = 4;
+  private static final long MAX_QUEUE_BYTES = 3 << 20;
+  private static final int PART_IN_QUEUE = 8;
+
   /** Round trips as multiples of the shortest: on an empty link, and with the wanted queue. */
   private static final double EMPTY_STRETCH = 1.1;
 
@@ -34,6 +45,7 @@ public final class Window {
   private static final long NOISE_NANOS = 500_000;
 
   private final long maxBytes;
+  private final long maxQueueBytes;
 
   /** {@code MIN_BYTES <= limitBytes <= maxBytes}. */
   private long limitBytes;
@@ -60,8 +72,24 @@ public final class Window {
 
   /** Creates a window that grows to at most {@code maxBytes}, or {@link #MIN_BYTES} if larger. */
   public Window(long maxBytes) {
+    this(maxBytes, MAX_QUEUE_BYTES);
+  }
+
+  private Window(long maxBytes, long maxQueueBytes) {
+    this.maxQueueBytes = maxQueueBytes;
     this.maxBytes = Math.max(MIN_BYTES, maxBytes);
     this.limitBytes = Math.min(FIRST_BYTES, this.maxBytes);
+  }
+
+  /** Creates a window that fits the memory budget of {@code environment}. */
+  public static Window of(Environment environment) {
+    long bytes = Math.min(MAX_BYTES, MemoryBudget.of(environment).limitBytes() / PART_OF_BUDGET);
+    return new Window(bytes, Math.min(MAX_QUEUE_BYTES, bytes / PART_IN_QUEUE));
+  }
+
+  /** The largest limit. */
+  public long maxBytes() {
+    return maxBytes;
   }
 
   /** Returns whether another piece may be sent, whatever its size. */
@@ -102,6 +130,7 @@ public final class Window {
       return;
     }
     double factor = stretch < EMPTY_STRETCH ? 2 : TARGET_STRETCH / stretch;
+    factor = Math.min(factor, 1 / stretch + (double) maxQueueBytes / piece.flyingBytes);
     if (factor >= 1) {
       limitBytes = Math.min(maxBytes, Math.max(limitBytes, (long) (piece.flyingBytes * factor)));
     } else {

@@ -17,9 +17,11 @@ import java.util.List;
  * @param maxSavesInFlight how many saves may run at once; more are refused; at least 1
  * @param peers other nodes that keep copies; they run a store of the same options
  * @param copies how many nodes, this one included, must hold a checkpoint before its save completes;
- *     1 to the number of peers and 1
- * @param chunkBytes how much of a shard travels in one message; 1 KiB to 8 MiB
- * @param copyTimeout how long to wait for a peer's answer
+ *     1 to the number of peers and 1. If the nodes state zones, one of several copies is in
+ *     another zone
+ * @param chunkBytes how much of a shard travels in one message at most; 1 KiB to 8 MiB
+ * @param copyTimeout the shortest wait for a peer's answer; longer on slow links and for large
+ *     checkpoints
  * @param name tells several stores with peers on one node apart; the same on all nodes. Empty for
  *     the default one
  */

@@ -8,12 +8,16 @@ import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.flow.Window;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
+import io.quorate.replication.calls.Pipeline;
+import io.quorate.replication.calls.Requests;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.calls.Values;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -30,11 +34,11 @@ import java.util.function.Consumer;
  */
 final class CheckpointPeers implements Handler, AutoCloseable {
   private static final String SERVICE = "checkpoints";
-  private static final int PIECES_IN_FLIGHT = 4;
 
-  /** Of four that are larger the transport refuses some: too much would wait for the peer. */
-  private static final int MAX_CHUNK_BYTES = 1 << 20;
+  /** The speed at which a slow disk still syncs and verifies a copy. */
+  private static final long VERIFIED_BYTES_PER_SECOND = 10 << 20;
 
+  private final Environment environment;
   private final CheckpointFiles files;
   private final CheckpointOptions options;
   private final EventLoop loop;
@@ -58,68 +62,49 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       EventLoop loop,
       Executor disk,
       Consumer<CheckpointId> heard) {
+    this.environment = environment;
     this.files = files;
     this.options = options;
     this.loop = loop;
     this.scope = new Scope(loop, environment.clock(), "the copies of checkpoints");
     this.disk = disk;
     this.heard = heard;
-    this.endpoint = new StoreName(options.name())
-        .open(environment.transport(), SERVICE, loop, this);
+    this.endpoint =
+        new StoreName(options.name()).open(environment.transport(), SERVICE, loop, this);
     this.chunkBytes =
-        Math.min(
-            Math.min(options.chunkBytes(), MAX_CHUNK_BYTES),
-            endpoint.maxPayloadBytes() - Values.OVERHEAD_BYTES);
+        Math.min(options.chunkBytes(), endpoint.maxPayloadBytes() - Values.OVERHEAD_BYTES);
   }
-
-  /** A piece of a shard, by offset. */
-  private record Piece(String shard, long offset, int bytes) {}
 
   /** Copies {@code info}, which is on this node, to {@code peer}. */
   CompletableFuture<Void> push(NodeId peer, CheckpointInfo info) {
-    return ask(peer, new CheckpointMessage.Begin(info.id()))
+    // Both requests may make the peer read the whole checkpoint.
+    long bytes = info.shards().stream().mapToLong(ShardInfo::bytes).sum();
+    Duration timeout = options.copyTimeout().plusSeconds(bytes / VERIFIED_BYTES_PER_SECOND);
+    return ask(peer, new CheckpointMessage.Begin(info.id()), timeout)
         .thenCompose(
             answer ->
                 answer.bool()
                     ? CompletableFuture.completedFuture(null)
-                    : pieces(info, piece -> pushPiece(peer, info.id(), piece))
-                        .thenCompose(done -> ask(peer, new CheckpointMessage.Commit(info)))
+                    : new Copy(peer, info, true)
+                        .run()
+                        .thenCompose(done -> ask(peer, new CheckpointMessage.Commit(info), timeout))
                         .thenApply(committed -> null));
-  }
-
-  private CompletableFuture<?> pushPiece(NodeId peer, CheckpointId id, Piece piece) {
-    return onDisk(() -> files.read(id, piece.shard, piece.offset, piece.bytes))
-        .thenCompose(
-            bytes ->
-                ask(peer, new CheckpointMessage.Chunk(id, piece.shard, piece.offset, bytes)));
   }
 
   /** Copies {@code id} from {@code peer} to this node, verified and committed. */
   CompletableFuture<CheckpointInfo> fetch(NodeId peer, CheckpointId id) {
-    return ask(peer, new CheckpointMessage.Describe(id))
+    return ask(peer, new CheckpointMessage.Describe(id), options.copyTimeout())
         .thenApply(ManifestCodec.INSTANCE::read)
         .thenCompose(
             info ->
                 onDisk(() -> begin(id))
-                    .thenCompose(there -> pieces(info, piece -> fetchPiece(peer, id, piece)))
+                    .thenCompose(there -> new Copy(peer, info, false).run())
                     .thenCompose(done -> onDisk(() -> commitCopy(info))));
-  }
-
-  private CompletableFuture<?> fetchPiece(NodeId peer, CheckpointId id, Piece piece) {
-    return ask(peer, new CheckpointMessage.Fetch(id, piece.shard, piece.offset, piece.bytes))
-        .thenCompose(
-            answer ->
-                onDisk(
-                    () -> {
-                      byte[] bytes = answer.bytes(answer.remaining());
-                      files.writeChunk(id, piece.shard, piece.offset, bytes);
-                      return bytes.length;
-                    }));
   }
 
   /** Which checkpoints {@code peer} has, newest first. */
   CompletableFuture<List<CheckpointId>> list(NodeId peer) {
-    return ask(peer, new CheckpointMessage.ListAll())
+    return ask(peer, new CheckpointMessage.ListAll(), options.copyTimeout())
         .thenApply(
             answer -> {
               List<CheckpointId> ids = new ArrayList<>();
@@ -213,51 +198,103 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     }
   }
 
-  private interface Mover {
-    CompletableFuture<?> move(Piece piece);
-  }
+  /** Moves the shards of one checkpoint, in as many pieces at once as the link carries. */
+  private final class Copy {
+    private final CheckpointId id;
+    private final boolean outward;
+    private final Pipeline pipeline;
+    private final Deque<ShardInfo> shards = new ArrayDeque<>();
+    private final CompletableFuture<Void> done = new CompletableFuture<>();
 
-  /** Moves all pieces, a few at a time; the first failure ends it. */
-  private CompletableFuture<Void> pieces(CheckpointInfo info, Mover mover) {
-    Deque<Piece> rest = new ArrayDeque<>();
-    for (ShardInfo shard : info.shards()) {
-      for (long at = 0; at < shard.bytes(); at += chunkBytes) {
-        rest.add(
-            new Piece(
-                shard.name(), at, (int) Math.min(chunkBytes, shard.bytes() - at)));
+    /** The next byte of the first of {@link #shards}. */
+    private long offset;
+
+    private int moving;
+
+    Copy(NodeId peer, CheckpointInfo info, boolean outward) {
+      this.id = info.id();
+      this.outward = outward;
+      Requests requests = new Requests(endpoint, environment.clock(), options.copyTimeout());
+      this.pipeline = new Pipeline(requests, peer, Window.of(environment), loop);
+      info.shards().stream().filter(shard -> shard.bytes() > 0).forEach(shards::add);
+    }
+
+    /** The first failure ends the copy. */
+    CompletableFuture<Void> run() {
+      loop.execute(this::proceed);
+      return done;
+    }
+
+    private void proceed() {
+      if (!shards.isEmpty()) {
+        pipeline.inTurn(this::nextPiece);
+      } else if (moving == 0) {
+        done.complete(null);
       }
     }
-    CompletableFuture<Void> done = new CompletableFuture<>();
-    int[] moving = {0};
-    loop.execute(() -> moveMore(rest, moving, mover, done));
-    return done;
+
+    private CompletableFuture<?> nextPiece() {
+      if (done.isDone()) {
+        return done;
+      }
+      ShardInfo shard = shards.element();
+      long at = offset;
+      int bytes = (int) Math.min(Math.min(chunkBytes, pipeline.pieceBytes()), shard.bytes() - at);
+      offset += bytes;
+      if (offset == shard.bytes()) {
+        shards.remove();
+        offset = 0;
+      }
+      moving++;
+      proceed();
+      if (!outward) {
+        await(fetchPiece(shard.name(), at, bytes));
+        return CompletableFuture.completedFuture(null);
+      }
+      CompletableFuture<byte[]> read = onDisk(() -> files.read(id, shard.name(), at, bytes));
+      await(
+          read.thenCompose(
+              content -> request(new CheckpointMessage.Chunk(id, shard.name(), at, content), 0)));
+      return read;
+    }
+
+    private CompletableFuture<?> fetchPiece(String shard, long at, int bytes) {
+      return request(new CheckpointMessage.Fetch(id, shard, at, bytes), bytes)
+          .thenCompose(
+              content -> {
+                CompletableFuture<?> written =
+                    done.isDone()
+                        ? done
+                        : onDisk(
+                            () -> {
+                              files.writeChunk(id, shard, at, content);
+                              return null;
+                            });
+                pipeline.hold(content.length, written);
+                return written;
+              });
+    }
+
+    private CompletableFuture<byte[]> request(CheckpointMessage message, int answerBytes) {
+      return pipeline.request(CheckpointMessage.CODEC.encode(message), answerBytes);
+    }
+
+    private void await(CompletableFuture<?> piece) {
+      piece.whenComplete(
+          (moved, failure) -> {
+            if (failure != null) {
+              done.completeExceptionally(failure);
+            } else if (--moving == 0 && shards.isEmpty()) {
+              done.complete(null);
+            }
+          });
+    }
   }
 
-  private void moveMore(
-      Deque<Piece> rest, int[] moving, Mover mover, CompletableFuture<Void> done) {
-    while (!done.isDone() && moving[0] < PIECES_IN_FLIGHT && !rest.isEmpty()) {
-      moving[0]++;
-      mover
-          .move(rest.poll())
-          .whenCompleteAsync(
-              (moved, failure) -> {
-                moving[0]--;
-                if (failure != null) {
-                  done.completeExceptionally(failure);
-                } else {
-                  moveMore(rest, moving, mover, done);
-                }
-              },
-              loop);
-    }
-    if (moving[0] == 0 && rest.isEmpty()) {
-      done.complete(null);
-    }
-  }
-
-  private CompletableFuture<ByteReader> ask(NodeId peer, CheckpointMessage message) {
+  private CompletableFuture<ByteReader> ask(
+      NodeId peer, CheckpointMessage message, Duration timeout) {
     return endpoint
-        .request(peer, CheckpointMessage.CODEC.encode(message), options.copyTimeout())
+        .request(peer, CheckpointMessage.CODEC.encode(message), timeout)
         .thenApply(ByteReader::new);
   }
 

@@ -6,6 +6,8 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.replication.calls.StoreName;
+import io.quorate.replication.calls.Zones;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -33,6 +35,8 @@ final class Copies implements AutoCloseable {
   private final Consumer<CheckpointId> heardOf;
   /** Null without peers. */
   private final CheckpointPeers peers;
+  /** Null without peers. */
+  private final Spread spread;
   private boolean closed;
 
   /**
@@ -56,40 +60,73 @@ final class Copies implements AutoCloseable {
         options.peers().isEmpty()
             ? null
             : new CheckpointPeers(environment, files, options, loop, disk, heardOf);
+    String service = new StoreName(options.name()).service("checkpoint-zones");
+    this.spread =
+        peers == null
+            ? null
+            : new Spread(environment.self(), options, new Zones(environment, service, loop));
+    if (spread != null) {
+      loop.execute(spread::learn);
+    }
   }
 
-  /** Copies {@code info} to every peer; {@code result} completes when enough nodes have it. */
+  /**
+   * Copies {@code info} to every peer. {@code result} completes when enough nodes have it, one of
+   * them in another zone if possible.
+   */
   void replicate(
       CheckpointInfo info, SaveProgress progress, CompletableFuture<CheckpointInfo> result) {
-    int[] copies = {1};
-    int[] left = {options.peers().size()};
-    if (copies[0] >= options.copies()) {
+    if (options.copies() == 1) {
       result.complete(info);
     }
+    if (peers == null) {
+      return;
+    }
+    List<NodeId> holders = new ArrayList<>();
+    List<NodeId> pending = new ArrayList<>(options.peers());
+    CompletableFuture<?> learned = spread.learn();
     for (NodeId peer : options.peers()) {
       busy.hold(info.id());
       push(peer, info, PUSH_ATTEMPTS)
           .whenCompleteAsync(
               (pushed, failure) -> {
                 busy.release(info.id());
-                left[0]--;
+                pending.remove(peer);
                 if (failure == null) {
-                  progress.copied(peer, ++copies[0]);
+                  holders.add(peer);
+                  progress.copied(peer, 1 + holders.size());
                 } else {
                   log.warn(
                       "checkpoint not copied id={} peer={} reason={}",
                       info.id(), peer, reason(failure));
                 }
-                if (copies[0] >= options.copies()) {
-                  result.complete(info);
-                } else if (left[0] == 0) {
-                  result.completeExceptionally(
-                      new IndeterminateException(
-                          "checkpoint " + info.id() + " is on " + copies[0] + " nodes, "
-                              + options.copies() + " wanted"));
+                if (spread.isElsewhere(holders)) {
+                  decide(info, holders, pending, result);
+                } else {
+                  learned.whenComplete((zones, neverFails) -> decide(info, holders, pending, result));
                 }
               },
               loop);
+    }
+  }
+
+  /** Completes {@code result} unless a pending copy may still change it. */
+  private void decide(
+      CheckpointInfo info,
+      List<NodeId> holders,
+      List<NodeId> pending,
+      CompletableFuture<CheckpointInfo> result) {
+    int copies = 1 + holders.size();
+    boolean isSpread =
+        spread.isElsewhere(holders) || !spread.isElsewhere(pending) && !spread.isRequired();
+    if (copies >= options.copies() && isSpread) {
+      result.complete(info);
+    } else if (pending.isEmpty()) {
+      String lack =
+          copies < options.copies() ? options.copies() + " wanted" : "all of them in one zone";
+      result.completeExceptionally(
+          new IndeterminateException(
+              "checkpoint " + info.id() + " is on " + copies + " nodes, " + lack));
     }
   }
 
@@ -132,20 +169,24 @@ final class Copies implements AutoCloseable {
     SortedMap<CheckpointId, List<NodeId>> holders = new TreeMap<>(Comparator.reverseOrder());
     int[] answered = {1};
     int[] left = {options.peers().size()};
+    List<NodeId> absent = new ArrayList<>(options.peers());
+    CompletableFuture<?> learned = spread.learn();
     for (NodeId peer : options.peers()) {
-      peers
-          .list(peer)
+      CompletableFuture<List<CheckpointId>> listed = peers.list(peer);
+      learned
+          .thenCompose(zones -> listed)
           .whenCompleteAsync(
               (ids, failure) -> {
                 if (failure == null) {
                   answered[0]++;
+                  absent.remove(peer);
                   for (CheckpointId id : ids) {
                     holders.computeIfAbsent(id, i -> new ArrayList<>()).add(peer);
                   }
                 }
                 if (--left[0] == 0) {
                   int needed = options.peers().size() + 1 - options.copies() + 1;
-                  if (answered[0] < needed) {
+                  if (answered[0] < needed && !spread.survives(absent)) {
                     result.completeExceptionally(
                         new RefusedException(
                             answered[0] + " nodes answered, " + needed
@@ -204,6 +245,7 @@ final class Copies implements AutoCloseable {
     closed = true;
     if (peers != null) {
       peers.close();
+      spread.close();
     }
   }
 }

@@ -28,19 +28,23 @@ final class RowStages<B> implements StagedGradient<B> {
     RowKeys keys = new RowKeys(job);
     function.keys(batch, keys);
     Rows rows = new Rows(job, keys);
+    RowClient.Computation work =
+        new RowClient.Computation(context.step(), context.shard(), context.cancelled());
     return client
-        .fetch(rows.keys, rows.values, context.step(), context.cancelled())
-        .thenApply(done -> new RowStage(batch, context, rows));
+        .fetch(rows.keys, rows.values, work)
+        .thenApply(done -> new RowStage(batch, context, rows, work));
   }
 
   private final class RowStage implements Stage {
     private final B batch;
     private final StepContext context;
     private final Rows rows;
+    private final RowClient.Computation work;
     private SlotGradients gradients;
     private double weight;
 
-    RowStage(B batch, StepContext context, Rows rows) {
+    RowStage(B batch, StepContext context, Rows rows, RowClient.Computation work) {
+      this.work = work;
       this.batch = batch;
       this.context = context;
       this.rows = rows;
@@ -56,7 +60,7 @@ final class RowStages<B> implements StagedGradient<B> {
 
     @Override
     public CompletableFuture<Void> settle() {
-      return client.add(gradients, context.step(), context.shard(), weight, context.cancelled());
+      return client.add(gradients, work, weight);
     }
   }
 }

@@ -29,10 +29,10 @@ public record MoveOptions(
     }
   }
 
-  /** 32 MiB a second, asked twice a second, kept for a minute, patient for ten. */
+  /** 128 MiB a second, asked twice a second, kept for a minute, patient for ten. */
   public static MoveOptions defaults() {
     return new MoveOptions(
-        32 << 20, Duration.ofMillis(500), Duration.ofMinutes(1), Duration.ofMinutes(10));
+        128 << 20, Duration.ofMillis(500), Duration.ofMinutes(1), Duration.ofMinutes(10));
   }
 
   public MoveOptions withBytesPerSecond(long bytesPerSecond) {

@@ -29,8 +29,10 @@ public sealed interface Placement permits EverywherePlacement, PartitionerPlacem
   List<List<NodeId>> sets();
 
   /**
-   * The owners that {@code partitioner} gives each key, by its epoch. Zones are the partitioner's
-   * part: give its members theirs, and owners are in distinct ones as far as there are enough.
+   * The owners that {@code partitioner} gives each key, by its epoch. The owners of a key are in
+   * distinct zones, as far as there are enough. Under a {@link PlacementRegister}, members receive
+   * the {@linkplain io.quorate.core.Environment#zone zones that their nodes state}, and keys move
+   * accordingly. In a fixed placement, give the members their zones.
    *
    * <p>Slot tables, rings and Maglev hashing suit hundreds of nodes. The other strategies suit up to
    * some tens: with them, any nodes may share a key, so every combination counts as a set.

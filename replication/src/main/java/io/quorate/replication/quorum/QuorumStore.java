@@ -166,8 +166,8 @@ public interface QuorumStore<K, V> extends KeyValue<K, V> {
   /**
    * Makes exactly {@code nodes} store the keys, otherwise as {@link #change(PlacementChange)}. New
    * nodes take the places of removed ones. Does nothing if the store uses these nodes already, so
-   * the call can be repeated. Further new nodes have no zone: if the placement has zones, add them
-   * with {@link PlacementChange#add(io.quorate.partitioning.Member)} first.
+   * the call can be repeated. If the placement has zones that the nodes do not state themselves,
+   * add further nodes with {@link PlacementChange#add(io.quorate.partitioning.Member)} first.
    */
   default CompletableFuture<PlacementState> changeNodes(Collection<NodeId> nodes) {
     SortedSet<NodeId> wanted = new TreeSet<>(nodes);

@@ -17,15 +17,15 @@ import org.slf4j.LoggerFactory;
 /**
  * Compares a replica with every other member once after its start, so that it has their data.
  *
- * <p>Members that do not answer delay this for only a few seconds: the first node of a new cluster
- * is alone, and so is the last one of a cluster that has lost the others. Owned by the table's
- * event loop.
+ * <p>Unreachable members delay this for only a few seconds: the first node of a new cluster is
+ * alone, and so is the last one of a cluster that has lost the others. A slow member is awaited.
+ * Owned by the table's event loop.
  */
 public final class InitialSync {
   private static final Logger log = LoggerFactory.getLogger(InitialSync.class);
   private static final long RETRY_NANOS = 200_000_000;
 
-  /** Time limit for silent members. */
+  /** The time that an unreachable member has to start. */
   private static final long SILENCE_NANOS = 5_000_000_000L;
 
   /** Time limit for members that answer but cannot be compared. */
@@ -46,7 +46,7 @@ public final class InitialSync {
 
   /** The state of one other member. */
   private static final class Peer {
-    /** The time of the last change of {@link #contact}. */
+    /** The time since which the member has given the same answer, or none. */
     long sinceNanos;
 
     boolean asking;
@@ -57,7 +57,7 @@ public final class InitialSync {
 
     int attempts;
     boolean synced;
-    Repair.Contact contact = Repair.Contact.SILENT;
+    Repair.Contact contact = Repair.Contact.SLOW;
     String problem = "";
 
     Peer(long nowNanos) {
@@ -66,10 +66,21 @@ public final class InitialSync {
     }
 
     void contact(Repair.Contact now, long nowNanos) {
-      if (now != contact) {
-        contact = now;
+      if (now != contact && (answers(now) || answers(contact))) {
         sinceNanos = nowNanos;
       }
+      // A member that was silent stays so until it answers, even if a new connection is pending.
+      if (now != Repair.Contact.SLOW || contact != Repair.Contact.SILENT || !isOverdue(nowNanos)) {
+        contact = now;
+      }
+    }
+
+    boolean isOverdue(long nowNanos) {
+      return nowNanos - sinceNanos >= SILENCE_NANOS;
+    }
+
+    private static boolean answers(Repair.Contact contact) {
+      return contact != Repair.Contact.SILENT && contact != Repair.Contact.SLOW;
     }
   }
 
@@ -194,8 +205,8 @@ public final class InitialSync {
 
   private boolean isWaitedFor(Peer peer, Waiter waiter) {
     long waitedNanos = nowNanos() - peer.sinceNanos;
-    if (peer.contact == Repair.Contact.SILENT) {
-      return waitedNanos < SILENCE_NANOS;
+    if (!Peer.answers(peer.contact)) {
+      return peer.contact == Repair.Contact.SLOW || !peer.isOverdue(nowNanos());
     }
     boolean isElsewhere = peer.contact == Repair.Contact.ELSEWHERE;
     return peer.heardNanos - waiter.sinceNanos < 0

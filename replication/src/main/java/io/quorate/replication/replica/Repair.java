@@ -9,7 +9,6 @@ import io.quorate.core.transport.Endpoint;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -50,6 +49,10 @@ public final class Repair implements AutoCloseable {
   private final TombstonePurge purge;
   private final Arrival arrival;
   private final Map<NodeId, Long> comparedAtNanos = new TreeMap<>();
+
+  /** The end of the last comparison that is in progress or waits, for each peer. */
+  private final Map<NodeId, CompletableFuture<Void>> lastComparisons = new TreeMap<>();
+
   private final Metrics.Counter exchanges;
   private final Metrics.Counter failures;
   private final Metrics.Counter repaired;
@@ -58,7 +61,7 @@ public final class Repair implements AutoCloseable {
   private final Transfer transfer;
   private final FirstContact firstContact;
   private final GenerationExchange generations;
-  private final RepairExchange.Tools tools;
+  private final Exchanges.Tools tools;
   private final Pace pace;
   private final boolean hadData;
   private Consumer<NodeId> onNewerTopology = peer -> {};
@@ -160,6 +163,7 @@ public final class Repair implements AutoCloseable {
     this.repaired = metrics.counter("repair_cells_total", "service", options.service());
     this.bytes = metrics.counter("repair_bytes_total", "service", options.service());
     LeftOut leftOut = new LeftOut(metrics, options.service());
+    Intake intake = new Intake(loop, environment.clock());
     this.endpoint =
         environment
             .transport()
@@ -175,6 +179,7 @@ public final class Repair implements AutoCloseable {
                     peer -> onNewerTopology.accept(peer),
                     loop,
                     leftOut,
+                    intake,
                     this::maxPayloadBytes));
     this.roots =
         options
@@ -190,8 +195,8 @@ public final class Repair implements AutoCloseable {
                         peer -> onNewerTopology.accept(peer),
                         loop));
     this.pace = new Pace(loop, options.bytesPerSecond());
-    Pipeline.Link link = Pipeline.Link.over(endpoint, environment.clock(), loop);
-    this.tools = new RepairExchange.Tools(table, this::take, endpoint, link, leftOut);
+    this.tools =
+        new Exchanges.Tools(environment, loop, table, this::take, endpoint, leftOut, intake);
     this.transfer =
         new Transfer(tools, catchUp, pace, result -> bytes.add(result.bytes()), this::received);
     this.generations =
@@ -265,6 +270,11 @@ public final class Repair implements AutoCloseable {
   /** Passes peers with a topology of a later epoch to {@code listener}, on the loop. */
   public void onNewerTopology(Consumer<NodeId> listener) {
     onNewerTopology = listener;
+  }
+
+  /** Records an accepted hint. Comparisons yield while many hints arrive. */
+  public void hintArrived(int bytes) {
+    tools.intake.hintArrived(bytes);
   }
 
   /** Returns whether this replica may answer for what it holds. */
@@ -491,8 +501,10 @@ public final class Repair implements AutoCloseable {
 
   /** The services of a peer for comparisons. */
   enum Contact {
-    /** It does not answer, or has not opened the store. */
+    /** It cannot be reached, has not opened the store, or has missed several time-outs. */
     SILENT,
+    /** It has not answered yet, but may only need more time. */
+    SLOW,
     /** It has another topology. */
     ELSEWHERE,
     /** It answers under the same topology. */
@@ -560,8 +572,24 @@ public final class Repair implements AutoCloseable {
     return table.topology().isMoving() ? pace : Pace.unlimited(loop);
   }
 
-  /** Compares all keys that are shared with {@code peer}. */
+  /**
+   * Compares all keys that are shared with {@code peer}, after earlier comparisons with that peer
+   * have ended. Two at once would send the same cells.
+   */
   private CompletableFuture<RepairExchange.Result> compare(NodeId peer) {
+    CompletableFuture<Void> ended = new CompletableFuture<>();
+    CompletableFuture<Void> earlier = lastComparisons.put(peer, ended);
+    CompletableFuture<RepairExchange.Result> compared =
+        earlier == null ? compareNow(peer) : earlier.thenCompose(its -> compareNow(peer));
+    compared.whenComplete(
+        (result, failure) -> {
+          lastComparisons.remove(peer, ended);
+          ended.complete(null);
+        });
+    return compared;
+  }
+
+  private CompletableFuture<RepairExchange.Result> compareNow(NodeId peer) {
     // Everything up to here is in the trees that are about to be compared.
     long through = table.store().durableSequence();
     long startNanos = environment.clock().monotonicNanos();
@@ -574,7 +602,8 @@ public final class Repair implements AutoCloseable {
               requireComparable();
               return differing(peer);
             })
-        .thenCompose(its -> exchange(peer, its.differing().iterator(), its.standing()))
+        .thenCompose(
+            its -> new Exchanges(tools, peer, pace(), false).run(its.differing(), its.standing()))
         .whenComplete(
             (result, failure) -> {
               if (failure != null) {
@@ -603,16 +632,6 @@ public final class Repair implements AutoCloseable {
     }
     CompletableFuture<Roots.Comparison> compared = roots.get().compare(peer);
     return sets.isEmpty() ? compared : compared.exceptionally(failure -> all);
-  }
-
-  private CompletableFuture<RepairExchange.Result> exchange(
-      NodeId peer, Iterator<List<NodeId>> sets, RepairMessage.Standing standing) {
-    RepairExchange.Result none = new RepairExchange.Result(standing, 0, 0, 0, 0);
-    return sets.hasNext()
-        ? new RepairExchange(tools, peer, sets.next(), pace(), false)
-            .run()
-            .thenCompose(result -> exchange(peer, sets, result.peer()).thenApply(result::plus))
-        : CompletableFuture.completedFuture(none);
   }
 
   @Override

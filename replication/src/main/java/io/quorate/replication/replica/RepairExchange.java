@@ -1,13 +1,12 @@
 package io.quorate.replication.replica;
 
-import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
-import io.quorate.core.transport.Endpoint;
 import io.quorate.replication.Tag;
+import io.quorate.replication.calls.Calls;
+import io.quorate.replication.calls.Pipeline;
 import io.quorate.replication.calls.Values;
-import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.local.Stored;
 import io.quorate.replication.merkle.MerkleTree;
@@ -15,12 +14,12 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Deque;
-import java.util.HashMap;
-import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
 
 /**
@@ -28,34 +27,49 @@ import java.util.function.ToLongFunction;
  * versions to whichever side lacks them. Once it has succeeded each side holds, durably, what the
  * other held when it began. Costs a few hundred bytes for each difference.
  *
- * <p>The differing leaves are compared in batches. Batches share no keys, so several run at once
- * over a long round trip. Runs on the table's event loop.
+ * <p>The differing leaves are listed in batches, while the cells of earlier batches travel in as
+ * many pieces as the link carries. Runs on the table's event loop.
  */
 final class RepairExchange {
   private static final int NODES_PER_REQUEST = 256;
   private static final int LEAVES_PER_REQUEST = 64;
   private static final int KEYS_PER_REQUEST = 256;
   private static final int FETCH_BYTES = 64 << 10;
-  private static final int PUSH_BYTES = 256 << 10;
 
+  /** No further leaves are listed while so many keys wait for their transfer. */
+  private static final int MAX_WAITING_KEYS = 4_096;
+
+  /** A push that takes so much longer than a few round trips has waited in the peer's intake. */
+  private static final long HELD_NANOS = 400_000_000;
+
+  private static final CompletableFuture<Void> DONE = CompletableFuture.completedFuture(null);
+
+  private final Exchanges all;
+  private final Exchanges.Tools tools;
   private final CellTable table;
-  private final Arrival arrival;
-  private final Endpoint endpoint;
-  private final EventLoop loop;
-  private final NodeId peer;
   private final RepairMessage.Scope scope;
   private final List<NodeId> set;
-  private final Pace pace;
-  private final Pipeline pipeline;
-  private final LeftOut leftOut;
   private final boolean isOldCopy;
   private final CompletableFuture<Result> result = new CompletableFuture<>();
   private final Deque<Integer> leaves = new ArrayDeque<>();
+  private final Deque<RepairMessage.Version> wanted = new ArrayDeque<>();
+  private final Deque<Key> offered = new ArrayDeque<>();
   private RepairMessage.Standing standing;
   private int leavesPerRequest = LEAVES_PER_REQUEST;
 
-  /** The batches of leaves that have begun and not ended. */
-  private int batches;
+  /** The requests that have been sent, and whose answers have not been handled completely. */
+  private int lists;
+
+  private int fetches;
+  private int pushes;
+
+  /** True while a turn of the respective pipeline is awaited or in progress. */
+  private boolean listing;
+
+  private boolean moving;
+
+  /** True while the peer receives the cells of this set from another source. */
+  private boolean held;
 
   private int missing;
   private int received;
@@ -85,73 +99,66 @@ final class RepairExchange {
     }
   }
 
-  /** The components that all exchanges of one replica share. */
-  record Tools(
-      CellTable table, Arrival arrival, Endpoint endpoint, Pipeline.Link link, LeftOut leftOut) {}
-
-  /**
-   * An exchange about what {@code set} shares.
-   *
-   * @param isOldCopy whether keys here may have been deleted since: those that a serving peer has
-   *     forgotten are dropped instead of given to it
-   */
-  RepairExchange(Tools tools, NodeId peer, List<NodeId> set, Pace pace, boolean isOldCopy) {
+  /** Creates the exchange about the keys that {@code set} shares. */
+  RepairExchange(Exchanges all, List<NodeId> set, boolean isOldCopy) {
+    this.all = all;
+    this.tools = all.tools;
     this.table = tools.table;
-    this.arrival = tools.arrival;
-    this.endpoint = tools.endpoint;
-    this.loop = tools.link.loop();
-    this.leftOut = tools.leftOut;
-    this.peer = peer;
     this.set = set;
-    this.pace = pace;
-    this.pipeline = new Pipeline(tools.link, peer);
     this.isOldCopy = isOldCopy;
     this.scope = new RepairMessage.Scope(table.topology().epoch(), set);
   }
 
+  /** Begins the exchange. A failure goes to {@link Exchanges#fail} instead of the result. */
   CompletableFuture<Result> run() {
-    ask(
-        new RepairMessage.Root(scope),
-        RepairMessage.Summary.class,
+    then(
+        askInTurn(new RepairMessage.Root(scope), 0, RepairMessage.Summary.class),
         answer -> {
           standing = answer.standing();
           if (answer.root() == table.treeOf(set).root()) {
-            finish();
+            proceed();
           } else {
-            descend(0, new ArrayDeque<>(List.of(0)), new ArrayList<>());
+            descend(0, List.of(0));
           }
+          all.beginMore();
         });
     return result;
   }
 
   /** Compares the children of {@code nodes}, then goes on with those that differ. */
-  private void descend(int level, Deque<Integer> nodes, List<Integer> differing) {
-    if (nodes.isEmpty()) {
-      if (level + 1 == MerkleTree.DEPTH) {
-        leaves.addAll(differing);
-        nextLeaves();
-      } else {
-        descend(level + 1, new ArrayDeque<>(differing), new ArrayList<>());
-      }
+  private void descend(int level, List<Integer> nodes) {
+    if (level == MerkleTree.DEPTH) {
+      leaves.addAll(nodes);
+      proceed();
       return;
     }
-    List<Integer> batch = take(nodes, NODES_PER_REQUEST);
-    ask(
-        new RepairMessage.Children(scope, level, batch),
-        RepairMessage.Hashes.class,
-        answer -> {
-          if (answer.hashes().length != batch.size() * MerkleTree.FAN_OUT) {
-            fail(new RefusedException("peer " + peer + " sent a wrong number of hashes"));
-            return;
-          }
-          long[] theirs = new long[MerkleTree.FAN_OUT];
-          for (int i = 0; i < batch.size(); i++) {
-            System.arraycopy(
-                answer.hashes(), i * MerkleTree.FAN_OUT, theirs, 0, MerkleTree.FAN_OUT);
-            differing.addAll(table.treeOf(set).differing(level, batch.get(i), theirs));
-          }
-          descend(level, nodes, differing);
-        });
+    List<Integer> differing = new ArrayList<>();
+    List<CompletableFuture<Void>> compared = new ArrayList<>();
+    for (Deque<Integer> rest = new ArrayDeque<>(nodes); !rest.isEmpty(); ) {
+      List<Integer> batch = take(rest, NODES_PER_REQUEST);
+      compared.add(
+          askInTurn(
+                  new RepairMessage.Children(scope, level, batch),
+                  batch.size() * MerkleTree.FAN_OUT * Long.BYTES,
+                  RepairMessage.Hashes.class)
+              .thenAccept(answer -> differing.addAll(differing(level, batch, answer.hashes()))));
+    }
+    then(
+        CompletableFuture.allOf(compared.toArray(CompletableFuture<?>[]::new)),
+        done -> descend(level + 1, differing));
+  }
+
+  private List<Integer> differing(int level, List<Integer> nodes, long[] hashes) {
+    if (hashes.length != nodes.size() * MerkleTree.FAN_OUT) {
+      throw new RefusedException("peer " + all.peer + " sent a wrong number of hashes");
+    }
+    List<Integer> differing = new ArrayList<>();
+    long[] theirs = new long[MerkleTree.FAN_OUT];
+    for (int i = 0; i < nodes.size(); i++) {
+      System.arraycopy(hashes, i * MerkleTree.FAN_OUT, theirs, 0, MerkleTree.FAN_OUT);
+      differing.addAll(table.treeOf(set).differing(level, nodes.get(i), theirs));
+    }
+    return differing;
   }
 
   private static <T> List<T> take(Deque<T> from, int max) {
@@ -162,73 +169,98 @@ final class RepairExchange {
     return taken;
   }
 
-  private void nextLeaves() {
-    if (leaves.isEmpty() && batches == 0) {
-      finish();
-      return;
+  /** Asks for the turns that the remaining work needs, or ends the exchange. */
+  private void proceed() {
+    if (!listing
+        && !leaves.isEmpty()
+        && lists < all.atOnce()
+        && wanted.size() + offered.size() < MAX_WAITING_KEYS) {
+      listing = true;
+      inTurn(all.summaries, this::list, () -> listing = false);
     }
-    while (!leaves.isEmpty() && batches < pipeline.batches() && !result.isDone()) {
-      batches++;
-      beginBatch(take(leaves, leavesPerRequest));
+    if (!moving && (!wanted.isEmpty() || !offered.isEmpty() && !(held && pushes > 0))) {
+      moving = true;
+      inTurn(all.cells, () -> wanted.isEmpty() ? push() : fetch(), () -> moving = false);
+    }
+    if (!listing && !moving && lists + fetches + pushes == 0) {
+      then(durable(lastSequence), done -> result.complete(outcome()));
     }
   }
 
-  private void endBatch() {
-    batches--;
-    nextLeaves();
+  private Result outcome() {
+    return new Result(standing, received, sent, missing, bytes);
   }
 
-  private void beginBatch(List<Integer> batch) {
-    ask(
-        new RepairMessage.Leaves(scope, batch),
-        RepairMessage.Versions.class,
-        answer -> compareLeaves(batch, answer.versions()),
-        failure -> {
-          if (batch.size() == 1) {
-            fail(failure);
-            return;
-          }
-          // With very many keys, or long ones, the answer may be more than a message carries.
-          leavesPerRequest = Math.min(leavesPerRequest, Math.max(1, batch.size() / 4));
-          leaves.addAll(batch);
-          endBatch();
+  private void inTurn(Pipeline pipeline, Supplier<CompletableFuture<Void>> turn, Runnable ended) {
+    pipeline.inTurn(
+        () -> {
+          CompletableFuture<Void> taken = all.isOver() ? DONE : DONE.thenCompose(go -> turn.get());
+          then(
+              taken,
+              done -> {
+                ended.run();
+                proceed();
+              });
+          return taken;
         });
   }
 
-  private void compareLeaves(List<Integer> batch, List<RepairMessage.Version> theirs) {
-    table
-        .keys()
-        .sharedBy(set, batch)
-        .whenComplete(
-            (ours, failure) -> {
-              if (failure != null) {
-                fail(Failures.cause(failure));
-              } else if (isOutdated()) {
-                fail(outdated());
-              } else if (!result.isDone()) {
-                compare(ours, theirs);
-              }
-            });
+  private CompletableFuture<Void> list() {
+    List<Integer> batch = take(leaves, leavesPerRequest);
+    lists++;
+    CompletableFuture<Void> compared =
+        ask(all.summaries, encode(new RepairMessage.Leaves(scope, batch)), all.listBytes)
+            .handle(
+                (answer, failure) ->
+                    failure == null ? compareLeaves(batch, answer) : split(batch, failure))
+            .thenCompose(next -> next);
+    then(
+        compared,
+        done -> {
+          lists--;
+          proceed();
+        });
+    return DONE;
   }
 
-  private void compare(Collection<Stored> ours, List<RepairMessage.Version> theirs) {
-    Deque<Key> wanted = new ArrayDeque<>();
-    Deque<Key> offered = new ArrayDeque<>();
+  /** With very many keys, or long ones, the answer may be more than a message carries. */
+  private CompletableFuture<Void> split(List<Integer> batch, Throwable failure) {
+    if (batch.size() == 1) {
+      return CompletableFuture.failedFuture(failure);
+    }
+    leavesPerRequest = Math.min(leavesPerRequest, Math.max(1, batch.size() / 4));
+    leaves.addAll(batch);
+    return DONE;
+  }
+
+  private CompletableFuture<Void> compareLeaves(List<Integer> batch, byte[] answer) {
+    all.listBytes = answer.length;
+    List<RepairMessage.Version> theirs = decode(answer, RepairMessage.Versions.class).versions();
+    return spend(answer.length)
+        .thenCompose(paid -> table.keys().sharedBy(set, batch))
+        .thenCompose(ours -> all.isOver() ? DONE : compare(ours, theirs));
+  }
+
+  private CompletableFuture<Void> compare(
+      Collection<Stored> ours, List<RepairMessage.Version> theirs) {
+    requireCurrent();
+    List<RepairMessage.Version> newerThere = new ArrayList<>();
+    List<Key> newerHere = new ArrayList<>();
     // Deleted since, perhaps, and written anew: not to be merged with what was there before.
     List<Key> replaced = new ArrayList<>();
     List<Key> forgotten = new ArrayList<>();
-    Map<Key, Tag> held = new HashMap<>();
-    ours.forEach(its -> held.put(its.key(), its.tag()));
-    Map<Key, Tag> known = new HashMap<>();
+    Map<Key, Tag> listed = new LinkedHashMap<>();
+    ours.forEach(its -> listed.put(its.key(), its.tag()));
+    Map<Key, Tag> known = new LinkedHashMap<>();
     for (RepairMessage.Version version : theirs) {
       Key key = version.key();
       known.put(key, version.tag());
-      Tag our = held.getOrDefault(key, Tag.NONE);
+      Tag our = listed.getOrDefault(key, Tag.NONE);
       if (version.tag().compareTo(our) > 0) {
         if (isOldCopy && !our.isNone() && standing.serving() && our.time() <= standing.floor()) {
           replaced.add(key);
         }
-        wanted.add(key);
+        newerThere.add(version);
       }
     }
     for (Stored its : ours) {
@@ -237,19 +269,16 @@ final class RepairExchange {
         if (isForgottenThere(its, known.containsKey(key))) {
           forgotten.add(key);
         } else {
-          offered.add(key);
+          newerHere.add(key);
         }
       }
     }
-    remove(replaced, held, table::drop)
-        .thenCompose(v -> remove(forgotten, held, table::forget))
-        .whenComplete(
-            (removed, failure) -> {
-              if (failure == null) {
-                fetch(wanted, offered);
-              } else {
-                fail(Failures.cause(failure));
-              }
+    return remove(replaced, listed, table::drop)
+        .thenCompose(v -> remove(forgotten, listed, table::forget))
+        .thenRun(
+            () -> {
+              wanted.addAll(newerThere);
+              offered.addAll(newerHere);
             });
   }
 
@@ -278,154 +307,204 @@ final class RepairExchange {
         && (isOldCopy || table.isDead(ours));
   }
 
-  private void fetch(Deque<Key> wanted, Deque<Key> offered) {
-    if (wanted.isEmpty()) {
-      push(offered, new ArrayList<>(), 0);
-      return;
+  /** Requests the next piece, without the cells that have come from another source meanwhile. */
+  private CompletableFuture<Void> fetch() {
+    return tools.intake.turn(set, this).thenCompose(turn -> nextWanted()).thenCompose(this::fetch);
+  }
+
+  private CompletableFuture<Map<Key, Tag>> nextWanted() {
+    int count = Math.max(1, Math.min(KEYS_PER_REQUEST, all.cells.pieceBytes() / all.cellBytes()));
+    Map<Key, Tag> batch = new LinkedHashMap<>();
+    for (int size = 0; !wanted.isEmpty() && batch.size() < count && size < FETCH_BYTES; ) {
+      RepairMessage.Version version = wanted.poll();
+      size += version.key().bytes().length;
+      batch.put(version.key(), version.tag());
     }
-    List<Key> batch = new ArrayList<>();
-    for (int size = 0; !wanted.isEmpty() && batch.size() < KEYS_PER_REQUEST && size < FETCH_BYTES; ) {
-      size += wanted.peek().bytes().length;
-      batch.add(wanted.poll());
-    }
-    ask(
-        new RepairMessage.Fetch(scope, batch),
-        RepairMessage.Cells.class,
-        answer -> {
-          Set<Key> got = new HashSet<>();
-          answer.cells().forEach(held -> got.add(held.key()));
-          received += got.size();
-          // The answer may have been full; what is not in it any more has been forgotten there.
-          if (got.isEmpty()) {
-            missing += batch.size();
-          } else {
-            for (int i = batch.size() - 1; i >= 0; i--) {
-              if (!got.contains(batch.get(i))) {
-                wanted.addFirst(batch.get(i));
+    return table
+        .keys()
+        .forEachFound(
+            List.copyOf(batch.keySet()),
+            key -> {
+              if (batch.remove(key, table.tagOf(key))) {
+                lastSequence = Math.max(lastSequence, table.store().sequenceOf(key));
               }
-            }
-          }
-          Arrivals.takeAll(arrival, answer.cells())
-              .whenComplete(
-                  (sequence, failure) -> {
-                    if (failure != null) {
-                      fail(failure);
-                    } else {
-                      lastSequence = Math.max(lastSequence, sequence);
-                      fetch(wanted, offered);
-                    }
-                  });
+            })
+        .thenApply(found -> batch);
+  }
+
+  private CompletableFuture<Void> fetch(Map<Key, Tag> batch) {
+    if (batch.isEmpty()) {
+      return DONE;
+    }
+    byte[] question = encode(new RepairMessage.Fetch(scope, List.copyOf(batch.keySet())));
+    int expectedBytes = batch.size() * all.cellBytes();
+    int paidBytes = all.hasFetched() ? expectedBytes : 0;
+    fetches++;
+    then(
+        ask(all.cells, question, expectedBytes)
+            .thenCompose(
+                answer ->
+                    CompletableFuture.allOf(
+                        store(batch, answer), spend(Math.max(0, answer.length - paidBytes)))),
+        done -> {
+          fetches--;
+          proceed();
         });
+    return spend(question.length + paidBytes);
   }
 
-  private void push(Deque<Key> offered, List<RepairMessage.Held> batch, int batchBytes) {
-    if (offered.isEmpty() && batch.isEmpty()) {
-      endBatch();
-    } else if (offered.isEmpty() || batchBytes > PUSH_BYTES || batch.size() == KEYS_PER_REQUEST) {
-      sent += batch.size();
-      ask(
-          new RepairMessage.Push(scope, batch),
-          RepairMessage.Taken.class,
-          taken -> push(offered, new ArrayList<>(), 0));
+  private CompletableFuture<Void> store(Map<Key, Tag> batch, byte[] answer) {
+    List<RepairMessage.Held> cells = decode(answer, RepairMessage.Cells.class).cells();
+    received += cells.size();
+    all.fetched(cells.size(), answer.length);
+    tools.intake.arrived(set, this, answer.length);
+    cells.forEach(cell -> batch.remove(cell.key()));
+    // The answer may have been full; what is not in an empty one has been forgotten there.
+    if (cells.isEmpty()) {
+      missing += batch.size();
     } else {
-      Key key = offered.poll();
-      table
-          .read(key)
-          .whenCompleteAsync(
-              (cell, failure) -> {
-                if (failure == null && cell.isPresent()) {
-                  push(offered, batch, batchBytes, key, cell.get());
-                } else {
-                  push(offered, batch, batchBytes);
-                }
-              },
-              loop);
+      batch.forEach((key, tag) -> wanted.addFirst(new RepairMessage.Version(key, tag)));
     }
+    CompletableFuture<Long> taken = Arrivals.takeAll(tools.arrival, cells);
+    all.cells.hold(answer.length, taken.thenCompose(this::durable));
+    return taken.thenAccept(sequence -> lastSequence = Math.max(lastSequence, sequence));
   }
 
-  /** Goes on with one more cell; what is pushed already goes first if there is no room for both. */
-  private void push(
-      Deque<Key> offered, List<RepairMessage.Held> batch, int batchBytes, Key key, Cell cell) {
-    int bytes = Values.OVERHEAD_BYTES + key.bytes().length + cell.value().length;
-    if (bytes > endpoint.maxPayloadBytes()) {
-      leftOut.tell(key, cell.value().length + " bytes are more than a message carries");
-      push(offered, batch, batchBytes);
-    } else if (batchBytes + bytes > endpoint.maxPayloadBytes()) {
-      offered.addFirst(key);
-      push(offered, batch, PUSH_BYTES + 1);
-    } else {
-      batch.add(new RepairMessage.Held(key, cell));
-      push(offered, batch, batchBytes + bytes);
-    }
+  private CompletableFuture<Void> push() {
+    CompletableFuture<List<RepairMessage.Held>> read = new CompletableFuture<>();
+    read(new ArrayList<>(), 0, read);
+    return read.thenCompose(this::push);
   }
 
-  private interface Then<T> {
-    void accept(T answer);
-  }
-
-  private <T extends RepairMessage> void ask(
-      RepairMessage question, Class<T> expected, Then<T> then) {
-    ask(question, expected, then, this::fail);
-  }
-
-  private <T extends RepairMessage> void ask(
-      RepairMessage question, Class<T> expected, Then<T> then, Then<Throwable> otherwise) {
-    if (result.isDone()) {
+  /** Reads offered cells until they fill a piece. Damaged cells are left out. */
+  private void read(
+      List<RepairMessage.Held> batch, int size, CompletableFuture<List<RepairMessage.Held>> read) {
+    if (offered.isEmpty() || size >= all.cells.pieceBytes() || batch.size() == KEYS_PER_REQUEST) {
+      read.complete(batch);
       return;
     }
-    byte[] payload = RepairMessage.CODEC.encode(question);
-    bytes += payload.length;
-    pipeline
-        .request(question, payload)
-        .whenComplete(
-            (answer, failure) -> {
-              if (failure != null) {
-                otherwise.accept(failure);
+    Key key = offered.poll();
+    table
+        .read(key)
+        .whenCompleteAsync(
+            (cell, failure) -> {
+              if (failure != null || cell.isEmpty()) {
+                read(batch, size, read);
                 return;
               }
-              bytes += answer.length;
-              pace.spend(payload.length + answer.length, () -> take(answer, expected, then));
+              int valueBytes = cell.get().value().length;
+              int more = Values.OVERHEAD_BYTES + key.bytes().length + valueBytes;
+              if (more > tools.endpoint.maxPayloadBytes()) {
+                tools.leftOut.tell(key, valueBytes + " bytes are more than a message carries");
+                read(batch, size, read);
+              } else if (size + more > tools.endpoint.maxPayloadBytes()) {
+                offered.addFirst(key);
+                read.complete(batch);
+              } else {
+                batch.add(new RepairMessage.Held(key, cell.get()));
+                read(batch, size + more, read);
+              }
+            },
+            tools.loop);
+  }
+
+  private CompletableFuture<Void> push(List<RepairMessage.Held> batch) {
+    if (batch.isEmpty()) {
+      return DONE;
+    }
+    byte[] question = encode(new RepairMessage.Push(scope, batch));
+    long sentNanos = all.nowNanos();
+    sent += batch.size();
+    pushes++;
+    then(
+        ask(all.cells, question, 0).thenApply(answer -> decode(answer, RepairMessage.Taken.class)),
+        taken -> {
+          pushes--;
+          pushed(all.nowNanos() - sentNanos);
+          proceed();
+        });
+    return spend(question.length);
+  }
+
+  /** Lists the offered keys again after a wait, since the peer may have received them meanwhile. */
+  private void pushed(long nanos) {
+    boolean wasHeld = held;
+    held = nanos > HELD_NANOS + 4 * all.shortestNanos();
+    if (wasHeld && !held) {
+      offered.stream().map(key -> MerkleTree.leafOf(key.hash())).distinct().forEach(leaves::add);
+      offered.clear();
+    }
+  }
+
+  private <T extends RepairMessage> CompletableFuture<T> askInTurn(
+      RepairMessage question, int answerBytes, Class<T> expected) {
+    CompletableFuture<byte[]> answer = new CompletableFuture<>();
+    byte[] payload = encode(question);
+    all.summaries.inTurn(
+        () -> {
+          if (all.isOver()) {
+            return DONE;
+          }
+          Calls.pipe(ask(all.summaries, payload, answerBytes), answer);
+          return spend(payload.length + answerBytes);
+        });
+    return answer.thenApply(its -> decode(its, expected));
+  }
+
+  private CompletableFuture<byte[]> ask(Pipeline pipeline, byte[] question, int answerBytes) {
+    return pipeline
+        .request(question, answerBytes)
+        .thenApply(
+            answer -> {
+              bytes += question.length + answer.length;
+              return answer;
             });
   }
 
-  private <T extends RepairMessage> void take(byte[] answer, Class<T> expected, Then<T> then) {
-    if (result.isDone()) {
-      return;
+  private static byte[] encode(RepairMessage question) {
+    return RepairMessage.CODEC.encode(question);
+  }
+
+  private <T extends RepairMessage> T decode(byte[] answer, Class<T> expected) {
+    requireCurrent();
+    RepairMessage message = RepairMessage.CODEC.decode(answer);
+    if (!expected.isInstance(message)) {
+      throw new RefusedException("peer " + all.peer + " answered " + message);
     }
-    if (isOutdated()) {
-      fail(outdated());
-      return;
-    }
-    try {
-      RepairMessage message = RepairMessage.CODEC.decode(answer);
-      if (expected.isInstance(message)) {
-        then.accept(expected.cast(message));
-      } else {
-        fail(new RefusedException("peer " + peer + " answered " + message));
-      }
-    } catch (RuntimeException e) {
-      fail(e);
+    return expected.cast(message);
+  }
+
+  private void requireCurrent() {
+    if (table.topology().epoch() != scope.epoch()) {
+      throw new RefusedException("the placement has changed since epoch " + scope.epoch());
     }
   }
 
-  private boolean isOutdated() {
-    return table.topology().epoch() != scope.epoch();
+  private CompletableFuture<Void> spend(int count) {
+    CompletableFuture<Void> paid = new CompletableFuture<>();
+    all.pace.spend(count, () -> paid.complete(null));
+    return paid;
   }
 
-  private RefusedException outdated() {
-    return new RefusedException("the placement has changed since epoch " + scope.epoch());
+  private CompletableFuture<Void> durable(long sequence) {
+    CompletableFuture<Void> durable = new CompletableFuture<>();
+    table.store().whenDurable(sequence, () -> durable.complete(null));
+    return durable;
   }
 
-  private void fail(Throwable failure) {
-    pipeline.dropWaiting();
-    result.completeExceptionally(failure);
-  }
-
-  private void finish() {
-    table
-        .store()
-        .whenDurable(
-            lastSequence,
-            () -> result.complete(new Result(standing, received, sent, missing, bytes)));
+  /** Continues with {@code next}. A failure of either step ends all exchanges with the peer. */
+  private <T> void then(CompletableFuture<T> step, Consumer<T> next) {
+    step.thenAccept(
+            value -> {
+              if (!all.isOver()) {
+                next.accept(value);
+              }
+            })
+        .whenComplete(
+            (done, failure) -> {
+              if (failure != null) {
+                all.fail(Failures.cause(failure));
+              }
+            });
   }
 }

@@ -33,6 +33,7 @@ final class RepairServer implements Handler {
   private final Consumer<NodeId> onNewerTopology;
   private final EventLoop loop;
   private final LeftOut leftOut;
+  private final Intake intake;
   private final IntSupplier maxPayloadBytes;
 
   RepairServer(
@@ -44,6 +45,7 @@ final class RepairServer implements Handler {
       Consumer<NodeId> onNewerTopology,
       EventLoop loop,
       LeftOut leftOut,
+      Intake intake,
       IntSupplier maxPayloadBytes) {
     this.table = table;
     this.arrival = arrival;
@@ -53,6 +55,7 @@ final class RepairServer implements Handler {
     this.onNewerTopology = onNewerTopology;
     this.loop = loop;
     this.leftOut = leftOut;
+    this.intake = intake;
     this.maxPayloadBytes = maxPayloadBytes;
   }
 
@@ -109,11 +112,13 @@ final class RepairServer implements Handler {
       fill(answer, fetch.keys(), 0)
           .whenComplete((full, e) -> answer(request, new RepairMessage.Cells(answer.cells)));
     } else if (ask instanceof RepairMessage.Push push) {
+      intake.arrived(set, request.from(), request.payload().length);
       Arrivals.takeAll(arrival, push.cells())
+          .thenCompose(sequence -> intake.turn(set, request.from()).thenApply(turn -> sequence))
           .whenComplete(
               (sequence, failure) -> {
                 if (failure != null) {
-                  request.fail(String.valueOf(failure.getMessage()));
+                  request.fail(String.valueOf(Failures.cause(failure).getMessage()));
                 } else {
                   table
                       .store()

@@ -25,7 +25,7 @@ import java.util.function.Consumer;
 final class Transfer {
   private static final Duration MIN_TIMEOUT = Duration.ofSeconds(2);
 
-  private final RepairExchange.Tools tools;
+  private final Exchanges.Tools tools;
   private final CellTable table;
   private final CatchUp catchUp;
   private final Requests requests;
@@ -47,15 +47,15 @@ final class Transfer {
   private final Set<NodeId> asking = new TreeSet<>();
 
   Transfer(
-      RepairExchange.Tools tools,
+      Exchanges.Tools tools,
       CatchUp catchUp,
       Pace pace,
       Consumer<RepairExchange.Result> exchanged,
       Runnable onCompared) {
     this.tools = tools;
-    this.table = tools.table();
-    this.requests = new Requests(tools.endpoint(), tools.link().clock(), MIN_TIMEOUT);
-    this.loop = tools.link().loop();
+    this.table = tools.table;
+    this.requests = new Requests(tools.endpoint, tools.environment.clock(), MIN_TIMEOUT);
+    this.loop = tools.loop;
     this.catchUp = catchUp;
     this.pace = pace;
     this.exchanged = exchanged;
@@ -121,7 +121,7 @@ final class Transfer {
         .handleAsync(
             (answer, failure) -> {
               if (failure != null) {
-                return Repair.Contact.SILENT;
+                return requests.mayBeSlow(peer) ? Repair.Contact.SLOW : Repair.Contact.SILENT;
               }
               return RepairMessage.CODEC.decode(answer) instanceof RepairMessage.Shared
                   ? Repair.Contact.COMPARABLE
@@ -189,7 +189,7 @@ final class Transfer {
   private CompletableFuture<Void> bring(NodeId peer) {
     long epoch = table.topology().epoch();
     return hear(peer)
-        .thenCompose(shared -> groups(peer, setsWith(peer, shared)))
+        .thenCompose(shared -> compare(peer, shared))
         // Its disk may have been replaced meanwhile; then it does not serve any more.
         .thenCompose(v -> hear(peer))
         .thenCompose(shared -> durable())
@@ -221,20 +221,15 @@ final class Transfer {
     return sets;
   }
 
-  private CompletableFuture<Void> groups(NodeId peer, Deque<List<NodeId>> left) {
-    List<NodeId> set = left.poll();
-    if (set == null) {
-      return CompletableFuture.completedFuture(null);
-    }
-    return new RepairExchange(tools, peer, set, pace, catchUp.isOldCopy())
-        .run()
-        .thenCompose(
+  private CompletableFuture<Void> compare(NodeId peer, RepairMessage.Shared shared) {
+    return new Exchanges(tools, peer, pace, catchUp.isOldCopy())
+        .run(setsWith(peer, shared), shared.standing())
+        .thenAccept(
             result -> {
               exchanged.accept(result);
               if (result.missing() > 0) {
                 throw new RefusedException(result.missing() + " cells were not received");
               }
-              return groups(peer, left);
             });
   }
 

@@ -165,11 +165,11 @@ class TableRunsTest {
       runs.sim.run(Duration.ofMillis(1_500));
 
       runs.master.kill();
-      runs.steps = 300;
+      runs.steps = 600;
       runs.master.restart();
 
       runs.await();
-      assertThat(runs.row()).isEqualTo(300);
+      assertThat(runs.row()).isEqualTo(600);
     }
   }
 

@@ -5,6 +5,7 @@ import io.quorate.partitioning.Member;
 import io.quorate.partitioning.Partitioner;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -73,6 +74,9 @@ public final class LeaderCore {
 
   /** The reasons that nodes reported for the loss of their rows. */
   private final Map<NodeId, String> reasons = new TreeMap<>();
+
+  /** The zones that servers have stated. The copies of a slot are in distinct ones. */
+  private final Map<NodeId, String> zones = new TreeMap<>();
 
   private Optional<Partitioner<NodeId>> placement = Optional.empty();
 
@@ -253,6 +257,11 @@ public final class LeaderCore {
     return plan(Optional.of(server));
   }
 
+  /** Records the zones of servers. Rows move accordingly once they have settled. */
+  public void inZones(Map<NodeId, String> stated) {
+    zones.putAll(stated);
+  }
+
   /** Servers that have been silent for a while, and are not removed yet. */
   public List<NodeId> quiet(long nowNanos) {
     return known.entrySet().stream()
@@ -295,15 +304,14 @@ public final class LeaderCore {
       term = Math.max(term, highestTerm + 1);
       hasTerm = true;
     }
-    if (placement.isEmpty() || !members().equals(new TreeSet<>(present))) {
+    if (!isPlacedOn(present)) {
       place(Optional.of(placementOf(present)));
     }
     running = isSettled();
   }
 
   private void change() {
-    Set<NodeId> members = members();
-    Set<NodeId> dead = new TreeSet<>(members);
+    Set<NodeId> dead = members();
     dead.removeAll(known.keySet());
     findLost(dead);
     if (!running) {
@@ -311,16 +319,36 @@ public final class LeaderCore {
     }
     List<NodeId> present = present();
     if (!dead.isEmpty()) {
-      members.removeAll(dead);
-      change(List.copyOf(members));
-    } else if (isSettled() && !present.isEmpty() && !members.equals(new TreeSet<>(present))) {
-      change(present);
+      change(
+          placement.orElseThrow().members().stream()
+              .filter(member -> !dead.contains(member.node()))
+              .toList());
+    } else if (isSettled() && !present.isEmpty() && !isPlacedOn(present)) {
+      change(withZones(present));
     }
   }
 
-  private void change(List<NodeId> members) {
+  private List<Member<NodeId>> withZones(List<NodeId> nodes) {
+    return nodes.stream()
+        .map(node -> Member.of(node, node.value()).withZone(zones.getOrDefault(node, "")))
+        .toList();
+  }
+
+  /** Returns whether the placement has exactly the sorted {@code nodes}, in their zones. */
+  private boolean isPlacedOn(List<NodeId> nodes) {
+    List<Member<NodeId>> members = placement.map(Partitioner::members).orElse(List.of());
+    return placement.isPresent()
+        && members.size() == nodes.size()
+        && members.stream()
+            .allMatch(
+                member ->
+                    Collections.binarySearch(nodes, member.node()) >= 0
+                        && member.zone().equals(zones.getOrDefault(member.node(), "")));
+  }
+
+  private void change(List<Member<NodeId>> members) {
     Partitioner<NodeId> before = placement.orElseThrow();
-    place(Optional.of(before.withMembers(Member.all(members, NodeId::value)).after()));
+    place(Optional.of(before.withMembers(members).after()));
     for (int s = 0; s < slots; s++) {
       List<NodeId> gaining = new ArrayList<>(owners(s));
       gaining.removeAll(before.ownersOfHash(job.hashOf(s)));
@@ -378,7 +406,7 @@ public final class LeaderCore {
                     .map(server -> SlotPlacement.decode(server.status.placement()))
                     .flatMap(Optional::stream)
                     .max(Comparator.comparingLong(Partitioner::epoch)));
-    return SlotPlacement.of(present, slots, copies, former);
+    return SlotPlacement.of(withZones(present), slots, copies, former);
   }
 
   private boolean isCovered(CutId cut) {

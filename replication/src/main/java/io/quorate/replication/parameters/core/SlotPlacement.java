@@ -20,26 +20,23 @@ final class SlotPlacement {
    * @param former the previous placement, which is changed as little as possible
    */
   static Partitioner<NodeId> of(
-      List<NodeId> present, int slots, int copies, Optional<Partitioner<NodeId>> former) {
-    List<Member<NodeId>> members = Member.all(present, NodeId::value);
+      List<Member<NodeId>> present, int slots, int copies, Optional<Partitioner<NodeId>> former) {
     return former
         .filter(it -> it instanceof SlotTable<NodeId> table && table.slots() == slots)
         .filter(it -> it.replicas() + it.missingReplicas() == copies)
-        .map(it -> it.withMembers(members).after())
+        .map(it -> it.withMembers(present).after())
         .orElseGet(() -> first(present, slots, copies));
   }
 
-  private static Partitioner<NodeId> first(List<NodeId> present, int slots, int copies) {
+  private static Partitioner<NodeId> first(List<Member<NodeId>> present, int slots, int copies) {
     SlotOptions options = SlotOptions.defaults().withSlots(slots).withReplicas(copies);
     // A new placement needs a member for each copy, so absent nodes are added and removed again.
-    List<NodeId> all = new ArrayList<>(present);
+    List<Member<NodeId>> all = new ArrayList<>(present);
     for (int i = 1; all.size() < copies; i++) {
-      all.add(NodeId.of("not-here-" + i));
+      all.add(Member.of(NodeId.of("not-here-" + i), "not-here-" + i));
     }
-    Partitioner<NodeId> whole = SlotTable.of(Member.all(all, NodeId::value), options);
-    return all.size() == present.size()
-        ? whole
-        : whole.withMembers(Member.all(present, NodeId::value)).after();
+    Partitioner<NodeId> whole = SlotTable.of(all, options);
+    return all.size() == present.size() ? whole : whole.withMembers(present).after();
   }
 
   /** Decodes a placement; empty if there is none or it comes from another release. */

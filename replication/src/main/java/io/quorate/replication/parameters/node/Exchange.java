@@ -1,5 +1,6 @@
 package io.quorate.replication.parameters.node;
 
+import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
@@ -7,10 +8,14 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
+import io.quorate.replication.calls.Requests;
+import io.quorate.replication.calls.Zones;
 import io.quorate.replication.parameters.core.Answer;
 import io.quorate.replication.parameters.core.Job;
 import io.quorate.replication.parameters.core.Question;
 import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -26,12 +31,21 @@ final class Exchange implements AutoCloseable {
     void answer(Question question, NodeId from, Consumer<Answer> reply);
   }
 
-  static final Duration PATIENCE = Duration.ofSeconds(1);
+  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(1);
+
+  /** Short enough to find the new owner of a slot soon after a node has hung. */
+  private static final Duration MAX_TIMEOUT = Duration.ofSeconds(16);
 
   private final Job job;
   private final NodeId self;
   private final EventLoop loop;
   private final Endpoint endpoint;
+  private final Clock clock;
+  private final Zones zones;
+
+  /** One for each kind of question, since their costs differ. */
+  private final Map<Class<?>, Requests> requests = new LinkedHashMap<>();
+
   private Optional<Role> leader = Optional.empty();
   private Optional<Role> server = Optional.empty();
 
@@ -44,6 +58,7 @@ final class Exchange implements AutoCloseable {
     this.job = job;
     this.self = environment.self();
     this.loop = loop;
+    this.clock = environment.clock();
     Handler handler =
         new Handler() {
           @Override
@@ -52,6 +67,11 @@ final class Exchange implements AutoCloseable {
           }
         };
     this.endpoint = environment.transport().open("parameters." + job.name, loop, handler);
+    this.zones = new Zones(environment, "parameter-zones." + job.name, loop);
+  }
+
+  Zones zones() {
+    return zones;
   }
 
   void lead(Role role) {
@@ -63,18 +83,24 @@ final class Exchange implements AutoCloseable {
   }
 
   CompletableFuture<Answer> ask(NodeId to, Question question) {
-    return ask(to, question, PATIENCE);
+    return ask(to, question, MIN_TIMEOUT);
   }
 
-  /** Sends a question; fails if there is no answer in time. */
-  CompletableFuture<Answer> ask(NodeId to, Question question, Duration patience) {
+  /**
+   * Sends a question; fails if there is no answer within a time-out that follows the round trips.
+   *
+   * @param minTimeout the same for all questions of one kind
+   */
+  CompletableFuture<Answer> ask(NodeId to, Question question, Duration minTimeout) {
     if (to.equals(self)) {
       CompletableFuture<Answer> answer = new CompletableFuture<>();
       dispatch(question, self, reply -> loop.execute(() -> answer.complete(reply)));
       return answer;
     }
-    return endpoint
-        .request(to, question.encode(), patience)
+    return requests
+        .computeIfAbsent(
+            question.getClass(), kind -> new Requests(endpoint, clock, minTimeout, MAX_TIMEOUT))
+        .send(to, question.encode())
         .thenApply(
             bytes -> {
               try {
@@ -113,5 +139,6 @@ final class Exchange implements AutoCloseable {
   @Override
   public void close() {
     endpoint.close();
+    zones.close();
   }
 }

@@ -32,6 +32,7 @@ final class Leader implements Exchange.Role {
       LoggerFactory.getLogger("io.quorate.replication.parameters.Leader");
   private static final long TICK_NANOS = 50_000_000;
   private static final long SAY_NANOS = 5_000_000_000L;
+  private static final long ZONE_NANOS = 5_000_000_000L;
   private static final Duration CUT_PATIENCE = Duration.ofSeconds(10);
   private static final int CUT_ATTEMPTS = 100;
 
@@ -53,6 +54,11 @@ final class Leader implements Exchange.Role {
   private final CompletableFuture<Void> running = new CompletableFuture<>();
   private final Set<NodeId> pinged = new TreeSet<>();
   private final Map<NodeId, Integer> refusals = new TreeMap<>();
+
+  /** The first question for the zone of each server. */
+  private final Map<NodeId, CompletableFuture<?>> located = new TreeMap<>();
+
+  private long zonesAskedNanos;
   private String said = "";
   private long saidNanos;
 
@@ -94,6 +100,7 @@ final class Leader implements Exchange.Role {
    */
   CompletableFuture<Void> begin(CutId base, List<CutId> kept) {
     saidNanos = nowNanos();
+    zonesAskedNanos = saidNanos;
     core.begin(base, kept, nowNanos());
     start.begin(base, nowNanos());
     tick();
@@ -110,8 +117,17 @@ final class Leader implements Exchange.Role {
     }
     core.tick(nowNanos());
     core.quiet(nowNanos()).forEach(this::ping);
+    if (nowNanos() - zonesAskedNanos >= ZONE_NANOS) {
+      // A server may have restarted in another zone.
+      zonesAskedNanos = nowNanos();
+      locate(core.present());
+    }
     look();
     loop.schedule(TICK_NANOS, this::tick);
+  }
+
+  private CompletableFuture<?> locate(List<NodeId> servers) {
+    return exchange.zones().ask(servers).thenAccept(core::inZones);
   }
 
   /**
@@ -186,6 +202,12 @@ final class Leader implements Exchange.Role {
               + job.description();
       start.refused(from, reason);
       reply.accept(new Answer.Refused(reason));
+      return;
+    }
+    if (hello.status().serves()
+        && !located.computeIfAbsent(from, node -> locate(List.of(node))).isDone()) {
+      // Otherwise rows would move to the server, and again once its zone is known.
+      reply.accept(new Answer.Later("the leader waits for the zone of " + from));
       return;
     }
     Plan plan = core.hello(from, hello.status(), nowNanos());

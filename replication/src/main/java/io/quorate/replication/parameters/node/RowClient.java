@@ -5,6 +5,7 @@ import io.quorate.core.NodeId;
 import io.quorate.replication.parameters.core.Answer;
 import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.Job;
+import io.quorate.replication.parameters.core.Plan;
 import io.quorate.replication.parameters.core.Question;
 import io.quorate.replication.parameters.core.Routes;
 import io.quorate.replication.training.TrainingException;
@@ -12,6 +13,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
@@ -38,6 +40,31 @@ public final class RowClient {
     this.plans = plans;
   }
 
+  /**
+   * One computation of a shard. It belongs to the term of the rows in which it began: a new leader
+   * resets the rows, and would take its gradients for proof that earlier ones are missing.
+   */
+  public static final class Computation {
+    private final long step;
+    private final int shard;
+    private final BooleanSupplier cancelled;
+
+    /** Negative until this node has a plan. Owned by the event loop. */
+    private long term = -1;
+
+    /** {@code cancelled} returns true once the result is no longer needed. */
+    public Computation(long step, int shard, BooleanSupplier cancelled) {
+      this.step = step;
+      this.shard = shard;
+      this.cancelled = cancelled;
+    }
+
+    private boolean isOf(Plan plan) {
+      term = term < 0 ? plan.term() : term;
+      return term == plan.term();
+    }
+  }
+
   /** The work that completes {@code done}. */
   private abstract class Task {
     final CompletableFuture<Void> done = new CompletableFuture<>();
@@ -54,9 +81,9 @@ public final class RowClient {
       this.given = given;
     }
 
-    /** Returns whether the task is pointless when no more steps are taken. */
-    boolean needsSteps() {
-      return true;
+    /** Empty for a task that also works when no steps are taken. */
+    Optional<Computation> computation() {
+      return Optional.empty();
     }
 
     /** Processes a part according to the current plan. */
@@ -64,17 +91,17 @@ public final class RowClient {
 
     final void begin(int[] all) {
       left = all.length;
-      if (left == 0) {
-        done.complete(null);
-      } else {
-        attemptNow(all);
-      }
+      attemptNow(all);
     }
 
     private void attemptNow(int[] part) {
-      String problem = plans.routes().plan.problem();
-      if (needsSteps() && !problem.isEmpty()) {
-        refused(problem);
+      Plan plan = plans.routes().plan;
+      if (computation().filter(its -> !its.isOf(plan)).isPresent()) {
+        over();
+      } else if (left == 0) {
+        done.complete(null);
+      } else if (computation().isPresent() && !plan.problem().isEmpty()) {
+        refused(plan.problem());
       } else {
         attempt(part);
       }
@@ -109,21 +136,25 @@ public final class RowClient {
   }
 
   /**
-   * Fills in the values as needed for {@code step}.
+   * Fills in the values as needed for {@code work}.
    *
    * @param keys the keys of each table
    * @param values the array for each table, in the order of its keys
    */
-  public CompletableFuture<Void> fetch(
-      long[][] keys, float[][] values, long step, BooleanSupplier given) {
+  public CompletableFuture<Void> fetch(long[][] keys, float[][] values, Computation work) {
     CompletableFuture<?>[] all = new CompletableFuture<?>[job.tables()];
     for (int t = 0; t < all.length; t++) {
       int table = t;
       Read read =
-          new Read(table, keys[t], values[t], given) {
+          new Read(table, keys[t], values[t], work.cancelled) {
+            @Override
+            Optional<Computation> computation() {
+              return Optional.of(work);
+            }
+
             @Override
             Question question(long[] keys) {
-              return new Question.Fetch(plans.routes().plan.term(), step, table, keys);
+              return new Question.Fetch(work.term, work.step, table, keys);
             }
           };
       all[t] = read.done;
@@ -140,11 +171,6 @@ public final class RowClient {
           @Override
           Question question(long[] some) {
             return new Question.Look(cut, table, some);
-          }
-
-          @Override
-          boolean needsSteps() {
-            return false;
           }
         };
     loop.execute(() -> read.begin(IntStream.range(0, keys.length).toArray()));
@@ -168,11 +194,6 @@ public final class RowClient {
           @Override
           Question question(long[] some) {
             return new Question.Renew(from, to, table, some);
-          }
-
-          @Override
-          boolean needsSteps() {
-            return false;
           }
 
           @Override
@@ -278,9 +299,8 @@ public final class RowClient {
    * Submits the gradients of a shard; completes once all owners of all slots have them. Owners of
    * slots without a gradient are notified as well.
    */
-  public CompletableFuture<Void> add(
-      SlotGradients gradients, long step, int shard, double weight, BooleanSupplier given) {
-    Add add = new Add(gradients, step, shard, weight, given);
+  public CompletableFuture<Void> add(SlotGradients gradients, Computation work, double weight) {
+    Add add = new Add(gradients, work, weight);
     loop.execute(() -> add.begin(IntStream.range(0, job.slots).toArray()));
     return add.done;
   }
@@ -288,8 +308,7 @@ public final class RowClient {
   /** Submits gradients; its parts are slots. */
   private final class Add extends Task {
     private final SlotGradients gradients;
-    private final long step;
-    private final int shard;
+    private final Computation work;
     private final double weight;
 
     /**
@@ -299,12 +318,16 @@ public final class RowClient {
 
     private final int[] open = new int[job.slots];
 
-    Add(SlotGradients gradients, long step, int shard, double weight, BooleanSupplier given) {
-      super(given);
+    Add(SlotGradients gradients, Computation work, double weight) {
+      super(work.cancelled);
       this.gradients = gradients;
-      this.step = step;
-      this.shard = shard;
+      this.work = work;
       this.weight = weight;
+    }
+
+    @Override
+    Optional<Computation> computation() {
+      return Optional.of(work);
     }
 
     @Override
@@ -334,7 +357,7 @@ public final class RowClient {
     private void send(Routes routes, NodeId node, List<Integer> slots) {
       int[] now = slots.stream().mapToInt(slot -> attempts[slot]).toArray();
       Question question =
-          gradients.question(routes.plan.term(), routes.epoch, step, shard, weight, slots);
+          gradients.question(work.term, routes.epoch, work.step, work.shard, weight, slots);
       exchange
           .ask(node, question)
           .whenComplete(

@@ -14,7 +14,7 @@ import java.util.TreeSet;
 
 /**
  * Decides the next step of a change of the placement, from the progress of the nodes. The change is
- * settled once every node that receives keys has them. Nodes that do not answer for a few seconds
+ * settled once every node that receives keys has them. Nodes that are unreachable for a few seconds
  * are ignored if the others form every quorum: they catch up before they count again. Keys that
  * have moved away are deleted once no operation can need them. Every node that had or will have
  * moving keys makes these decisions, the first by name most often, so that a change completes
@@ -31,7 +31,7 @@ public final class MoveCore {
     FORGET
   }
 
-  /** Longer than a node takes to answer, and shorter than a restart. */
+  /** The time that an unreachable node has to return; longer than a new connection takes. */
   static final long SILENCE_NANOS = 5_000_000_000L;
 
   private final NodeId self;
@@ -109,7 +109,12 @@ public final class MoveCore {
     silentSinceNanos.remove(node);
   }
 
-  /** Records that a node has not answered. */
+  /** Records that a node has not answered yet, but may only need more time. */
+  public void slow(NodeId node) {
+    reports.remove(node);
+  }
+
+  /** Records that a node is unreachable. */
   public void silent(NodeId node, long nowNanos) {
     reports.remove(node);
     silentSinceNanos.putIfAbsent(node, nowNanos);

@@ -8,6 +8,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Listeners;
 import io.quorate.partitioning.Member;
 import io.quorate.replication.calls.Calls;
+import io.quorate.replication.calls.Zones;
 import io.quorate.replication.quorum.MoveProgress;
 import io.quorate.replication.quorum.Placement;
 import io.quorate.replication.quorum.PlacementChange;
@@ -45,6 +46,7 @@ final class Changes {
   private final EventLoop loop;
   private final PlacementRegister register;
   private final Mover mover;
+  private final Zones zones;
   private final QuorumOptions options;
   private final Supplier<PlacementState> state;
   private final Consumer<PlacementState> found;
@@ -78,6 +80,7 @@ final class Changes {
       EventLoop loop,
       PlacementRegister register,
       Mover mover,
+      Zones zones,
       QuorumOptions options,
       Supplier<PlacementState> state,
       Consumer<PlacementState> found,
@@ -86,6 +89,7 @@ final class Changes {
     this.loop = loop;
     this.register = register;
     this.mover = mover;
+    this.zones = zones;
     this.options = options;
     this.state = state;
     this.found = found;
@@ -98,11 +102,18 @@ final class Changes {
     return read()
         .thenCompose(
             newest -> {
-              PlacementState moving = newest.moveTo(checked(newest, epoch, change));
-              return newcomersReady(newest, moving)
-                  .thenCompose(v -> put(moving))
-                  .thenComposeAsync(v -> follow(moving, listener), loop);
+              Placement next = checked(newest, epoch, change);
+              return newcomersReady(newest, newest.moveTo(next))
+                  .thenCompose(v -> zones.ask(next.nodes()))
+                  .thenApply(stated -> ZoneWatch.inZones(next, stated))
+                  .thenCompose(zoned -> begin(newest.moveTo(zoned), listener));
             });
+  }
+
+  private CompletableFuture<PlacementState> begin(
+      PlacementState moving, Consumer<MoveProgress> listener) {
+    warnOfMissingZones(moving.next().orElseThrow());
+    return put(moving).thenComposeAsync(v -> follow(moving, listener), loop);
   }
 
   /** Ends the change that is in progress, so that all stays where it was. */
@@ -168,7 +179,6 @@ final class Changes {
     for (List<NodeId> set : next.sets()) {
       QuorumSizes.of(options).requireIntersection(set.size());
     }
-    warnOfMissingZones(next);
     return next;
   }
 
@@ -182,8 +192,9 @@ final class Changes {
               .toList();
       if (!without.isEmpty() && without.size() < next.nodes().size()) {
         log.warn(
-            "nodes have no zone, so two replicas of a key may be in one zone; remove them and add"
-                + " them with PlacementChange.add(Member) nodes={}",
+            "nodes have no zone, so two replicas of a key may be in one zone; start them with"
+                + " EnvironmentOptions.withZone, or remove them and add them with"
+                + " PlacementChange.add(Member) nodes={}",
             without);
       }
     }

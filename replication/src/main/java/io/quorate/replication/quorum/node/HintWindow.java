@@ -17,10 +17,9 @@ import java.util.function.LongSupplier;
  * at most one record for each key, without the value. Not thread-safe.
  */
 final class HintWindow {
-  private static final long MAX_BYTES = 4 << 20;
   private static final long MIN_TIMEOUT_NANOS = 1_000_000_000;
 
-  private final Window window = new Window(MAX_BYTES);
+  private final Window window;
   private final LongSupplier operations;
   private final Map<Key, Delivery> byKey = new LinkedHashMap<>();
   private final Map<Long, Delivery> byOperation = new LinkedHashMap<>();
@@ -50,7 +49,8 @@ final class HintWindow {
   }
 
   /** Creates an empty window that takes unused operation numbers from {@code operations}. */
-  HintWindow(LongSupplier operations) {
+  HintWindow(Window window, LongSupplier operations) {
+    this.window = window;
     this.operations = operations;
   }
 

@@ -2,6 +2,7 @@ package io.quorate.replication.quorum.node;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.flow.Window;
 import io.quorate.replication.calls.Values;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
@@ -13,6 +14,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 /**
  * Delivers hints. The hints of each replica are sent in passes over their keys, as fast as the
@@ -31,6 +33,7 @@ final class Hints {
   private final HintLog hintLog;
   private final QuorumNode node;
   private final Scope scope;
+  private final Supplier<Window> windows;
   private final Map<NodeId, Target> targets = new TreeMap<>();
   private long lastOperation = -1;
 
@@ -55,7 +58,8 @@ final class Hints {
   }
 
   /** Delivers hints until {@code scope} closes. */
-  Hints(HintLog hintLog, QuorumNode node, Scope scope) {
+  Hints(HintLog hintLog, QuorumNode node, Scope scope, Supplier<Window> windows) {
+    this.windows = windows;
     this.hintLog = hintLog;
     this.node = node;
     this.scope = scope;
@@ -98,7 +102,8 @@ final class Hints {
     targets.values().removeIf(target -> !target.busy && !ids.contains(target.id));
     for (NodeId id : ids) {
       Target target =
-          targets.computeIfAbsent(id, its -> new Target(its, new HintWindow(this::nextOperation)));
+          targets.computeIfAbsent(
+              id, its -> new Target(its, new HintWindow(windows.get(), this::nextOperation)));
       target.refusing = false;
       target.window.expire(scope.nowNanos());
       if (target.pass.isEmpty()) {

@@ -163,6 +163,8 @@ final class Mover implements Handler, AutoCloseable {
                   (report, failure) -> {
                     if (failure == null) {
                       core.answered(node, report);
+                    } else if (requests.mayBeSlow(node)) {
+                      core.slow(node);
                     } else {
                       core.silent(node, scope.nowNanos());
                     }

@@ -1,5 +1,6 @@
 package io.quorate.replication.quorum.node;
 
+import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
@@ -8,7 +9,7 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
-import io.quorate.core.transport.Transport;
+import io.quorate.replication.calls.Requests;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.quorum.PlacementState;
 import java.time.Duration;
@@ -30,17 +31,19 @@ import java.util.function.Supplier;
 final class PlacementExchange implements Handler, AutoCloseable {
   private static final String SERVICE = "quorum-placement";
   private static final int VERSION = 1;
-  private static final Duration PATIENCE = Duration.ofSeconds(1);
+  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(1);
 
   private final EventLoop loop;
   private final Supplier<PlacementState> state;
   private final Endpoint endpoint;
+  private final Requests requests;
 
   PlacementExchange(
-      Transport transport, StoreName name, EventLoop loop, Supplier<PlacementState> state) {
+      Environment environment, StoreName name, EventLoop loop, Supplier<PlacementState> state) {
     this.loop = loop;
     this.state = state;
-    this.endpoint = name.open(transport, SERVICE, loop, this);
+    this.endpoint = name.open(environment.transport(), SERVICE, loop, this);
+    this.requests = new Requests(endpoint, environment.clock(), MIN_TIMEOUT);
   }
 
   @Override
@@ -70,8 +73,8 @@ final class PlacementExchange implements Handler, AutoCloseable {
   /** The state of {@code peer} if it is newer than that of this node; completes on the loop. */
   CompletableFuture<Optional<PlacementState>> ask(NodeId peer) {
     byte[] question = new ByteWriter().int8(VERSION).varint(state.get().epoch()).toByteArray();
-    return endpoint
-        .request(peer, question, PATIENCE)
+    return requests
+        .send(peer, question)
         .thenApplyAsync(
             answer -> {
               ByteReader in = new ByteReader(answer);

@@ -7,6 +7,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.Text;
 import io.quorate.core.callback.Scope;
 import io.quorate.replication.calls.StoreName;
+import io.quorate.replication.calls.Zones;
 import io.quorate.replication.quorum.PlacementRegister;
 import io.quorate.replication.quorum.PlacementState;
 import io.quorate.replication.quorum.QuorumOptions;
@@ -49,6 +50,7 @@ final class Placing implements PlacementFollower.Steps, AutoCloseable {
       Identity identity,
       PlacementRegister register,
       QuorumOptions options,
+      Zones zones,
       Runnable onChange) {
     this.loop = loop;
     this.table = table;
@@ -79,6 +81,7 @@ final class Placing implements PlacementFollower.Steps, AutoCloseable {
             loop,
             register,
             mover,
+            zones,
             options,
             this::state,
             this::found,
@@ -88,8 +91,7 @@ final class Placing implements PlacementFollower.Steps, AutoCloseable {
         new PlacementFollower(
             new Scope(loop, environment.clock(), "the placement"),
             register,
-            new PlacementExchange(
-                environment.transport(), new StoreName(options.name()), loop, this::state),
+            new PlacementExchange(environment, new StoreName(options.name()), loop, this::state),
             new PlacementFile(environment.storage(), directory),
             environment.blockingExecutor(Text.nameOfPath(directory) + "-placement"),
             this);

@@ -10,6 +10,7 @@ import io.quorate.core.Registration;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.Wakeup;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.flow.Window;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Handler;
 import io.quorate.replication.Tag;
@@ -17,6 +18,7 @@ import io.quorate.replication.calls.Admission;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.Endings;
 import io.quorate.replication.calls.StoreName;
+import io.quorate.replication.calls.Zones;
 import io.quorate.replication.clock.TagClock;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
@@ -94,6 +96,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
 
   private final Calls calls;
   private final QuorumPages pages;
+  private final Zones zones;
   private final SilentReplicas silences;
   private final ClockComparison comparison;
   private final Registration environmentEnd;
@@ -163,7 +166,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
             identity.epoch(),
             new LeftOut(environment.metrics(), name.service(Frames.SERVICE)),
             this);
-    this.hints = new Hints(hintLog, this, scope);
+    this.hints = new Hints(hintLog, this, scope, () -> Window.of(environment));
     this.repair =
         new Repair(
             environment,
@@ -179,11 +182,14 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
                 QuorumSizes.of(options)),
             identity);
     this.replica = new Replica(table, clock, new Standing(), this::repairDamaged);
+    this.zones = new Zones(environment, name.service("quorum-zones"), loop);
     this.placing =
         register.map(
             its ->
                 new Placing(
-                    environment, loop, table, repair, identity, its, options, this::replan));
+                    environment, loop, table, repair, identity, its, options, zones, this::replan));
+    new ZoneWatch(scope, self, zones, () -> topology().state(), placing.map(Placing::changes))
+        .begin();
     this.pages = new QuorumPages(environment, loop, name, this, table, options);
     this.silences = new SilentReplicas(environment.clock(), pages::ping);
     this.comparison =
@@ -473,7 +479,15 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     for (QuorumMessage message : frame.messages()) {
       if (message instanceof QuorumMessage.Request request) {
         isStale(from, request.epoch());
-        replica.handle(request, reply -> frames.reply(from, frame.incarnation(), reply));
+        int hintBytes = hintBytes(request);
+        replica.handle(
+            request,
+            reply -> {
+              if (hintBytes > 0 && !(reply instanceof QuorumMessage.Refused)) {
+                repair.hintArrived(hintBytes);
+              }
+              frames.reply(from, frame.incarnation(), reply);
+            });
       } else if (frame.incarnation() == identity.epoch()) {
         QuorumMessage.Reply reply = (QuorumMessage.Reply) message;
         if (Hints.isHint(reply.operation())) {
@@ -486,6 +500,13 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
       }
     }
     settle();
+  }
+
+  /** The size of the cell of a hint; 0 for any other request. */
+  private static int hintBytes(QuorumMessage.Request request) {
+    return request instanceof QuorumMessage.Write write && Hints.isHint(write.operation())
+        ? write.key().bytes().length + write.cell().value().length
+        : 0;
   }
 
   /** A value here is damaged: the replicas that have it whole give it back. */
@@ -564,6 +585,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     identity.close();
     repair.close();
     pages.close();
+    zones.close();
     frames.close();
     Metrics metrics = environment.metrics();
     metrics.remove("quorum_operations_in_flight", labels);

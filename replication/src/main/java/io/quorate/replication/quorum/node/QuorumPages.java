@@ -1,5 +1,6 @@
 package io.quorate.replication.quorum.node;
 
+import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
@@ -11,6 +12,7 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
+import io.quorate.replication.calls.Requests;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
@@ -49,8 +51,12 @@ import java.util.concurrent.CompletableFuture;
 final class QuorumPages implements Handler, AutoCloseable {
   private static final String SERVICE = "quorum-scan";
   private static final int VERSION = 1;
-  private static final Duration ANSWER_TIMEOUT = Duration.ofSeconds(2);
-  private static final int ATTEMPTS = 50;
+  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(2);
+  private static final Duration MAX_TIMEOUT = Duration.ofSeconds(30);
+
+  /** A page is refused once its requests have failed for so long, unless a node is only slow. */
+  private static final long PATIENCE_NANOS = 10_000_000_000L;
+
   private static final long RETRY_NANOS = 200_000_000;
   private static final int READS_AT_ONCE = 32;
 
@@ -63,12 +69,17 @@ final class QuorumPages implements Handler, AutoCloseable {
   private static final long READ_NANOS = 10_000_000_000L;
 
   private final EventLoop loop;
+  private final Clock clock;
   private final NodeId self;
   private final QuorumNode node;
   private final CellTable table;
   private final TablePages own;
   private final QuorumSizes sizes;
   private final Endpoint endpoint;
+  private final Requests lists;
+
+  /** Separate, so that quick pings do not shorten the time-out of lists. */
+  private final Requests pings;
 
   QuorumPages(
       Environment environment,
@@ -78,12 +89,15 @@ final class QuorumPages implements Handler, AutoCloseable {
       CellTable table,
       QuorumOptions options) {
     this.loop = loop;
+    this.clock = environment.clock();
     this.self = environment.self();
     this.node = node;
     this.table = table;
     this.own = new TablePages(table, loop);
     this.sizes = QuorumSizes.of(options);
     this.endpoint = name.open(environment.transport(), SERVICE, loop, this);
+    this.lists = new Requests(endpoint, environment.clock(), MIN_TIMEOUT, MAX_TIMEOUT);
+    this.pings = new Requests(endpoint, environment.clock(), MIN_TIMEOUT, MAX_TIMEOUT);
   }
 
   @Override
@@ -137,7 +151,9 @@ final class QuorumPages implements Handler, AutoCloseable {
     }
     byte[] question =
         new ByteWriter().int8(VERSION).varint(epoch).varint(from).varint(to).toByteArray();
-    return endpoint.request(peer, question, ANSWER_TIMEOUT).thenApply(QuorumPages::read);
+    return (from == MerkleTree.LEAVES ? pings : lists)
+        .send(peer, question)
+        .thenApply(QuorumPages::read);
   }
 
   /**
@@ -179,7 +195,7 @@ final class QuorumPages implements Handler, AutoCloseable {
         return read(from);
       }
       CompletableFuture<Answers> answered = new CompletableFuture<>();
-      ask(from, ATTEMPTS, answered);
+      ask(from, clock.monotonicNanos() + PATIENCE_NANOS, answered);
       return answered.thenCompose(
           answers -> {
             if (withValues) {
@@ -209,10 +225,11 @@ final class QuorumPages implements Handler, AutoCloseable {
   }
 
   /** Asks all nodes for their keys from leaf {@code from} on. */
-  private void ask(int from, int attempts, CompletableFuture<Answers> result) {
+  private void ask(int from, long endNanos, CompletableFuture<Answers> result) {
     PlacementState state = node.topology().state();
     Answers answers = new Answers(state, sizes);
     int[] left = {state.nodes().size()};
+    boolean[] slow = {false};
     // Keys are spread evenly, so other nodes have about as many in this range.
     int to = table.rangeEnd(from, Math.max(1, KEYS_PER_ROUND / left[0]));
     for (NodeId peer : state.nodes()) {
@@ -228,14 +245,17 @@ final class QuorumPages implements Handler, AutoCloseable {
                 } else {
                   answers.add(peer, String.valueOf(Failures.cause(failure).getMessage()));
                 }
+                if (failure != null && lists.mayBeSlow(peer)) {
+                  slow[0] = true;
+                }
                 if (answers.suffice()) {
                   answers.use();
                   result.complete(answers);
-                } else if (left[0] == 0 && attempts == 1) {
+                } else if (left[0] == 0 && !slow[0] && clock.monotonicNanos() - endNanos >= 0) {
                   result.completeExceptionally(
                       new RefusedException("too few nodes list their keys: " + answers.problems()));
                 } else if (left[0] == 0) {
-                  loop.schedule(RETRY_NANOS, () -> ask(from, attempts - 1, result));
+                  loop.schedule(RETRY_NANOS, () -> ask(from, endNanos, result));
                 }
               },
               loop);

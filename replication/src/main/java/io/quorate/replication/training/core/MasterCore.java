@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
@@ -41,6 +42,9 @@ public final class MasterCore implements MasterInputs, MasterEffects {
 
   private static final int MAX_LANES = 256;
 
+  /** Larger models would exceed a worker's first window, and are fetched in pieces. */
+  private static final int MAX_SUPPLIED_PARAMETERS = 1 << 14;
+
   private final long term;
   private final TrainingOptions options;
   private final TreeMap<NodeId, Long> heardNanos = new TreeMap<>();
@@ -51,6 +55,9 @@ public final class MasterCore implements MasterInputs, MasterEffects {
 
   /** The number of lanes of each worker that have asked for work. */
   private final TreeMap<NodeId, Integer> lanes = new TreeMap<>();
+
+  /** The last version of the parameters that each worker has received with a task. */
+  private final TreeMap<NodeId, Long> supplied = new TreeMap<>();
 
   /** Workers that only hand over their residuals before they leave. */
   private final Set<NodeId> leaving = new TreeSet<>();
@@ -194,6 +201,12 @@ public final class MasterCore implements MasterInputs, MasterEffects {
       answer(asked, new TrainingMessage.Finished());
     } else if (message instanceof TrainingMessage.Poll poll) {
       poll(asked, poll.lane());
+    } else if (message instanceof PeerMessage.Next next) {
+      if (progress.isWanted(asked.from(), next.done())) {
+        answer(asked, new TrainingMessage.Idle());
+      } else {
+        poll(asked, next.done().lane());
+      }
     } else if (progress.isOver()) {
       answer(asked, new TrainingMessage.Stale());
     } else if (message instanceof PeerMessage peer) {
@@ -347,7 +360,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
       Optional<TrainingMessage.Task> task = assign(place, nowNanos);
       boolean over = isOver();
       if (task.isPresent()) {
-        effects.add(new Answer(parked.remove(place).id(), task.get()));
+        effects.add(new Answer(parked.remove(place).id(), supply(place.worker(), task.get())));
       } else if (over || nowNanos - parked.get(place).sinceNanos() >= PARK_NANOS) {
         TrainingMessage message =
             over ? new TrainingMessage.Finished() : new TrainingMessage.Idle();
@@ -369,6 +382,20 @@ public final class MasterCore implements MasterInputs, MasterEffects {
         progress.assign(place.worker(), place.lane(), failing.available(workers), nowNanos);
     task.ifPresent(given -> failing.assigned(place.worker()));
     return task;
+  }
+
+  /** Adds the parameters of a small model to {@code task}, which saves a round trip. */
+  private TrainingMessage supply(NodeId worker, TrainingMessage.Task task) {
+    if (progress.parameters() > MAX_SUPPLIED_PARAMETERS || !progress.peers.contains(worker)) {
+      return task;
+    }
+    Optional<float[]> parameters = progress.vector(task.version(), 0);
+    if (parameters.isEmpty()
+        || Objects.equals(supplied.put(worker, task.version()), task.version())) {
+      return task;
+    }
+    progress.sent(Float.BYTES * progress.parameters());
+    return new PeerMessage.Supplied(task, Slice.of(parameters.get()));
   }
 
   private void fetch(Asked asked, TrainingMessage.Fetch fetch) {
@@ -469,6 +496,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
   private void lose(NodeId worker, long nowNanos) {
     heardNanos.remove(worker);
     data.remove(worker);
+    supplied.remove(worker);
     leaving.remove(worker);
     progress.peers.remove(worker);
     progress.workers = heardNanos.size();

@@ -9,9 +9,9 @@ import java.util.List;
 import java.util.function.Supplier;
 
 /**
- * The messages for reduction among workers and for the handover of residuals, in the format of
- * {@link TrainingMessage}. A worker sends {@link Offer} after it has joined. An older master
- * refuses that request, and neither side then uses these messages.
+ * The messages for reduction among workers, for the handover of residuals and for short steps, in
+ * the format of {@link TrainingMessage}. A worker sends {@link Offer} after it has joined. An older
+ * master refuses that request, and neither side then uses these messages.
  */
 public sealed interface PeerMessage extends TrainingMessage {
   long term();
@@ -118,6 +118,38 @@ public sealed interface PeerMessage extends TrainingMessage {
     }
   }
 
+  /**
+   * Worker to master, right behind the result of {@code done}: a {@link Poll} that does not wait
+   * for the answer to that result. The master answers {@link Idle} if it still lacks the result.
+   */
+  record Next(Work done) implements PeerMessage {
+    @Override
+    public long term() {
+      return done.term();
+    }
+
+    @Override
+    public void write(ByteWriter out) {
+      done.write(out.int8(27));
+    }
+  }
+
+  /** Master to worker: a task without a roster, and the parameters of a small model. */
+  record Supplied(Task task, Slice parameters) implements PeerMessage {
+    @Override
+    public long term() {
+      return task.work().term();
+    }
+
+    @Override
+    public void write(ByteWriter out) {
+      task.work().write(out.int8(28));
+      out.varint(task.version()).bool(task.checkpoint()).bool(task.exact());
+      out.varint(parameters.length());
+      out.bytes(parameters.array(), parameters.from(), parameters.length());
+    }
+  }
+
   /** Reads the fields of a message of this kind. */
   static PeerMessage read(int kind, ByteReader in) {
     try {
@@ -140,6 +172,11 @@ public sealed interface PeerMessage extends TrainingMessage {
         case 24 -> new Relay(in.int64(), Segment.read(in), TrainingMessage.number(in));
         case 25 -> new Leaving(in.int64());
         case 26 -> new Handover(in.int64(), list(in, () -> Work.read(in)));
+        case 27 -> new Next(Work.read(in));
+        case 28 ->
+            new Supplied(
+                new Task(Work.read(in), in.varint(), in.bool(), in.bool(), 0),
+                TrainingMessage.block(in));
         default -> throw in.malformed("message kind " + kind);
       };
     } catch (IllegalArgumentException e) {

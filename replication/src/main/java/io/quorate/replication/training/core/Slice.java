@@ -10,6 +10,13 @@ public record Slice(byte[] array, int from, int length) {
     return new Slice(array, 0, array.length);
   }
 
+  /** A big-endian copy of {@code vector}. */
+  static Slice of(float[] vector) {
+    ByteBuffer bytes = ByteBuffer.allocate(Float.BYTES * vector.length);
+    bytes.asFloatBuffer().put(vector);
+    return of(bytes.array());
+  }
+
   public ByteReader reader() {
     return new ByteReader(array, from, length);
   }

@@ -1,20 +1,20 @@
 package io.quorate.replication.training.node;
 
+import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.core.callback.Scope;
-import io.quorate.core.flow.RoundTrip;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Transport;
+import io.quorate.replication.calls.Requests;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.Slice;
 import io.quorate.replication.training.core.TrainingMessage;
 import java.time.Duration;
-import java.util.Map;
+import java.util.Collections;
+import java.util.List;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 
@@ -23,27 +23,23 @@ import java.util.concurrent.CompletableFuture;
  * peer. A time-out never means that the peer is lost. Owned by the event loop.
  */
 final class Channels {
-  private static final long MIN_TIMEOUT_NANOS = 1_000_000_000L;
+  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(1);
 
   /** Short enough to find a new master soon after a long outage. */
-  private static final long MAX_TIMEOUT_NANOS = 8_000_000_000L;
+  private static final Duration MAX_TIMEOUT = Duration.ofSeconds(8);
 
-  private final Scope scope;
   private final Endpoint endpoint;
   private final Transport transport;
-  private final long maxTimeoutNanos;
-  private final Map<NodeId, RoundTrip> roundTrips = new TreeMap<>();
-
-  private final Map<NodeId, Long> shortestNanos = new TreeMap<>();
+  private final Requests requests;
 
   /** The other members of the newest roster. */
   private Set<NodeId> suggested = new TreeSet<>();
 
-  Channels(Scope scope, Transport transport, Endpoint endpoint, TrainingOptions options) {
-    this.scope = scope;
-    this.transport = transport;
+  Channels(Environment environment, Endpoint endpoint, TrainingOptions options) {
+    this.transport = environment.transport();
     this.endpoint = endpoint;
-    this.maxTimeoutNanos = Math.max(MAX_TIMEOUT_NANOS, options.limits().workerTimeout().toNanos());
+    Duration maxTimeout = Collections.max(List.of(MAX_TIMEOUT, options.limits().workerTimeout()));
+    this.requests = new Requests(endpoint, environment.clock(), MIN_TIMEOUT, maxTimeout);
   }
 
   Endpoint endpoint() {
@@ -60,7 +56,7 @@ final class Channels {
 
   /** The shortest round trip to {@code peer} so far; 0 before its first answer. */
   long shortestNanos(NodeId peer) {
-    return shortestNanos.getOrDefault(peer, 0L);
+    return requests.shortestNanos(peer);
   }
 
   /** Makes the members of {@code roster} reachable, in place of those of the last roster. */
@@ -74,8 +70,7 @@ final class Channels {
     }
     suggested.removeAll(members);
     suggested.forEach(transport::forgetPeer);
-    roundTrips.keySet().removeAll(suggested);
-    shortestNanos.keySet().removeAll(suggested);
+    suggested.forEach(requests::remove);
     suggested = members;
   }
 
@@ -84,23 +79,7 @@ final class Channels {
   }
 
   CompletableFuture<TrainingMessage> ask(NodeId to, byte[] message) {
-    RoundTrip roundTrip =
-        roundTrips.computeIfAbsent(to, unused -> new RoundTrip(MIN_TIMEOUT_NANOS));
-    long timeoutNanos = roundTrip.timeoutNanos();
-    long sentNanos = scope.nowNanos();
-    return endpoint
-        .request(to, message, Duration.ofNanos(Math.min(timeoutNanos, maxTimeoutNanos)))
-        .whenComplete(
-            (answer, failure) -> {
-              long nanos = scope.nowNanos() - sentNanos;
-              if (failure == null) {
-                roundTrip.answered(nanos);
-                shortestNanos.merge(to, nanos, Math::min);
-              } else if (nanos >= roundTrip.timeoutNanos()) {
-                roundTrip.timedOut();
-              }
-            })
-        .thenApply(TrainingMessage::decode);
+    return requests.send(to, message).thenApply(TrainingMessage::decode);
   }
 
   /** The content of an answer that should be {@link TrainingMessage.Floats}. */

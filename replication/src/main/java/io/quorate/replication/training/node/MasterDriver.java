@@ -295,7 +295,7 @@ public final class MasterDriver {
       return;
     }
     endpoint = opened;
-    channels = new Channels(loop, environment.transport(), opened, options);
+    channels = new Channels(environment, opened, options);
     announcer.begin(master, step);
     best.ifPresent(keeper -> keeper.resume(options.job()));
     leading.complete(null);

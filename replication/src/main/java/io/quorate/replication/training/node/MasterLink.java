@@ -1,9 +1,11 @@
 package io.quorate.replication.training.node;
 
+import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.flow.Window;
 import io.quorate.replication.callback.LeaderLookup;
 import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.TrainingException;
@@ -75,6 +77,10 @@ final class MasterLink {
 
   private Optional<NodeId> joinedTo = Optional.empty();
   private long term = -1;
+
+  /** Counts the times that this worker has joined a master. */
+  private long joins;
+
   private Optional<CompletableFuture<Void>> joining = Optional.empty();
   private SharedModel model = SharedModel.none();
   private final Residuals residuals = new Residuals();
@@ -100,10 +106,10 @@ final class MasterLink {
   }
 
   /** Sends all requests through {@code channels}. */
-  void open(Channels channels) {
+  void open(Environment environment, Channels channels) {
     this.channels = channels;
-    this.uploads = new Transfers(scope);
-    this.downloads = new Transfers(scope);
+    this.uploads = new Transfers(scope, Window.of(environment));
+    this.downloads = new Transfers(scope, Window.of(environment));
   }
 
   /** Warns from time to time while no master answers; {@code cause} is the last failure. */
@@ -122,6 +128,24 @@ final class MasterLink {
 
   long term() {
     return term;
+  }
+
+  /** A request for a lane's next task that is on its way. */
+  record EarlyPoll(long joins, CompletableFuture<TrainingMessage> answer) {}
+
+  /** Requests the next task right behind the result of {@code done}; empty for an older master. */
+  Optional<EarlyPoll> pollAfter(TrainingMessage.Work done) {
+    return offered
+        ? Optional.of(new EarlyPoll(joins, ask(new PeerMessage.Next(done))))
+        : Optional.empty();
+  }
+
+  /** The master's answer to {@code early} if that is still valid, or else to a new poll. */
+  CompletableFuture<TrainingMessage> poll(int lane, Optional<EarlyPoll> early) {
+    return early
+        .filter(sent -> sent.joins == joins)
+        .map(EarlyPoll::answer)
+        .orElseGet(() -> ask(new TrainingMessage.Poll(term, lane)));
   }
 
   /** Completes once this worker has joined whoever leads now. */
@@ -176,6 +200,7 @@ final class MasterLink {
     if (answer instanceof TrainingMessage.Welcome welcome && welcome.term() >= term) {
       joinedTo = leader;
       term = welcome.term();
+      joins++;
       rosterNumber = 0;
       // The master has forgotten the shards of this worker, and may have changed the history.
       residuals.clear();
@@ -216,7 +241,7 @@ final class MasterLink {
         if (residual.isPresent()) {
           all =
               all.thenCompose(
-                  done -> deliver(work, ShardComputer.dense(residual.get()), () -> true));
+                  done -> deliver(work, ShardComputer.dense(residual.get()), () -> true, () -> {}));
         }
       }
     }
@@ -282,14 +307,17 @@ final class MasterLink {
    * OverException} if they are no longer needed. To be released when they have been used.
    *
    * @param roster the workers that relay the parameters; 0 for none
+   * @param supplied the parameters, if they have come with a task
    */
-  SharedModel model(long version, int roster) {
+  SharedModel model(long version, int roster, Optional<Slice> supplied) {
     if (!model.isOf(term, version)) {
       float[] room = model.isFree() ? model.values() : new float[parameters];
       CompletableFuture<float[]> arrived = new CompletableFuture<>();
       model = new SharedModel(term, version, room, arrived);
       model.arriveBy(roster);
-      fetch(version, roster, model)
+      supplied
+          .<CompletableFuture<?>>map(floats -> take(floats, room))
+          .orElseGet(() -> fetch(version, roster, model))
           .whenComplete(
               (done, failure) -> {
                 if (failure == null) {
@@ -321,6 +349,11 @@ final class MasterLink {
     if (options.codec().isStateful()) {
       residuals.remember(step, shard, before, after);
     }
+  }
+
+  private CompletableFuture<Void> take(Slice floats, float[] into) {
+    return CompletableFuture.<TrainingMessage>completedFuture(new TrainingMessage.Floats(floats))
+        .thenAccept(answer -> Channels.floats(answer, parameters).toFloats(into, 0));
   }
 
   private CompletableFuture<?> fetch(long version, int roster, SharedModel into) {
@@ -383,9 +416,16 @@ final class MasterLink {
     return joinedTo.isPresent() && joinedTo.equals(leader.last());
   }
 
-  /** Hands in a result; completes with false if the master no longer wants it. */
+  /**
+   * Hands in a result; completes with false if the master no longer wants it.
+   *
+   * @param onSent runs when the last piece has been sent
+   */
   CompletableFuture<Boolean> deliver(
-      TrainingMessage.Work work, ShardComputer.Computed result, BooleanSupplier wanted) {
+      TrainingMessage.Work work,
+      ShardComputer.Computed result,
+      BooleanSupplier wanted,
+      Runnable onSent) {
     int total = result.bytes().size();
     Loss loss = result.loss();
     Transfers.Mover mover =
@@ -395,12 +435,15 @@ final class MasterLink {
               new TrainingMessage.Part(
                       work, (int) from, total, loss.sum(), loss.weight(), result.crc(), content)
                   .encode(channels.endpoint()::array);
-          return ask(message)
-              .thenApply(
-                  answer -> {
-                    channels.endpoint().recycle(message);
-                    return answer instanceof TrainingMessage.Taken;
-                  });
+          CompletableFuture<TrainingMessage> asked = ask(message);
+          if (from + count == total) {
+            onSent.run();
+          }
+          return asked.thenApply(
+              answer -> {
+                channels.endpoint().recycle(message);
+                return answer instanceof TrainingMessage.Taken;
+              });
         };
     return uploads.run(total, mover, () -> wanted.getAsBoolean() && hasSameLeader());
   }

@@ -16,6 +16,7 @@ import io.quorate.replication.training.core.TrainingMessage;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
@@ -156,7 +157,7 @@ final class PeerService {
     if (link.hasModelAfter(segment.step())) {
       throw new RefusedException("step " + segment.step() + " is over");
     }
-    SharedModel model = link.model(segment.step(), relay.roster());
+    SharedModel model = link.model(segment.step(), relay.roster(), Optional.empty());
     return model
         .segment(relay.roster(), segment.from())
         .orElseGet(

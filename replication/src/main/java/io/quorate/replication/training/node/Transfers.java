@@ -14,7 +14,6 @@ import java.util.function.BooleanSupplier;
  * of bytes in pieces, and continues from the first piece that has failed. Owned by the event loop.
  */
 final class Transfers {
-  private static final int MAX_WINDOW_BYTES = 4 << 20;
   private static final int MAX_PIECE_BYTES = 512 << 10;
   private static final int MAX_ATTEMPTS = 5;
   private static final long PAUSE_NANOS = 50_000_000;
@@ -26,14 +25,15 @@ final class Transfers {
   }
 
   private final Scope scope;
-  private final Window window = new Window(MAX_WINDOW_BYTES);
+  private final Window window;
 
   /** The transfers that have a piece to send, oldest first. */
   private final Deque<Transfer> ready = new ArrayDeque<>();
 
   private boolean sending;
 
-  Transfers(Scope scope) {
+  Transfers(Scope scope, Window window) {
+    this.window = window;
     this.scope = scope;
   }
 

@@ -127,8 +127,8 @@ public final class WorkerDriver {
       end(Optional.of(Failures.cause(failure)));
       return;
     }
-    Channels channels = new Channels(loop, environment.transport(), opened, link.options());
-    link.open(channels);
+    Channels channels = new Channels(environment, opened, link.options());
+    link.open(environment, channels);
     PeerService service = new PeerService(link, channels, parameters);
     peers = Optional.of(service);
     lanes.forEach(lane -> lane.open(service));

@@ -9,6 +9,7 @@ import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.ShardComputer;
+import io.quorate.replication.training.core.Slice;
 import io.quorate.replication.training.core.TrainingMessage;
 import io.quorate.replication.training.core.TrainingMessage.Work;
 import java.util.Optional;
@@ -40,6 +41,10 @@ final class WorkerLane<B> {
   private final Stages stages;
   private final Executor threads;
   private PeerService peers;
+
+  /** The request for the next task, if it has left with the last result. */
+  private Optional<MasterLink.EarlyPoll> early = Optional.empty();
+
   private volatile boolean stopped;
   private volatile Optional<Work> current = Optional.empty();
 
@@ -74,12 +79,11 @@ final class WorkerLane<B> {
     if (stopped) {
       return;
     }
+    Optional<MasterLink.EarlyPoll> sent = early;
+    early = Optional.empty();
     CompletableFuture<Void> turn;
     try {
-      turn =
-          link.joined()
-              .thenCompose(joined -> link.ask(new TrainingMessage.Poll(link.term(), lane)))
-              .thenCompose(this::act);
+      turn = link.joined().thenCompose(joined -> link.poll(lane, sent)).thenCompose(this::act);
     } catch (RuntimeException e) {
       turn = CompletableFuture.failedFuture(e);
     }
@@ -100,6 +104,7 @@ final class WorkerLane<B> {
       begin();
       return;
     }
+    early = Optional.empty();
     Throwable cause = Failures.cause(failure);
     if (cause instanceof MasterLink.RejectedWorkerException) {
       ending.accept(Optional.of(new TrainingException(cause.getMessage(), cause)));
@@ -117,7 +122,10 @@ final class WorkerLane<B> {
 
   private CompletableFuture<Void> act(TrainingMessage answer) {
     if (answer instanceof TrainingMessage.Task task) {
-      return work(task);
+      return work(task, Optional.empty());
+    }
+    if (answer instanceof PeerMessage.Supplied supplied) {
+      return work(supplied.task(), Optional.of(supplied.parameters()));
     }
     if (answer instanceof TrainingMessage.JoinAgain) {
       link.leave();
@@ -130,12 +138,12 @@ final class WorkerLane<B> {
     return CompletableFuture.completedFuture(null);
   }
 
-  private CompletableFuture<Void> work(TrainingMessage.Task task) {
+  private CompletableFuture<Void> work(TrainingMessage.Task task, Optional<Slice> parameters) {
     Work work = task.work();
     current = Optional.of(work);
     keepAlive(work);
     peers.begin(work);
-    SharedModel model = link.model(task.version(), task.roster());
+    SharedModel model = link.model(task.version(), task.roster(), parameters);
     return begin(work)
         .thenCompose(begun -> begun ? compute(task, model) : none())
         .whenComplete((result, failure) -> model.release())
@@ -255,18 +263,23 @@ final class WorkerLane<B> {
       return CompletableFuture.completedFuture(null);
     }
     ShardComputer.Computed computed = result.get();
+    Runnable poll = () -> early = link.pollAfter(work);
     if (task.roster() == 0) {
-      return link.deliver(work, computed, () -> isCurrent(work)).thenRun(() -> {});
+      return link.deliver(work, computed, () -> isCurrent(work), poll).thenRun(() -> {});
     }
     Loss loss = computed.loss();
     TrainingMessage held = new PeerMessage.Held(work, loss.sum(), loss.weight(), computed.crc());
     // The computer reuses its array for the next shard.
     return onThread(computed.bytes()::toByteArray)
         .thenCompose(
-            bytes ->
-                peers.hold(work, bytes)
-                    ? link.ask(held).thenRun(() -> {})
-                    : CompletableFuture.completedFuture(null));
+            bytes -> {
+              if (!peers.hold(work, bytes)) {
+                return CompletableFuture.completedFuture(null);
+              }
+              CompletableFuture<TrainingMessage> told = link.ask(held);
+              poll.run();
+              return told.thenRun(() -> {});
+            });
   }
 
   /** Tells the master that the work is still running; learns whether it is obsolete. */

@@ -3,6 +3,7 @@ package io.quorate.replication.quorum.node;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.flow.Window;
 import io.quorate.replication.Tag;
 import io.quorate.replication.local.Key;
 import java.util.concurrent.atomic.AtomicLong;
@@ -13,7 +14,8 @@ class HintWindowTest {
   private static final Key KEY = new Key(new byte[] {1});
   private static final Tag TAG = new Tag(5, NodeId.of("a"), 1);
 
-  private final HintWindow window = new HintWindow(new AtomicLong()::incrementAndGet);
+  private final HintWindow window =
+      new HintWindow(new Window(4 << 20), new AtomicLong()::incrementAndGet);
 
   @Test
   void the_time_out_doubles_and_the_answer_to_the_first_copy_still_counts() {

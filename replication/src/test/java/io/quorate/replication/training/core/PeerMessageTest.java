@@ -37,6 +37,11 @@ class PeerMessageTest {
     all.put(new PeerMessage.Relay(1, segment, 6), "18" + TERM + "0280020706");
     all.put(new PeerMessage.Leaving(1), "19" + TERM);
     all.put(new PeerMessage.Handover(1, List.of(work)), "1a" + TERM + "01" + WORK);
+    all.put(new PeerMessage.Next(work), "1b" + WORK);
+    all.put(
+        new PeerMessage.Supplied(
+            new TrainingMessage.Task(work, 2, true), Slice.of(new float[] {1})),
+        "1c" + WORK + "020100043f800000");
     return all;
   }
 
@@ -46,7 +51,12 @@ class PeerMessageTest {
         .forEach(
             (message, hex) -> {
               assertThat(HexFormat.of().formatHex(message.encode())).isEqualTo("02" + hex);
-              assertThat(TrainingMessage.decode(message.encode())).isEqualTo(message);
+              TrainingMessage decoded = TrainingMessage.decode(message.encode());
+              // A slice is equal only to one of the same array.
+              assertThat(decoded.encode()).isEqualTo(message.encode());
+              if (!(message instanceof PeerMessage.Supplied)) {
+                assertThat(decoded).isEqualTo(message);
+              }
             });
     for (Class<?> kind : PeerMessage.class.getPermittedSubclasses()) {
       assertThat(golden().keySet()).anyMatch(kind::isInstance);

@@ -1,0 +1,172 @@
+package io.quorate.replication.replica;
+
+import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
+import io.quorate.core.NodeId;
+import io.quorate.core.flow.Window;
+import io.quorate.core.transport.Endpoint;
+import io.quorate.replication.calls.Pipeline;
+import io.quorate.replication.calls.Requests;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Collection;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Compares several sets of nodes with one peer, each in a {@link RepairExchange}. The exchanges
+ * share their windows, and several run at once over a long round trip. The first failure ends all
+ * of them. Owned by the table's event loop.
+ */
+final class Exchanges {
+  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(5);
+  private static final long MAX_SUMMARY_BYTES = 4 << 20;
+  private static final int MAX_AT_ONCE = 128;
+
+  /** About the time that both sides need for one list of versions. */
+  private static final long LIST_NANOS = 4_000_000;
+
+  private static final int FIRST_GUESS_BYTES = 64 << 10;
+
+  final Tools tools;
+  final NodeId peer;
+  final Pace pace;
+
+  /** Carries hashes and versions. */
+  final Pipeline summaries;
+
+  /** Carries values. Separate, so that quick summaries do not shorten their time-out. */
+  final Pipeline cells;
+
+  /** The size of the last list of versions. */
+  int listBytes = FIRST_GUESS_BYTES;
+
+  private final boolean isOldCopy;
+  private final Deque<List<NodeId>> sets = new ArrayDeque<>();
+  private final CompletableFuture<RepairExchange.Result> result = new CompletableFuture<>();
+  private RepairExchange.Result sum;
+  private int running;
+  private long fetchedCells;
+  private long fetchedBytes;
+
+  /** The components that all exchanges of one replica share. */
+  static final class Tools {
+    final Environment environment;
+    final EventLoop loop;
+    final CellTable table;
+    final Arrival arrival;
+    final Endpoint endpoint;
+    final LeftOut leftOut;
+    final Intake intake;
+    private final Requests summaries;
+    private final Requests cells;
+
+    Tools(
+        Environment environment,
+        EventLoop loop,
+        CellTable table,
+        Arrival arrival,
+        Endpoint endpoint,
+        LeftOut leftOut,
+        Intake intake) {
+      this.environment = environment;
+      this.loop = loop;
+      this.table = table;
+      this.arrival = arrival;
+      this.endpoint = endpoint;
+      this.leftOut = leftOut;
+      this.intake = intake;
+      this.summaries = new Requests(endpoint, environment.clock(), MIN_TIMEOUT);
+      this.cells = new Requests(endpoint, environment.clock(), MIN_TIMEOUT);
+    }
+  }
+
+  /**
+   * Prepares the comparison with {@code peer}.
+   *
+   * @param isOldCopy whether keys here may have been deleted since: those that a serving peer has
+   *     forgotten are dropped instead of given to it
+   */
+  Exchanges(Tools tools, NodeId peer, Pace pace, boolean isOldCopy) {
+    this.tools = tools;
+    this.peer = peer;
+    this.pace = pace;
+    this.isOldCopy = isOldCopy;
+    Window window = Window.of(tools.environment);
+    this.cells = new Pipeline(tools.cells, peer, window, tools.loop);
+    this.summaries =
+        new Pipeline(
+            tools.summaries,
+            peer,
+            new Window(Math.min(MAX_SUMMARY_BYTES, window.maxBytes())),
+            tools.loop);
+  }
+
+  /** Compares {@code all}. The result has {@code standing} if there is no set. */
+  CompletableFuture<RepairExchange.Result> run(
+      Collection<List<NodeId>> all, RepairMessage.Standing standing) {
+    sets.addAll(all);
+    sum = new RepairExchange.Result(standing, 0, 0, 0, 0);
+    beginMore();
+    return result;
+  }
+
+  /** Begins as many exchanges as the round trip allows. */
+  void beginMore() {
+    while (!sets.isEmpty() && running < atOnce() && !isOver()) {
+      running++;
+      new RepairExchange(this, sets.poll(), isOldCopy)
+          .run()
+          .thenAccept(
+              its -> {
+                running--;
+                sum = sum.plus(its);
+                beginMore();
+              })
+          .exceptionally(
+              failure -> {
+                fail(failure);
+                return null;
+              });
+    }
+    if (sets.isEmpty() && running == 0) {
+      result.complete(sum);
+    }
+  }
+
+  /** The number of lists that fill the shortest round trip; 1 within a data centre. */
+  int atOnce() {
+    return (int) Math.max(1, Math.min(MAX_AT_ONCE, shortestNanos() / LIST_NANOS));
+  }
+
+  long shortestNanos() {
+    return tools.summaries.shortestNanos(peer);
+  }
+
+  long nowNanos() {
+    return tools.environment.clock().monotonicNanos();
+  }
+
+  void fetched(int count, int bytes) {
+    fetchedCells += count;
+    fetchedBytes += bytes;
+  }
+
+  boolean hasFetched() {
+    return fetchedCells > 0;
+  }
+
+  /** The mean size of the fetched cells; a cautious guess before the first. */
+  int cellBytes() {
+    return hasFetched() ? (int) Math.max(1, fetchedBytes / fetchedCells) : FIRST_GUESS_BYTES;
+  }
+
+  void fail(Throwable failure) {
+    result.completeExceptionally(failure);
+  }
+
+  boolean isOver() {
+    return result.isDone();
+  }
+}
