@@ -3,7 +3,6 @@ package io.quorate.examples.conditions;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
-import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
@@ -11,23 +10,10 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 
 /** Every component keeps every check under every condition. Prints the table at the end. */
 class ConditionsTest {
-  /** Cells that fail today; REGIONS.md gives the reasons. Remove a cell when it is repaired. */
-  private static final Set<String> KNOWN_TO_FAIL =
-      Set.of(
-          "quorum narrow",
-          "quorum full-disk",
-          "eventual narrow",
-          "eventual full-disk",
-          "training far",
-          "parameters long",
-          "parameters order",
-          "membership far");
-
   private static final ConditionsTable TABLE = new ConditionsTable();
   private static final int SEEDED_PAIRS = 12;
 
@@ -49,12 +35,12 @@ class ConditionsTest {
             cell("topics", Condition.BLOCKED),
             cell("topics-outside", Condition.FAR),
             cell("broker", Condition.LONG),
-            cell("quorum", Condition.FAR),
-            cell("eventual", Condition.BACK),
+            cell("quorum", Condition.FULL_DISK),
+            cell("eventual", Condition.NARROW),
             cell("checkpoints", Condition.ORDER),
-            cell("training", Condition.NARROW),
-            cell("parameters", Condition.BLOCKED),
-            cell("membership", Condition.PAUSES)));
+            cell("training", Condition.FAR),
+            cell("parameters", Condition.ORDER),
+            cell("membership", Condition.FAR)));
   }
 
   @TestFactory
@@ -66,7 +52,9 @@ class ConditionsTest {
   @TestFactory
   @Tag("campaign")
   Stream<DynamicTest> transfers_use_a_link_that_is_both_long_and_narrow() {
-    return tests(ConditionsTable.select("store", "quorum", "checkpoints", "far+narrow").stream());
+    return tests(
+        ConditionsTable.select("store", "quorum", "eventual", "checkpoints", "far+narrow")
+            .stream());
   }
 
   @TestFactory
@@ -77,15 +65,6 @@ class ConditionsTest {
             .mapToObj(ConditionsTest::pair)
             .filter(cell -> canBeCombined(cell.conditions()) && cell.applies())
             .limit(SEEDED_PAIRS));
-  }
-
-  @Test
-  void each_known_failure_names_a_cell_that_exists() {
-    for (String name : KNOWN_TO_FAIL) {
-      List<Cell> cells = ConditionsTable.select(name.split(" "));
-      assertThat(cells.stream().filter(Cell::applies).map(Cell::name).toList())
-          .containsExactly(name);
-    }
   }
 
   private static Cell cell(String component, Condition condition) {
@@ -116,11 +95,7 @@ class ConditionsTest {
     Findings findings = TABLE.run(cell);
     Assumptions.assumeTrue(cell.applies(), "the condition does not apply to the component");
 
-    if (KNOWN_TO_FAIL.contains(cell.name())) {
-      assertThat(findings.failures()).as("%s is listed as failing", cell.name()).isNotEmpty();
-    } else {
-      assertThat(findings.failures()).as("%s seed=%d", cell.name(), cell.seed()).isEmpty();
-      assertThat(findings.made()).contains(Check.SAFETY, Check.PROGRESS);
-    }
+    assertThat(findings.failures()).as("%s seed=%d", cell.name(), cell.seed()).isEmpty();
+    assertThat(findings.made()).contains(Check.SAFETY, Check.PROGRESS);
   }
 }

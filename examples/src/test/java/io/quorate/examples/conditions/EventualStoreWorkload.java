@@ -63,6 +63,8 @@ final class EventualStoreWorkload extends KeyValueWorkload
   @Override
   public Transfer beginTransfer() {
     long bytes = storeWithoutLastMember();
+    // Local writes outrun the link. Otherwise the other member would share it with the transfer.
+    settle();
     int keys = ledger.keys().size();
     cluster.restart(cluster.lastMember());
     EventualStore<String, byte[]> replica = cluster.await(stores.apply(cluster.lastMember()));
