@@ -1,0 +1,60 @@
+package io.quorate.examples.distance;
+
+import java.time.Duration;
+
+/**
+ * One direction of a link, shared by all connections that a {@link DelayProxy} leads through it.
+ * Bytes pass in the order in which they were read.
+ */
+public final class Line {
+  /** A sender is no longer read while the line needs this long for the bytes that wait. */
+  private static final long MAX_BACKLOG_NANOS = 10_000_000;
+
+  private final long delayNanos;
+  private final double nanosPerByte;
+
+  /** The time at which the last accepted byte has entered the line. Owned by the proxy's thread. */
+  private long freeNanos = System.nanoTime();
+
+  private volatile long bytes;
+
+  private Line(Duration roundTrip, double nanosPerByte) {
+    this.delayNanos = roundTrip.toNanos() / 2;
+    this.nanosPerByte = nanosPerByte;
+  }
+
+  /** A line that delays bytes by half of {@code roundTrip}, without a limit on their rate. */
+  public static Line of(Duration roundTrip) {
+    return new Line(roundTrip, 0);
+  }
+
+  /** A line that also carries at most {@code bitsPerSecond}. */
+  public static Line of(Duration roundTrip, long bitsPerSecond) {
+    if (bitsPerSecond < 1) {
+      throw new IllegalArgumentException("bitsPerSecond must be at least 1, was " + bitsPerSecond);
+    }
+    return new Line(roundTrip, 8e9 / bitsPerSecond);
+  }
+
+  /** The bytes that the line has accepted so far. Thread-safe. */
+  public long bytes() {
+    return bytes;
+  }
+
+  /** Accepts {@code count} bytes, and returns the time at which they arrive. */
+  long pass(long nowNanos, int count) {
+    bytes += count;
+    freeNanos = nowNanos + Math.max(0, freeNanos - nowNanos) + (long) (count * nanosPerByte);
+    return freeNanos + delayNanos;
+  }
+
+  /** The lateness that is small beside the delay, and saves the proxy's thread from spinning. */
+  long toleranceNanos() {
+    return Math.min(delayNanos / 20, 1_000_000);
+  }
+
+  /** The time until the line accepts more bytes; 0 or less if it does now. */
+  long busyNanos(long nowNanos) {
+    return freeNanos - nowNanos - MAX_BACKLOG_NANOS;
+  }
+}

@@ -1,0 +1,84 @@
+package io.quorate.examples.distance;
+
+import static io.quorate.examples.distance.Layout.A;
+import static io.quorate.examples.distance.Layout.C;
+
+import io.quorate.core.NodeId;
+import io.quorate.examples.distance.Site.Command;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.BiFunction;
+import java.util.stream.LongStream;
+
+/**
+ * Prints the figures of transfers and operations over long links.
+ *
+ * <p>Arguments: {@code simulator} or {@code processes}; Mbit/s; round trips in milliseconds,
+ * separated by commas; then subjects such as {@code hints}, or none for all.
+ */
+public final class DistanceTable {
+  private static final int SAMPLES = 11;
+
+  private DistanceTable() {}
+
+  public static void main(String... args) {
+    BiFunction<Subject, Layout, World> worlds =
+        switch (args[0]) {
+          case "simulator" -> SimulatedWorld::new;
+          case "processes" -> ProcessWorld::new;
+          default -> throw new IllegalArgumentException("no world is called " + args[0]);
+        };
+    List<String> labels = List.of(args).subList(3, args.length);
+    for (Subject subject : Subject.values()) {
+      if (labels.isEmpty() || labels.contains(subject.label())) {
+        print(worlds, subject, Integer.parseInt(args[1]), args[2].split(","));
+      }
+    }
+  }
+
+  private static void print(
+      BiFunction<Subject, Layout, World> worlds, Subject subject, int megabits, String[] trips) {
+    if (subject == Subject.LATENCIES) {
+      try (World world = worlds.apply(subject, Layout.threeRegions())) {
+        latencies(world).forEach(System.out::println);
+      }
+      return;
+    }
+    for (String millis : trips) {
+      Layout layout = Layout.link(megabits, Integer.parseInt(millis));
+      try (World world = worlds.apply(subject, layout)) {
+        Measurement measured = Measurement.of(world, subject, layout);
+        System.out.printf(
+            "%-10s %4d Mbit/s %3s ms: %s%n", subject.label(), megabits, millis, measured);
+      }
+    }
+  }
+
+  /** The median latency of each operation in the leader's region, and in the farthest one. */
+  private static List<String> latencies(World world) {
+    Layout.NODES.forEach(world::start);
+    world.call(A, Command.WRITE, 0);
+    world.call(A, Command.QUORUM_WRITE, 0);
+    // The leader moves to its preferred zone meanwhile.
+    world.pause(Duration.ofSeconds(15));
+    List<String> lines = new ArrayList<>();
+    for (Command command :
+        List.of(Command.WRITE, Command.LEASE_READ, Command.QUORUM_WRITE, Command.QUORUM_READ)) {
+      lines.add(
+          String.format(
+              Locale.ROOT,
+              "%-12s %.1f ms in eu, %.1f ms in ap",
+              command,
+              medianMillis(world, A, command),
+              medianMillis(world, C, command)));
+    }
+    return lines;
+  }
+
+  private static double medianMillis(World world, NodeId node, Command command) {
+    long[] nanos = LongStream.range(0, SAMPLES).map(i -> world.call(node, command, 0)).toArray();
+    return LongStream.of(nanos).sorted().toArray()[SAMPLES / 2] / 1e6;
+  }
+}
