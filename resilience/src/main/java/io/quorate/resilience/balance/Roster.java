@@ -16,7 +16,6 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
-import java.util.function.Predicate;
 
 /**
  * The members of a balancer and what is known of their health: the slow half of it. Every change is
@@ -27,15 +26,6 @@ import java.util.function.Predicate;
  * clock would otherwise end an ejection before it has begun.
  */
 final class Roster<T> {
-  /** A replica begins its slow start with this share of its weight. */
-  private static final double FIRST_RAMP = 0.1;
-
-  /**
-   * A ramp that limits a replica to the share of its weight, however idle it is. A replica that
-   * rejects all requests as invalid would otherwise attract nearly all calls.
-   */
-  private static final double OWN_SHARE_ONLY = Math.nextDown(1.0);
-
   /** From this number on, changes that follow each other closely are published together. */
   private static final int MANY_MEMBERS = 1_000;
 
@@ -54,9 +44,8 @@ final class Roster<T> {
 
   private final ReentrantLock lock = new ReentrantLock();
   private final Map<T, Member<T>> members = new LinkedHashMap<>();
-  private final Overload overload = new Overload();
-  /** Calls to members that have left, modulo 2^40 as all counts of calls. */
-  private long pastCalls;
+  private final SlowStart slowStart;
+  private final Ejections<T> ejections;
   /** Members that the change at hand takes out for good or to drain. */
   private final List<Member<T>> closing = new ArrayList<>();
   /** The targets released by and since {@link #close}; null before. */
@@ -65,8 +54,6 @@ final class Roster<T> {
   private long publishedNanos;
   /** True if the fleet lacks the last changes. Written under the lock. */
   private volatile boolean outdated;
-  /** True if there has ever been an available member. Written under the lock. */
-  private volatile boolean everUsed;
 
   Roster(
       BalancerOptions options,
@@ -88,6 +75,9 @@ final class Roster<T> {
     this.notices = new Notices<>(listener, executor);
     this.release = release;
     this.fleet = new Fleet<>(List.of(), localZone, options, decay);
+    this.slowStart = new SlowStart(options.slowStart().toNanos());
+    this.ejections =
+        new Ejections<>(ejection, members.values(), slowStart, notices, () -> fleet.available > 0);
   }
 
   /** The fleet for picks. After many changes at once it may lack those of the last sweep. */
@@ -115,7 +105,7 @@ final class Roster<T> {
    * Returns whether no member has been available yet, nor found unhealthy: nothing has been lost.
    */
   boolean isUntried() {
-    return !everUsed || current().untried;
+    return !slowStart.wasEverUsed() || current().untried;
   }
 
   /** Makes a change, which is told the time, and publishes what follows from it. */
@@ -162,7 +152,7 @@ final class Roster<T> {
     int at = 0;
     for (Member<T> member : members.values()) {
       double weight = member.replica.weight() * shares[at++];
-      entries.add(new Fleet.Entry<>(member, weight, ramp(member, nowNanos)));
+      entries.add(new Fleet.Entry<>(member, weight, slowStart.ramp(member, nowNanos)));
     }
     fleet = new Fleet<>(entries, localZone, options, decay);
     if (fleet.panicking != before.panicking) {
@@ -191,59 +181,10 @@ final class Roster<T> {
     for (Member<T> member : members.values()) {
       if (shares[at++] * member.replica.weight() > 0) {
         // On probation it has not recovered yet, and the subset must not change with each try.
-        surplus += isIn(member) && !member.onProbation ? 1 : -1;
+        surplus += SlowStart.isIn(member) && !member.onProbation ? 1 : -1;
       }
     }
     return surplus >= 0;
-  }
-
-  private double ramp(Member<T> member, long nowNanos) {
-    if (!member.ramping) {
-      return member.isMostlyFruitless ? OWN_SHARE_ONLY : 1;
-    }
-    double progress = (double) (nowNanos - member.rampFromNanos) / member.rampNanos;
-    return Math.max(FIRST_RAMP, Math.min(1, progress));
-  }
-
-  private void startRamp(Member<T> member, long rampNanos, long nowNanos) {
-    member.ramping = rampNanos > 0;
-    member.rampFromNanos = nowNanos;
-    member.rampNanos = rampNanos;
-  }
-
-  private void comeBack(Member<T> member, long nowNanos) {
-    long awayNanos = Math.max(0, nowNanos - member.awaySinceNanos);
-    startRamp(member, Math.min(awayNanos, options.slowStart().toNanos()), nowNanos);
-  }
-
-  private static boolean isIn(Member<?> member) {
-    return member.healthy && !member.ejected && !member.draining;
-  }
-
-  /** Runs {@code action} on {@code member}, and has it leave or come back as that makes it. */
-  private void update(Member<T> member, long nowNanos, Runnable action) {
-    boolean before = isIn(member);
-    boolean wasDown = !member.healthy || member.draining;
-    action.run();
-    if (wasDown && member.healthy && !member.draining && member.ejected) {
-      // Probably restarted or repaired, so its earlier failures are no reason to wait.
-      member.pause.cutShort(nowNanos);
-    }
-    if (before && !isIn(member)) {
-      member.awaySinceNanos = nowNanos;
-    } else if (!before && isIn(member)) {
-      comeBack(member, nowNanos);
-    }
-    noteUse(member);
-  }
-
-  /** From its first use on, the absence of a member is a loss; after its slow start, a whole one. */
-  private void noteUse(Member<T> member) {
-    if (isIn(member)) {
-      member.used = true;
-      member.established |= !member.ramping;
-      everUsed = true;
-    }
   }
 
   /** Makes {@code replicas} the members; those that stay keep what is known of them. */
@@ -303,10 +244,10 @@ final class Roster<T> {
       member.costsAnew();
     }
     if (!first) {
-      startRamp(member, options.slowStart().toNanos(), nowNanos);
+      slowStart.begin(member, nowNanos);
     }
     members.put(member.target, member);
-    noteUse(member);
+    slowStart.noteUse(member);
     if (releasedAtClose != null) {
       drop(member.target);
     }
@@ -344,7 +285,7 @@ final class Roster<T> {
     Member<T> member = members.remove(target);
     if (member != null) {
       member.removed = true;
-      pastCalls += member.picks();
+      ejections.left(member);
       closing.add(member);
       release.ifPresent(close -> releaseAfterLastCall(member, close));
     }
@@ -374,7 +315,7 @@ final class Roster<T> {
         nowNanos -> {
           Member<T> member = member(target);
           if (!member.draining) {
-            update(member, nowNanos, () -> member.draining = true);
+            slowStart.update(member, nowNanos, () -> member.draining = true);
             CompletableFuture<Void> drain = new CompletableFuture<>();
             member.drained = drain;
             closing.add(member);
@@ -396,26 +337,17 @@ final class Roster<T> {
             member.drained = null;
             member.closed = false;
             member.consecutiveFailures.set(0);
-            update(member, nowNanos, () -> member.draining = false);
+            slowStart.update(member, nowNanos, () -> member.draining = false);
             drain.cancel(false);
           }
         });
   }
 
   void redeployed(T target) {
-    change(nowNanos -> Optional.ofNullable(members.get(target)).ifPresent(m -> pardon(m, nowNanos)));
-  }
-
-  /** Returns a member to service without probation or slow start; true if it was out. */
-  private boolean pardon(Member<T> member, long nowNanos) {
-    boolean wasOut = member.ejected || member.onProbation;
-    member.ramping &= !member.established;
-    if (member.ejected) {
-      readmit(member, nowNanos);
-    }
-    member.pause.clear(nowNanos);
-    member.onProbation = false;
-    return wasOut;
+    change(
+        nowNanos ->
+            Optional.ofNullable(members.get(target))
+                .ifPresent(member -> ejections.pardon(member, nowNanos)));
   }
 
   Member<T> find(T target) {
@@ -437,127 +369,20 @@ final class Roster<T> {
         nowNanos -> {
           found.refuted |= !healthy;
           if (found.healthy != healthy) {
-            update(found, nowNanos, () -> found.healthy = healthy);
+            slowStart.update(found, nowNanos, () -> found.healthy = healthy);
             notices.add(listener -> listener.onHealth(found.target, healthy));
           }
         });
   }
 
-  /** The first call after a pause, or a trial during the pause, decides whether a member returns. */
+  /** As {@link Ejections#decideProbation}. */
   void decideProbation(Member<T> member, boolean success, long startNanos, long endNanos) {
-    change(
-        nowNanos -> {
-          // A late answer from before the ejection says nothing about how it is now.
-          if (!member.onProbation || !member.pause.isJudgedBy(startNanos, member.ejected)) {
-            return;
-          }
-          long tookNanos = Math.max(0, endNanos - startNanos);
-          if (success) {
-            if (member.ejected) {
-              member.pause.end(nowNanos);
-              readmit(member, nowNanos);
-            }
-            member.onProbation = false;
-            member.consecutiveFailures.set(0);
-            comeBack(member, nowNanos);
-            // After a wider outage the fleet needs the capacity at once.
-            member.ramping &=
-                all().stream().noneMatch(other -> other != member && wasOutLately(other, nowNanos));
-          } else if (member.ejected) {
-            endTrial(member, tookNanos, nowNanos);
-          } else if (!member.pause.isLong() || Outliers.hasFailedProbation(member, all())) {
-            ejectOrTryOthers(member, true, tookNanos, nowNanos);
-          }
-        });
+    change(nowNanos -> ejections.decideProbation(member, success, startNanos, endNanos, nowNanos));
   }
 
-  private boolean wasOutLately(Member<T> member, long nowNanos) {
-    return member.ejected
-        || member.onProbation
-        || member.pause.hasLastedUntil(nowNanos - options.slowStart().toNanos());
-  }
-
-  private static void endTrial(Member<?> member, long tookNanos, long nowNanos) {
-    member.trial.set(false);
-    member.onProbation = false;
-    member.pause.trialFailed(tookNanos, nowNanos);
-  }
-
-  /** Ejects a member that fails, unless all requests do or too many are ejected already. */
+  /** As {@link Ejections#ejectIfFailing}. */
   void ejectIfFailing(Member<T> member) {
-    change(
-        nowNanos -> {
-          if (Outliers.isFailing(member, members.values(), ejection.consecutiveFailures())) {
-            ejectOrTryOthers(member, false, 0, nowNanos);
-          }
-        });
-  }
-
-  /**
-   * Ejects a member. If too many are ejected already, ends their pauses instead: they may have
-   * recovered, while this member is known to fail.
-   */
-  private void ejectOrTryOthers(
-      Member<T> member, boolean failedAgain, long tookNanos, long nowNanos) {
-    ejectLocked(member, failedAgain, tookNanos, nowNanos);
-    if (member.ejected || member.removed) {
-      return;
-    }
-    member.spared = ejection.maxEjectedShare() > 0;
-    readmitAll(other -> other.pause.mayEnd(nowNanos), nowNanos);
-  }
-
-  private void readmitAll(Predicate<Member<T>> isDue, long nowNanos) {
-    for (Member<T> other : members.values()) {
-      if (other.ejected && isDue.test(other)) {
-        other.pause.end(nowNanos);
-        readmit(other, nowNanos);
-      }
-    }
-  }
-
-  /**
-   * @param failedAgain whether it has not answered a single call since its last ejection
-   * @param tookNanos the time that its last call took to fail; 0 if unknown
-   */
-  private void ejectLocked(
-      Member<T> member, boolean failedAgain, long tookNanos, long nowNanos) {
-    if (member.removed || member.ejected || member.healthy && overload.update(all(), nowNanos)) {
-      return;
-    }
-    long ejected = members.values().stream().filter(m -> m.ejected).count();
-    // An unhealthy member is called only in panic mode: its ejection costs no capacity.
-    boolean isConfirmed = !member.healthy && fleet.available > 0 && ejection.maxEjectedShare() > 0;
-    if (!isConfirmed && ejected + 1 > ejection.maxEjectedShare() * members.size()) {
-      return;
-    }
-    update(member, nowNanos, () -> member.ejected = true);
-    member.onProbation = false;
-    long nanos = member.pause.begin(failedAgain, tookNanos, calls(), nowNanos);
-    notices.add(listener -> listener.onEjected(member.target, nanos));
-  }
-
-  private Collection<Member<T>> all() {
-    return members.values();
-  }
-
-  /** Calls to all members so far, present and past. */
-  private long calls() {
-    return pastCalls + members.values().stream().mapToLong(Member::picks).sum();
-  }
-
-  private void readmit(Member<T> member, long nowNanos) {
-    long awaySinceNanos = member.awaySinceNanos;
-    member.trial.set(false);
-    update(member, nowNanos, () -> member.ejected = false);
-    // Full share at once, but one call at a time: the ramp begins when the first has succeeded.
-    member.ramping = false;
-    member.awaySinceNanos = awaySinceNanos;
-    member.consecutiveFailures.set(0);
-    member.judged();
-    member.judged(); // Twice: the stretch before is that of the outage.
-    member.onProbation = true;
-    notices.add(listener -> listener.onReadmitted(member.target));
+    change(nowNanos -> ejections.ejectIfFailing(member, nowNanos));
   }
 
   /** Does what has become due. Skips it if another thread is changing something just now. */
@@ -567,67 +392,14 @@ final class Roster<T> {
     }
     try {
       long nowNanos = clock.getAsLong();
-      long calls = calls();
-      boolean changed = fleet.ramping || outdated;
-      boolean isOverloaded = overload.update(all(), nowNanos);
-      for (Member<T> member : members.values()) {
-        if (isOverloaded && member.healthy) {
-          changed |= pardon(member, nowNanos);
-        } else if (member.ejected && member.pause.isOver(calls, nowNanos)) {
-          readmit(member, nowNanos);
-          changed = true;
-        } else if (member.ejected) {
-          // Readmitted by the next sweep: the call that runs this one began during the pause.
-          member.pause.endAfterManyCalls(calls, nowNanos);
-          changed |= offerTrial(member, nowNanos);
-        }
-        if (member.spared && (member.ejected || hasAnswered(member))) {
-          member.spared = false;
-          if (!member.ejected) {
-            // Replicas that failed together often recover together.
-            readmitAll(other -> true, nowNanos);
-          }
-          changed = true;
-        }
-        changed |= member.reviewFruitless();
-        if (member.ramping && nowNanos - member.rampFromNanos >= member.rampNanos) {
-          member.ramping = false;
-          noteUse(member);
-        }
-      }
-      changed |= judge(nowNanos);
-      if (changed) {
+      boolean changed = ejections.sweep(nowNanos);
+      if (changed || fleet.ramping || outdated) {
         publish(nowNanos);
       }
     } finally {
       lock.unlock();
     }
     notices.deliver();
-  }
-
-  private static boolean hasAnswered(Member<?> member) {
-    return !member.onProbation && member.consecutiveFailures.get() == 0;
-  }
-
-  /** Lets one call try an ejected member when that is due; returns whether it is from now on. */
-  private boolean offerTrial(Member<T> member, long nowNanos) {
-    if (member.onProbation && !member.trial.get() && member.inFlight() == 0) {
-      // The last trial was cancelled.
-      endTrial(member, 0, nowNanos);
-    }
-    if (member.onProbation || !member.pause.isTrialDue(nowNanos)) {
-      return false;
-    }
-    member.onProbation = true;
-    member.trial.set(true);
-    return true;
-  }
-
-  /** Compares the success rate of each that has had enough calls with that of the others. */
-  private boolean judge(long nowNanos) {
-    List<Member<T>> worse = Outliers.belowRequiredRate(all(), ejection);
-    worse.forEach(member -> ejectLocked(member, false, 0, nowNanos));
-    return worse.stream().anyMatch(member -> member.ejected);
   }
 
   /** The clock has stepped back: so do all times that were taken from it. */
