@@ -21,26 +21,20 @@ import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.Subscriber;
 import io.quorate.core.pubsub.Subscription;
-import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
 import io.quorate.core.pubsub.host.Admission;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * A message bus on any broker. All state is owned by one event loop; each subscription has a thread
@@ -51,8 +45,6 @@ import org.slf4j.LoggerFactory;
  * subscriber.
  */
 public final class BrokerBus implements MessageBus {
-  private static final Logger log = LoggerFactory.getLogger(BrokerBus.class);
-
   /** Time for subscribers to finish when the environment closes, which waits no longer. */
   private static final long HASTE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -61,8 +53,6 @@ public final class BrokerBus implements MessageBus {
 
   /** The same when the environment closes: the broker may have closed already. */
   private static final long HASTY_WORDS_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
-
-  private static final int MAX_DESCRIBED = 10_000;
 
   private final Environment environment;
   private final Scope scope;
@@ -75,10 +65,8 @@ public final class BrokerBus implements MessageBus {
   private final BusMeters meters;
   private final Subscriptions subscriptions;
   private final Suspects suspects;
+  private final TopicCatalog catalog;
   private final Closing closing;
-
-  /** Cached options by topic; owned by the loop. Outdated until the next session at most. */
-  private final Map<String, TopicOptions> described = new HashMap<>();
 
   /** The subscription with new deliveries for which it has not been woken; usually null. */
   private BusSubscription receiving;
@@ -115,6 +103,7 @@ public final class BrokerBus implements MessageBus {
     this.requests = new BusRequests(this, loop, options.maxPending());
     this.subscriptions = new Subscriptions(this, environment, loop, options.name());
     this.suspects = new Suspects(this, loop);
+    this.catalog = new TopicCatalog(this, broker, options, publisher);
     this.closing = new Closing(environment, scope);
     scope.execute(session::open);
     Registration registration =
@@ -151,34 +140,6 @@ public final class BrokerBus implements MessageBus {
     return new Reply<>(environment);
   }
 
-  /**
-   * On the loop: passes the options of {@code topic} to {@code told}; empty if the broker does not
-   * report them.
-   */
-  void describe(String topic, Consumer<Optional<TopicOptions>> told) {
-    if (described.containsKey(topic)) {
-      told.accept(Optional.of(described.get(topic)));
-      return;
-    }
-    submit(new BrokerCommand.Describe(topic))
-        .whenComplete(
-            (outcomes, failure) -> {
-              if (failure == null && outcomes.get(0) instanceof Outcome.Described known) {
-                know(topic, known.options());
-                told.accept(Optional.of(known.options()));
-              } else {
-                told.accept(Optional.empty());
-              }
-            });
-  }
-
-  private void know(String topic, TopicOptions known) {
-    if (described.size() >= MAX_DESCRIBED) {
-      described.clear();
-    }
-    described.put(topic, known);
-  }
-
   /** On the loop: the number of a new subscription or request. */
   long newNumber() {
     return nextNumber++;
@@ -194,6 +155,10 @@ public final class BrokerBus implements MessageBus {
 
   Suspects suspects() {
     return suspects;
+  }
+
+  TopicCatalog catalog() {
+    return catalog;
   }
 
   BusMeters meters() {
@@ -234,14 +199,6 @@ public final class BrokerBus implements MessageBus {
     return future;
   }
 
-  private CompletableFuture<List<Outcome>> submitWhileOpen(BrokerCommand command) {
-    return closed ? refusedAsClosed() : submit(command);
-  }
-
-  private static <T> CompletableFuture<T> refusedAsClosed() {
-    return CompletableFuture.failedFuture(new RefusedException("bus is closed"));
-  }
-
   /** Converts {@code failure} to an exception that says whether there was an effect. */
   static OperationException problem(Throwable failure) {
     return Failures.ofOperation("broker failed", failure);
@@ -259,7 +216,7 @@ public final class BrokerBus implements MessageBus {
 
   /** On the loop. */
   void sessionOver(String reason) {
-    described.clear();
+    catalog.forgetAll();
     settler.fail("session is over: " + reason);
     suspects.over();
     requests.failAll("session is over: " + reason);
@@ -321,164 +278,36 @@ public final class BrokerBus implements MessageBus {
 
   @Override
   public CompletableFuture<Void> create(String topic, TopicOptions topicOptions) {
-    Reply<Void> future = newReply();
-    submitWhileOpen(new BrokerCommand.Create(topic, topicOptions))
-        .whenComplete(
-            (outcomes, failure) -> {
-              if (failure == null && outcomes.get(0) == Outcome.DONE) {
-                publisher.know(topic, topicOptions.kind());
-                know(topic, topicOptions);
-                checkDeadLetters(topic, topicOptions);
-              }
-              finish(future, outcomes, failure);
-            });
-    return future;
+    return catalog.create(topic, topicOptions);
   }
 
   @Override
   public CompletableFuture<Void> change(String topic, TopicOptions wish) {
-    return since02(new BrokerCommand.Change(topic, wish), topic);
-  }
-
-  /** On the loop: warns if failed messages of {@code topic} may not fit its dead-letter topic. */
-  private void checkDeadLetters(String topic, TopicOptions wish) {
-    String target = wish.redelivery().deadLetterTopic().orElse("");
-    if (target.isEmpty()) {
-      return;
-    }
-    describe(
-        target,
-        found -> {
-          if (found.isPresent() && found.get().maxMessageBytes() < wish.maxMessageBytes()) {
-            log.warn(
-                "failed messages that are too large for the dead-letter topic are delivered again"
-                    + " until you raise its maxMessageBytes topic={} maxMessageBytes={}"
-                    + " deadLetterTopic={} itsMaxMessageBytes={}",
-                topic,
-                wish.maxMessageBytes(),
-                target,
-                found.get().maxMessageBytes());
-          }
-        });
+    return catalog.change(topic, wish);
   }
 
   @Override
   public CompletableFuture<Void> delete(String topic) {
-    return since02(new BrokerCommand.Delete(topic), topic);
-  }
-
-  /**
-   * Submits a command that older brokers do not support: they do not report their topics either.
-   */
-  private CompletableFuture<Void> since02(BrokerCommand command, String topic) {
-    Reply<Void> future = newReply();
-    statusOf(TopicPattern.of(topic))
-        .whenComplete(
-            (topics, unable) -> {
-              if (unable != null) {
-                future.settle(null, problem(unable));
-                return;
-              }
-              submit(command)
-                  .whenComplete(
-                      (outcomes, failure) -> {
-                        forget(topic);
-                        if (failure == null
-                            && outcomes.get(0) == Outcome.DONE
-                            && command instanceof BrokerCommand.Change change) {
-                          checkDeadLetters(topic, change.options());
-                        }
-                        finish(future, outcomes, failure);
-                      });
-            });
-    return future;
-  }
-
-  /** On the loop: drops the cached options of {@code topic}, which may have changed. */
-  void forget(String topic) {
-    described.remove(topic);
-    publisher.forget(topic);
+    return catalog.delete(topic);
   }
 
   @Override
   public CompletableFuture<List<TopicStatus>> topics(String pattern) {
-    return Reply.of(environment, statusOf(TopicPattern.of(pattern)));
-  }
-
-  /** Asks the broker, whose own time-out may be longer than that of this bus. */
-  private CompletableFuture<List<TopicStatus>> statusOf(TopicPattern pattern) {
-    if (closed) {
-      return refusedAsClosed();
-    }
-    CompletableFuture<List<TopicStatus>> status = broker.topics(pattern).copy();
-    Runnable expire =
-        () ->
-            status.completeExceptionally(
-                new RefusedException(
-                    "the broker has not listed its topics within " + options.timeout()));
-    // A little later, so that a broker with the same time-out can name the reason.
-    long nanos = Math.max(timeoutNanos(), timeoutNanos() + timeoutNanos() / 100);
-    EventLoop.Timer timer = scope.schedule(nanos, expire);
-    status.whenComplete((topics, failure) -> timer.cancel());
-    if (scope.isClosed()) {
-      status.completeExceptionally(new RefusedException("the environment is closed"));
-    }
-    return status;
+    return Reply.of(environment, catalog.statusOf(TopicPattern.of(pattern)));
   }
 
   @Override
   public CompletableFuture<Void> createGroup(String topic, String group, StartPosition start) {
-    TopicPattern one = TopicPattern.of(TopicPattern.requireTopic(topic));
-    SubscribeOptions member = SubscribeOptions.group(group).withStart(start).withCredits(1);
-    Reply<Void> future = newReply();
-    statusOf(one)
-        .whenComplete(
-            (topics, failure) -> {
-              boolean known =
-                  failure == null
-                      && topics.stream().anyMatch(each -> each.groups().containsKey(group));
-              onLoop(
-                  () -> {
-                    if (known) {
-                      future.settle(null, null);
-                    } else {
-                      describe(topic, options -> createGroup(one, member, options, future));
-                    }
-                  });
-            });
-    return future;
-  }
-
-  private void createGroup(
-      TopicPattern topic,
-      SubscribeOptions member,
-      Optional<TopicOptions> options,
-      Reply<Void> future) {
-    boolean memory = options.isPresent() && options.get().kind() == TopicKind.MEMORY;
-    if (memory && !member.start().equals(StartPosition.LATEST)) {
-      future.settle(
-          null,
-          new RefusedException(
-              "topic "
-                  + topic
-                  + " is of kind MEMORY: a group without a member starts there with"
-                  + " messages published from now on"));
-      return;
-    }
-    session.whenOpen(
-        () -> subscriptions.beginGroup(session.name(), nextNumber++, topic, member, future),
-        failure -> future.settle(null, failure));
+    return catalog.createGroup(topic, group, start);
   }
 
   @Override
   public CompletableFuture<Void> dropGroup(String topic, String group) {
-    Reply<Void> future = newReply();
-    submitWhileOpen(new BrokerCommand.DropGroup(topic, group))
-        .whenComplete((outcomes, failure) -> finish(future, outcomes, failure));
-    return future;
+    return catalog.dropGroup(topic, group);
   }
 
-  private static void finish(Reply<Void> future, List<Outcome> outcomes, Throwable failure) {
+  /** Completes {@code future} by the outcome of a single command. */
+  static void finish(Reply<Void> future, List<Outcome> outcomes, Throwable failure) {
     if (failure != null) {
       future.settle(null, problem(failure));
     } else if (outcomes.get(0) instanceof Outcome.Refused refused) {

@@ -239,7 +239,7 @@ final class DeliveryRenewal {
    */
   private void learnAgain(BrokerEffect.Assign assign) {
     String topic = assign.topic();
-    bus.forget(topic);
+    bus.catalog().forget(topic);
     if (assign.partitions().isEmpty()) {
       ackNanos.remove(topic);
     } else if (ackNanos.containsKey(topic)) {
@@ -248,23 +248,24 @@ final class DeliveryRenewal {
   }
 
   private void learn(String topic) {
-    bus.describe(
-        topic,
-        options -> {
-          if (options.isPresent()) {
-            long nanos = options.get().redelivery().ackTimeout().toNanos();
-            ackNanos.put(topic, nanos);
-            if (options.get().redelivery().maxDeliveries() > 1) {
-              patient.add(topic);
-            } else {
-              patient.remove(topic);
-            }
-            leastAckNanos = Math.min(leastAckNanos, nanos);
-            scheduleLook();
-          } else if (subscription.isKnown() && ackNanos.containsKey(topic)) {
-            loop.schedule(LEARN_AGAIN_NANOS, () -> learn(topic));
-          }
-        });
+    bus.catalog()
+        .describe(
+            topic,
+            options -> {
+              if (options.isPresent()) {
+                long nanos = options.get().redelivery().ackTimeout().toNanos();
+                ackNanos.put(topic, nanos);
+                if (options.get().redelivery().maxDeliveries() > 1) {
+                  patient.add(topic);
+                } else {
+                  patient.remove(topic);
+                }
+                leastAckNanos = Math.min(leastAckNanos, nanos);
+                scheduleLook();
+              } else if (subscription.isKnown() && ackNanos.containsKey(topic)) {
+                loop.schedule(LEARN_AGAIN_NANOS, () -> learn(topic));
+              }
+            });
   }
 
   void scheduleLook() {

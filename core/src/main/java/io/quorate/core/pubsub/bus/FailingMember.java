@@ -67,12 +67,13 @@ final class FailingMember {
 
   /** On the loop: determines whether other members have partitions of the topic. */
   void assigned(BrokerEffect.Assign assign) {
-    bus.describe(
-        assign.topic(),
-        topic ->
-            share(
-                assign.topic(),
-                topic.isPresent() && assign.partitions().size() < topic.get().partitions()));
+    bus.catalog()
+        .describe(
+            assign.topic(),
+            topic ->
+                share(
+                    assign.topic(),
+                    topic.isPresent() && assign.partitions().size() < topic.get().partitions()));
   }
 
   /** Leaves the group if {@code settlement} is one failure too many. */

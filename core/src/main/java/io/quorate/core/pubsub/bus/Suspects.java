@@ -38,20 +38,22 @@ final class Suspects {
 
   /** Runs {@code begin} once the subscriber may start {@code delivery}. */
   void admit(HeldDelivery delivery, Runnable begin) {
-    bus.describe(
-        delivery.topic(),
-        options -> {
-          int most = options.map(each -> each.redelivery().maxDeliveries()).orElse(1);
-          if (delivery.attempt() == 1 && most > 1) {
-            begin.run();
-            return;
-          }
-          // Two attempts, since a message on its first attempt may crash the process during one.
-          Waiting next = new Waiting(delivery, delivery.attempt() >= most - 1, begin);
-          waiting.add(next);
-          admitNext();
-          scheduleEndOfPatience(next);
-        });
+    bus.catalog()
+        .describe(
+            delivery.topic(),
+            options -> {
+              int most = options.map(each -> each.redelivery().maxDeliveries()).orElse(1);
+              if (delivery.attempt() == 1 && most > 1) {
+                begin.run();
+                return;
+              }
+              // Two attempts, since a message on its first attempt may crash the process during
+              // one.
+              Waiting next = new Waiting(delivery, delivery.attempt() >= most - 1, begin);
+              waiting.add(next);
+              admitNext();
+              scheduleEndOfPatience(next);
+            });
   }
 
   private void scheduleEndOfPatience(Waiting next) {
