@@ -10,9 +10,7 @@ import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -36,37 +34,29 @@ final class ShardClients {
   private final RaftOptions options;
   private final Scope scope;
 
-  /** The client for new operations on each shard. */
-  private final SortedMap<Integer, Client> current = new TreeMap<>();
-
-  /** All open clients, including replaced ones that may still have watches and operations. */
-  private final Set<Client> open = new LinkedHashSet<>();
-
+  private final SortedMap<Integer, Client> open = new TreeMap<>();
   private boolean closed;
 
-  /** A client that was opened with the members {@code first}, and has learned others since. */
+  /** The client of one shard. */
   private static final class Client {
-    final List<NodeId> first;
+    /** The owners of the shard that the client knows. */
+    List<NodeId> owners;
+
     final ConsistentStore<byte[], byte[]> store;
     int pins;
 
     /** True if the client was used since the last search for unused ones. */
     boolean used;
 
-    /** True once one of {@link #first} knows the members of the shard. */
+    /** True once one of {@link #owners} knows the members of the shard. */
     volatile boolean located;
 
     long nextSearchNanos;
 
-    Client(List<NodeId> first, ConsistentStore<byte[], byte[]> store, long nowNanos) {
+    Client(List<NodeId> owners, ConsistentStore<byte[], byte[]> store, long nowNanos) {
       this.nextSearchNanos = nowNanos;
-      this.first = first;
+      this.owners = owners;
       this.store = store;
-    }
-
-    /** Returns whether this client can reach the shard if a minority of {@code owners} is down. */
-    boolean knowsMost(List<NodeId> owners) {
-      return 2 * owners.stream().filter(first::contains).count() > owners.size();
     }
   }
 
@@ -94,8 +84,8 @@ final class ShardClients {
     }
     List<NodeId> owners = layout.owners(shard);
     long nowNanos = environment.clock().monotonicNanos();
-    Client client = current.get(shard);
-    if (client == null || !client.knowsMost(owners)) {
+    Client client = open.get(shard);
+    if (client == null) {
       if (open.isEmpty()) {
         scope.schedule(IDLE.toNanos(), this::closeUnused);
       }
@@ -105,8 +95,11 @@ final class ShardClients {
               ConsistentStore.remote(
                   environment, ShardHost.group(name, shard), owners, KEYS, Codec.BYTES, options),
               nowNanos);
-      current.put(shard, client);
-      open.add(client);
+      open.put(shard, client);
+    } else if (!owners.equals(client.owners)) {
+      client.owners = owners;
+      client.located = false;
+      members.moved(shard, owners);
     }
     client.used = true;
     if (!client.located && layout.hasChanged() && nowNanos - client.nextSearchNanos >= 0) {
@@ -140,11 +133,6 @@ final class ShardClients {
       return client.store;
     }
 
-    /** Returns whether the client was opened with most of {@code owners}. */
-    boolean knowsMost(List<NodeId> owners) {
-      return client.knowsMost(owners);
-    }
-
     void close() {
       synchronized (ShardClients.this) {
         client.pins--;
@@ -159,10 +147,9 @@ final class ShardClients {
   private void closeUnused() {
     List<Client> unused;
     synchronized (this) {
-      unused = open.stream().filter(client -> !client.used && client.pins == 0).toList();
-      unused.forEach(open::remove);
-      current.values().retainAll(open);
-      open.forEach(client -> client.used = false);
+      unused = open.values().stream().filter(client -> !client.used && client.pins == 0).toList();
+      open.values().removeAll(unused);
+      open.values().forEach(client -> client.used = false);
       if (!open.isEmpty()) {
         scope.schedule(IDLE.toNanos(), this::closeUnused);
       }
@@ -188,7 +175,7 @@ final class ShardClients {
     List<Client> all;
     synchronized (this) {
       closed = true;
-      all = List.copyOf(open);
+      all = List.copyOf(open.values());
       open.clear();
     }
     all.forEach(client -> client.store.close());

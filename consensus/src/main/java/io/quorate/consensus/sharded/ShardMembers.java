@@ -87,6 +87,11 @@ final class ShardMembers {
             });
   }
 
+  /** Reports the new {@code owners} of {@code shard} to its clients on this node. */
+  void moved(int shard, List<NodeId> owners) {
+    ClientService.of(environment).moved(idOf(shard), owners);
+  }
+
   private void introduce(int shard, NodeId node) {
     roster(shard, node)
         .thenAccept(

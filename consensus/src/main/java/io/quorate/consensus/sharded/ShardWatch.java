@@ -1,13 +1,10 @@
 package io.quorate.consensus.sharded;
 
-import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.StoreEvent;
 import io.quorate.consensus.store.StoreWatch;
 import io.quorate.consensus.store.WatchOptions;
-import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Scope;
-import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
@@ -15,7 +12,8 @@ import java.util.function.Supplier;
 
 /**
  * A watch of one shard. A client learns new members from old ones, so it loses its shard if these
- * are switched off soon after a move. The watch then continues with a new client. Thread-safe.
+ * are switched off soon after a move. The watch therefore passes new owners on to its client.
+ * Thread-safe.
  */
 final class ShardWatch implements StoreWatch {
   private static final long CHECK_NANOS = 10_000_000_000L;
@@ -44,7 +42,7 @@ final class ShardWatch implements StoreWatch {
    */
   record Shard(int number, Supplier<ShardLayout> layout, ShardClients clients, Scope scope) {}
 
-  /** The watch of one client. */
+  /** The watch of the client between two suspensions. */
   private final class Source {
     final ShardClients.Pin pin = shard.clients.pin(shard.layout.get(), shard.number);
     StoreWatch watch;
@@ -174,38 +172,18 @@ final class ShardWatch implements StoreWatch {
     throw new AssertionError("unhandled event " + event);
   }
 
-  /** Tests the client if the shard has moved since it was opened. */
+  /** Uses the client, which makes it follow a shard that has moved. */
   private synchronized void check() {
     if (closed || shard.clients.isClosed()) {
       return;
     }
-    List<NodeId> owners;
     try {
-      owners = shard.layout.get().owners(shard.number);
+      shard.clients.shard(shard.layout.get(), shard.number);
     } catch (RefusedException e) {
       ended.complete(e);
       return;
     }
     shard.scope.later(CHECK_NANOS, this::check);
-    Source tested = source;
-    if (tested != null && !tested.pin.knowsMost(owners)) {
-      tested
-          .pin
-          .store()
-          .get(StoredKey.transactions(), Read.LOCAL)
-          .exceptionally(
-              failure -> {
-                replace(tested);
-                return null;
-              });
-    }
-  }
-
-  private synchronized void replace(Source lost) {
-    if (!closed && lost == source) {
-      open();
-      lost.close();
-    }
   }
 
   @Override

@@ -60,7 +60,7 @@ public final class ClientService {
   private static final int VERSION_WITH_DIGEST = 2;
   private static final long SILENT_NANOS = 30_000_000_000L;
 
-  private record Follower(long group, Consumer<NodeId> listener) {}
+  private record Follower(long group, Consumer<NodeId> heard, Consumer<List<NodeId>> moved) {}
 
   private final NodeId self;
   private final String zone;
@@ -129,9 +129,9 @@ public final class ClientService {
     return new ByteWriter().int8(VERSION_WITH_DIGEST).int8(kind).int64(id).int32(digest);
   }
 
-  /** Passes each member of {@code group} that is reported to {@link #heard} to {@code listener}. */
-  public Registration follow(long group, Consumer<NodeId> listener) {
-    Follower follower = new Follower(group, listener);
+  /** Passes the reports of {@link #heard} and {@link #moved} about {@code group} on. */
+  public Registration follow(long group, Consumer<NodeId> heard, Consumer<List<NodeId>> moved) {
+    Follower follower = new Follower(group, heard, moved);
     followers.add(follower);
     return () -> followers.remove(follower);
   }
@@ -140,7 +140,16 @@ public final class ClientService {
   public void heard(long group, NodeId member) {
     for (Follower follower : followers) {
       if (follower.group() == group) {
-        follower.listener().accept(member);
+        follower.heard().accept(member);
+      }
+    }
+  }
+
+  /** Reports that {@code group} is moving to {@code owners}, or has moved there. */
+  public void moved(long group, List<NodeId> owners) {
+    for (Follower follower : followers) {
+      if (follower.group() == group) {
+        follower.moved().accept(owners);
       }
     }
   }

@@ -47,8 +47,8 @@ public final class MemberRouter {
   /** The end of the time in which late answers are accepted. */
   private long slowUntilNanos;
 
-  /** The members given by the user. */
-  private final List<NodeId> first;
+  /** The members given by the user, or the nodes to which the group has last been assigned. */
+  private List<NodeId> first;
 
   /** All possible members: the latest known voters, then the first ones. */
   private volatile List<NodeId> members;
@@ -105,7 +105,11 @@ public final class MemberRouter {
     this.at = environment.random("raft-client/" + group).nextInt(first.size());
     this.slowUntilNanos = nowNanos();
     this.learnedNanos = nowNanos() - LEARN_NANOS;
-    this.following = service.follow(groupId, host -> scope.execute(() -> heard(host)));
+    this.following =
+        service.follow(
+            groupId,
+            host -> scope.execute(() -> heard(host)),
+            owners -> scope.execute(() -> moved(owners)));
     scope.execute(this::learnLater);
   }
 
@@ -124,6 +128,28 @@ public final class MemberRouter {
   /** All possible members: the latest known voters, then the first ones. */
   public List<NodeId> members() {
     return members;
+  }
+
+  /** A random member, so that processes spread over the members. */
+  public NodeId anyMember() {
+    List<NodeId> all = members;
+    return all.get(environment.random("store-hosts").nextInt(all.size()));
+  }
+
+  /**
+   * The member that follows {@code member}, for requests that wait at one member after the other.
+   * Skips the members that are known to be silent, unless all others are.
+   */
+  public NodeId memberAfter(NodeId member) {
+    List<NodeId> all = members;
+    int next = all.indexOf(member) + 1;
+    for (int i = 0; i < all.size(); i++) {
+      NodeId candidate = all.get((next + i) % all.size());
+      if (!candidate.equals(member) && !service.isSilent(candidate)) {
+        return candidate;
+      }
+    }
+    return all.get(next % all.size());
   }
 
   /** The environment of this node. */
@@ -234,6 +260,20 @@ public final class MemberRouter {
             informant = null;
           });
     }
+  }
+
+  /** Tries {@code owners} first, since the former members may have been switched off. */
+  private void moved(List<NodeId> owners) {
+    NodeId host = host();
+    Set<NodeId> all = new LinkedHashSet<>(owners);
+    all.addAll(members);
+    first = owners;
+    members = List.copyOf(all);
+    at = Math.max(0, owners.indexOf(host));
+    if (leader != null && !owners.contains(leader)) {
+      leader = null;
+    }
+    learned = false;
   }
 
   private void askMembers(NodeId host, boolean current, Consumer<Throwable> failed) {

@@ -2,7 +2,7 @@ package io.quorate.consensus.store.access;
 
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.client.ClientService;
-import io.quorate.core.Environment;
+import io.quorate.consensus.raft.client.MemberRouter;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
@@ -13,38 +13,32 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 
 /**
- * The members to which a process outside a store's group sends its requests: one of them until it
- * refuses, then the next. Thread-safe.
+ * Sends the requests of a process outside a store's group that may wait at a member: watches and
+ * turns for locks. They stay with one member until it refuses, and then go to the next one that the
+ * {@link MemberRouter} names. Thread-safe.
  */
 final class Hosts {
   private record Call(byte[] payload, Duration timeout, Consumer<NodeId> answered) {}
 
   private final StoreService service;
   private final ClientService clients;
-  private final long group;
-
-  /** Returns the present members, which may be replaced. */
-  private final Supplier<List<NodeId>> members;
+  private final MemberRouter router;
 
   private NodeId host;
   private final Set<CompletableFuture<byte[]>> pending = new LinkedHashSet<>();
   private boolean closed;
 
-  Hosts(Environment environment, long group, Supplier<List<NodeId>> members) {
-    this.service = StoreService.of(environment);
-    this.clients = ClientService.of(environment);
-    this.group = group;
-    this.members = members;
-    // Distributes processes over the members.
-    List<NodeId> first = members.get();
-    this.host = first.get(environment.random("store-hosts").nextInt(first.size()));
+  Hosts(MemberRouter router) {
+    this.service = StoreService.of(router.environment());
+    this.clients = ClientService.of(router.environment());
+    this.router = router;
+    this.host = router.anyMember();
   }
 
   long group() {
-    return group;
+    return router.groupId();
   }
 
   /**
@@ -59,7 +53,7 @@ final class Hosts {
    * Sends a request for changes. The client learns the present members from the one that answers.
    */
   CompletableFuture<byte[]> watch(byte[] payload, Duration timeout) {
-    return request(new Call(payload, timeout, host -> clients.heard(group, host)));
+    return request(new Call(payload, timeout, host -> clients.heard(group(), host)));
   }
 
   private CompletableFuture<byte[]> request(Call call) {
@@ -70,7 +64,7 @@ final class Hosts {
         return CompletableFuture.failedFuture(stopped());
       }
       pending.add(answer);
-      attempts = members.get().size();
+      attempts = router.members().size();
     }
     request(call, attempts, null, answer);
     return answer;
@@ -145,8 +139,7 @@ final class Hosts {
   /** Continues with the next member, if {@code left} is still the present one. */
   synchronized void leave(NodeId left) {
     if (left.equals(host)) {
-      List<NodeId> all = members.get();
-      host = all.get((all.indexOf(left) + 1) % all.size());
+      host = router.memberAfter(left);
     }
   }
 }

@@ -32,7 +32,7 @@ public final class RemoteAccess implements Access {
 
   public RemoteAccess(MemberRouter router, Decoding decoding) {
     this.client = new GroupClient<>(router, StoreCommand.CODEC, StoreResult.CODEC);
-    this.hosts = new Hosts(router.environment(), router.groupId(), router::members);
+    this.hosts = new Hosts(router);
     this.decoding = decoding;
   }
 
