@@ -72,7 +72,7 @@
     <!-- One more than the processors of a small machine: many wait for time to pass, or for processes. -->
     <test.forks>3</test.forks>
     <!-- Which tests run, as a tag expression of JUnit: see the profiles quick and campaigns. -->
-    <test.tags>!campaign</test.tags>
+    <test.tags>!campaign &amp; !slow</test.tags>
   </properties>
 
   <dependencyManagement>
@@ -248,7 +248,8 @@
             <useModulePath>false</useModulePath>
             <trimStackTrace>false</trimStackTrace>
             <forkCount>${test.forks}</forkCount>
-            <argLine>-ea -Xmx1g -Dio.netty.leakDetection.level=paranoid ${test.jvm.args}</argLine>
+            <!-- Netty encrypts each TLS key in memory, which otherwise takes longer than most tests. -->
+            <argLine>-ea -Xmx1g -Dio.netty.leakDetection.level=paranoid -Dkeystore.pkcs12.keyPbeIterationCount=1 ${test.jvm.args}</argLine>
             <groups>${test.tags}</groups>
             <!-- Ends a test that hangs, and none that a busy machine slows down. -->
             <properties>
@@ -458,12 +459,12 @@
       </build>
     </profile>
 
-    <!-- mvn -Pcampaigns verify: what takes long, such as many seeds, bugs that are put back, and storms of processes. -->
+    <!-- mvn -Pcampaigns verify: the slow tests, and the campaigns with many seeds, injected bugs and process crashes. -->
     <profile>
       <id>campaigns</id>
       <properties>
         <test.jvm.args/>
-        <test.tags>campaign</test.tags>
+        <test.tags>campaign | slow</test.tags>
       </properties>
     </profile>
 

@@ -9,12 +9,14 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jetbrains.lincheck.datastructures.ModelCheckingOptions;
 import org.jetbrains.lincheck.datastructures.Operation;
 import org.jetbrains.lincheck.datastructures.Validate;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Permits while calls end, time out and are cancelled concurrently, in all orders: no permit is
  * lost or given out twice, and no caller waits for a free one.
  */
+@Tag("slow")
 class PermitInterleavingTest {
   private static final ModelCheckingOptions OPTIONS =
       new ModelCheckingOptions()

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -221,6 +222,7 @@ class SecondLevelTest {
     assertThat(after).isCompletedWithValue("new");
   }
 
+  @Tag("slow")
   @Test
   void too_many_failed_changes_are_bounded_and_the_level_is_not_believed_meanwhile() {
     StaleCache<String, String> small = cache(10);

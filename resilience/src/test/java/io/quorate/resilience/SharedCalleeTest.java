@@ -8,6 +8,7 @@ import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.PriorityQueue;
 import java.util.SplittableRandom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -15,6 +16,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * Adaptive limits of one or several clients, which call one callee at random times. After a minute
  * the callee changes. It has a number of slots and a queue.
  */
+@Tag("slow")
 class SharedCalleeTest {
   private static final long CHANGE = 60 * SECOND;
   private static final int UNLIMITED = 1_000_000;

@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -129,6 +130,7 @@ class LimitInOperationTest {
     assertThat(rateOf(staying)).isBetween(35L, 50L);
   }
 
+  @Tag("slow")
   @ParameterizedTest
   @CsvSource({"10, 1", "20, 1", "100, 3", "1000, 3"})
   void hardly_a_call_is_refused_at_nine_tenths_of_the_limit(int permits, int processes) {

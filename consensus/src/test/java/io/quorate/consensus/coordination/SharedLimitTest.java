@@ -135,6 +135,7 @@ class SharedLimitTest {
     }
   }
 
+  @Tag("slow")
   @Test
   void greedy_processes_use_the_whole_limit_and_never_more() {
     for (Duration period : List.of(SECOND, Duration.ofSeconds(10))) {
@@ -190,6 +191,7 @@ class SharedLimitTest {
     assertThat(used.sum() - before).isGreaterThan(300_000);
   }
 
+  @Tag("slow")
   @Test
   void the_limit_that_was_named_last_applies_to_all_processes() {
     for (int next : List.of(20, 100)) {
@@ -283,6 +285,7 @@ class SharedLimitTest {
     assertThat(used.sum()).isGreaterThan(500);
   }
 
+  @Tag("slow")
   @Test
   void processes_whose_callers_wait_get_similar_parts() {
     List<SharedLimit> limits = open(40, SECOND).subList(0, 4);

@@ -13,10 +13,12 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Counts in a sharded store while its members change, crash and are cut off. */
+@Tag("slow")
 class MovingShardsTest {
   private static final Duration LIMIT = Duration.ofMinutes(5);
   private static final int COUNTERS = 24;

@@ -22,6 +22,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -80,6 +81,7 @@ class RealNodesTest {
     await(atA.ready());
   }
 
+  @Tag("slow")
   @Test
   void a_second_process_with_the_id_of_a_member_fails_with_the_reason() {
     Environment a = start(member(A).withPeers());

@@ -26,6 +26,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -105,6 +106,7 @@ class StoreOnDiskTest {
     assertHasAll(1, 10_000);
   }
 
+  @Tag("slow")
   @ParameterizedTest
   @CsvSource({"0, 8", "1, 16"})
   void large_values_wait_for_memory(int node, int inFlight) {

@@ -40,6 +40,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -238,6 +239,7 @@ class ReplicatedTopicsTest {
     assertThat(Files.readString(Path.of("README.md"))).contains(shown);
   }
 
+  @Tag("slow")
   @Test
   void a_message_for_later_survives_a_night_without_power_and_comes_in_the_morning() {
     start(RaftOptions.defaults());

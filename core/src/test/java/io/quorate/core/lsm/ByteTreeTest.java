@@ -13,6 +13,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -114,6 +115,7 @@ class ByteTreeTest {
   }
 
   /** As text, 1000 is less than 362: later keys are less than the first key of an inner node. */
+  @Tag("slow")
   @Test
   void numbers_written_as_text_can_be_found_wherever_they_begin() {
     for (int seed = 0; seed < 40; seed++) {

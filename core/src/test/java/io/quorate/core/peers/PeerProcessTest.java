@@ -25,10 +25,12 @@ import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Pods of one headless service: three processes under one name, each with its own address. */
+@Tag("slow")
 class PeerProcessTest {
   @TempDir Path directory;
 

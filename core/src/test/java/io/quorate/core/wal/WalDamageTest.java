@@ -15,6 +15,7 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -107,6 +108,7 @@ class WalDamageTest {
     return RecordFormat.type(ByteBuffer.wrap(segment), (int) position);
   }
 
+  @Tag("slow")
   @Test
   void a_flipped_bit_in_any_byte_is_reported_or_harmless() {
     for (int i = 0; i < 24; i++) {

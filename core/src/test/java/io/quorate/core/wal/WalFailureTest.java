@@ -16,6 +16,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -28,6 +29,7 @@ class WalFailureTest {
   private final Storage disk = Storage.inMemory();
   private final FaultyStorage faulty = new FaultyStorage(disk);
 
+  @Tag("slow")
   @ParameterizedTest
   @EnumSource(Fault.class)
   void after_the_failure_of_any_storage_call_what_was_acknowledged_is_there(Fault fault) {

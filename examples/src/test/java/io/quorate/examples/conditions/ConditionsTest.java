@@ -22,6 +22,7 @@ class ConditionsTest {
     System.out.print(TABLE.text());
   }
 
+  @Tag("slow")
   @TestFactory
   Stream<DynamicTest> each_component_works_under_one_condition() {
     return tests(

@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -28,6 +29,7 @@ class EmbeddingsProgramTest {
     return Files.write(directory.resolve("visits.csv"), lines);
   }
 
+  @Tag("slow")
   @Test
   void a_table_is_learned_and_served_though_a_process_is_killed_and_its_bits_are_the_same()
       throws Exception {

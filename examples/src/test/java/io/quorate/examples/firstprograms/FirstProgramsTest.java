@@ -17,6 +17,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Runs the programs in another process, which must end by itself. Short programs share one. */
+@Tag("slow")
 class FirstProgramsTest {
   @TempDir static Path hostDirectory;
   private static ProgramHost host;

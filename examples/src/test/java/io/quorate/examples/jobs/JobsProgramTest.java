@@ -9,6 +9,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class JobsProgramTest {
+  @Tag("slow")
   @ParameterizedTest
   @ValueSource(longs = {1, 2})
   void no_job_is_lost_and_none_is_given_up_but_those_that_kill_their_workers(long seed) {

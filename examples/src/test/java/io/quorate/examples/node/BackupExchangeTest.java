@@ -23,6 +23,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class BackupExchangeTest {
@@ -108,6 +109,7 @@ class BackupExchangeTest {
     return HttpRequest.newBuilder(URI.create("http://" + server.address() + path));
   }
 
+  @Tag("slow")
   @Test
   void more_than_memory_takes_goes_out_and_comes_back_in() throws Exception {
     HttpResponse<InputStream> backup =

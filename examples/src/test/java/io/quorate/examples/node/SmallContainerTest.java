@@ -17,10 +17,12 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A container with one CPU and 256 MB can run a node with all stores. */
+@Tag("slow")
 class SmallContainerTest {
   private static final int MEMORY_KIB = 256 << 10;
   private static final int VALUES = 150;

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.examples.Run;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -27,6 +28,7 @@ class PartitionProgramTest {
         .isEqualTo(Run.program("partition", "--seed", "9").isOk());
   }
 
+  @Tag("slow")
   @Test
   void the_same_holds_over_tcp_and_files() {
     String out = Run.program("partition", "--real").isOk();

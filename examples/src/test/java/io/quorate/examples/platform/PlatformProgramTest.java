@@ -26,6 +26,7 @@ import picocli.CommandLine;
  * printed and not asserted.
  */
 @Tag("alone")
+@Tag("slow")
 class PlatformProgramTest {
   @TempDir private Path directory;
 

@@ -38,6 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The live page of a platform that serves: over HTTP, and in a browser where there is one. */
 @Tag("alone")
+@Tag("slow")
 class UiServerTest {
   private static final Duration SOON = Duration.ofMinutes(1);
   private static final HttpClient CLIENT = HttpClient.newHttpClient();

@@ -13,10 +13,12 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The README's cluster of processes, started and asked by its own commands, on other ports. */
+@Tag("slow")
 class ReadmeClusterTest {
   private static final List<String> COMMANDS =
       Readme.read(Readme.ROOT.resolve("README.md")).commands().stream()

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.TestFactory;
 class ReadmeOutputTest {
   private static final String VARY = "numbers vary";
 
+  @Tag("slow")
   @TestFactory
   Stream<DynamicTest> what_a_readme_shows_is_what_is_printed() {
     return Readme.all().stream()

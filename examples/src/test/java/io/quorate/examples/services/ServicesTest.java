@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -15,6 +16,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ServicesTest {
   @TempDir Path directory;
 
+  @Tag("slow")
   @Test
   void the_scheduler_repeats_the_run_whose_node_has_died() throws Exception {
     List<String> runs = run(Scheduler.class);
@@ -24,6 +26,7 @@ class ServicesTest {
     assertThat(runs).filteredOn("run 3"::equals).hasSizeGreaterThan(1);
   }
 
+  @Tag("slow")
   @Test
   void the_feature_store_has_the_same_features_for_predictions_and_for_training() throws Exception {
     assertThat(run(FeatureStore.class))
@@ -33,6 +36,7 @@ class ServicesTest {
             "for training: Row[values={SPENT=30.0, LARGEST=30.0}, age=Optional[PT45H]]");
   }
 
+  @Tag("slow")
   @Test
   void the_order_pipeline_charges_each_order_once() throws Exception {
     assertThat(run(OrderPipeline.class))
@@ -41,12 +45,14 @@ class ServicesTest {
             "ada owes 750");
   }
 
+  @Tag("slow")
   @Test
   void the_model_client_always_has_an_answer() throws Exception {
     assertThat(run(ModelClient.class))
         .containsExactly("books for ada", "books for bob", "books for ada, bestsellers");
   }
 
+  @Tag("slow")
   @Test
   void the_permit_never_has_two_holders() throws Exception {
     assertThat(run(LeaseSimulation.class)).containsExactly("400 handovers, never two holders");

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.Test;
 class ServingProgramTest {
   private static final Model MODEL = new Model(1, Duration.ofMillis(2), Duration.ofMillis(1));
 
+  @Tag("slow")
   @Test
   void all_scenes_run_and_what_does_not_depend_on_speed_holds() {
     String out = Run.program("serving", "--seconds", "1", "--rate", "50").out();

@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -21,6 +22,7 @@ import picocli.CommandLine;
 class TrainingProgramTest {
   @TempDir Path directory;
 
+  @Tag("slow")
   @Test
   void training_goes_on_when_a_worker_is_killed_and_the_bits_do_not_depend_on_the_workers() {
     String four = run("--epochs", "3");
@@ -31,6 +33,7 @@ class TrainingProgramTest {
     assertThat(digest(four)).isEqualTo(digest(one));
   }
 
+  @Tag("slow")
   @ParameterizedTest
   @ValueSource(
       strings = {

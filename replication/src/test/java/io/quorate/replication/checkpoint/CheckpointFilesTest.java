@@ -16,6 +16,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Item P34: crashes at every step, damage to every file, collection, full disk. */
@@ -86,6 +87,7 @@ class CheckpointFilesTest {
     }
   }
 
+  @Tag("slow")
   @Test
   void p34_a_crash_at_any_of_1000_points_leaves_the_newest_committed_one_whole()
       throws IOException {

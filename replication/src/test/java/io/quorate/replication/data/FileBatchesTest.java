@@ -23,6 +23,7 @@ import java.util.concurrent.Future;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -71,6 +72,7 @@ class FileBatchesTest {
     return all;
   }
 
+  @Tag("slow")
   @Test
   void each_example_comes_once_in_each_epoch_however_uneven_the_files_are() {
     for (int shards : new int[] {1, 2, 7, 64}) {
@@ -295,6 +297,7 @@ class FileBatchesTest {
             List.of("3", "f"));
   }
 
+  @Tag("slow")
   @Test
   void many_threads_that_push_out_each_others_windows_wait_for_nobody_for_ever(
       @TempDir Path directory) throws Exception {

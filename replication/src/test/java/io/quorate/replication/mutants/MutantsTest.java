@@ -225,14 +225,18 @@ class MutantsTest {
                 + "p18_a_hint_for_a_node_that_has_left_goes_to_those_that_came"));
   }
 
+  static Stream<Bug> selectedBugs() {
+    return Parts.selected(bugs());
+  }
+
   @ParameterizedTest
-  @MethodSource("bugs")
+  @MethodSource("selectedBugs")
   void a_known_bug_is_caught(Bug bug) {
     assertThat(bug.complaint(SEEDS)).isPresent();
   }
 
   static Stream<String> detectors() {
-    return bugs().map(Bug::detector).distinct();
+    return Parts.selected(bugs().map(Bug::detector).distinct());
   }
 
   @ParameterizedTest

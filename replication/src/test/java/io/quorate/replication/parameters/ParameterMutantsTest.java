@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.mutation.Mutant;
 import io.quorate.core.mutation.MutantLab;
+import io.quorate.replication.mutants.Parts;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
@@ -68,8 +69,12 @@ class ParameterMutantsTest {
     return new MutantLab(mutant, Path.of("src/main/java"), PACKAGE);
   }
 
+  static Stream<Mutant> selectedBugs() {
+    return Parts.selected(bugs());
+  }
+
   @ParameterizedTest
-  @MethodSource("bugs")
+  @MethodSource("selectedBugs")
   void a_known_bug_is_caught(Mutant bug) {
     assertThat(lab(bug).firstFailureOf(ParameterCampaign.class, "run", SEEDS)).isPresent();
   }

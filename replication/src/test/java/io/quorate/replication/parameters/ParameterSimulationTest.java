@@ -14,6 +14,7 @@ import io.quorate.replication.training.SyncPolicy;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Each gradient counts once despite failures of nodes; in lock step the bits are the same. */
@@ -91,6 +92,7 @@ class ParameterSimulationTest {
     }
   }
 
+  @Tag("slow")
   @Test
   void any_schedule_of_kills_pauses_cuts_and_moves_ends_in_the_same_bits() {
     int answers = 0;
@@ -101,6 +103,7 @@ class ParameterSimulationTest {
     assertThat(answers).isGreaterThan(50 * SEEDS);
   }
 
+  @Tag("slow")
   @Test
   void without_lock_step_each_gradient_counts_once_whatever_happens() {
     int answers = 0;

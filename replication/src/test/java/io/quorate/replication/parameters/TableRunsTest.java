@@ -14,6 +14,7 @@ import io.quorate.replication.training.TrainingReport;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Rows belong to their job and run, whatever settings change between two starts. */
@@ -219,6 +220,7 @@ class TableRunsTest {
     }
   }
 
+  @Tag("slow")
   @Test
   void one_node_is_enough_and_further_ones_get_copies() {
     try (runs) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -54,6 +55,7 @@ class FullDisksTest {
     return keys;
   }
 
+  @Tag("slow")
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void deleting_a_tenth_of_the_keys_makes_room_for_new_ones(boolean onDisk) {
@@ -101,6 +103,7 @@ class FullDisksTest {
     }
   }
 
+  @Tag("slow")
   @Test
   void a_full_disk_is_not_merged_again_and_again() {
     try (QuorumCluster cluster = cluster(false)) {

@@ -2,9 +2,11 @@ package io.quorate.replication.quorum;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checks the figures of {@link QuorumGrowth} for small clusters. */
+@Tag("slow")
 class GrowthFiguresTest {
   @Test
   void memory_of_a_node_and_messages_for_a_put_do_not_grow_with_the_cluster() {

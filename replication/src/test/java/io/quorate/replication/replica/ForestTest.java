@@ -48,6 +48,7 @@ class ForestTest {
     return Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory();
   }
 
+  @org.junit.jupiter.api.Tag("slow")
   @Test
   void repair_memory_follows_the_keys_not_the_number_of_replica_sets() {
     for (int nodes : new int[] {3, 10, 100}) {

@@ -67,6 +67,7 @@ class ReductionTest {
     assertThat(cost.time()).isGreaterThan(2);
   }
 
+  @Tag("slow")
   @Test
   void the_result_has_the_bits_of_a_master_that_adds_all() {
     ReductionCampaign.run(2);

@@ -29,6 +29,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -174,6 +175,7 @@ class DailyOperationTest {
     assertThat(callsToFirst(balancer, 10_000)).isPositive();
   }
 
+  @Tag("slow")
   @ParameterizedTest
   @ValueSource(ints = {1, 20, 1_000})
   void calls_that_are_retried_find_a_recovered_replica_within_10_s(int pauseMillis)

@@ -12,6 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class SplitRouterTest {
@@ -65,6 +66,7 @@ class SplitRouterTest {
     assertThat(slow).isLessThanOrEqualTo(1);
   }
 
+  @Tag("slow")
   @Test
   void a_version_as_good_as_the_old_one_is_not_rolled_back() {
     for (int seed = 0; seed < 10; seed++) {
