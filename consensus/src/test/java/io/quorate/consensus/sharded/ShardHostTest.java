@@ -23,6 +23,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests the moves of shards while nodes are absent or fail. */
@@ -359,6 +360,7 @@ class ShardHostTest {
     }
   }
 
+  @Tag("slow")
   @Test
   void a_node_with_a_full_disk_is_offered_no_shards_to_lead_until_it_has_room() {
     try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(1))) {

@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Requests that wait at a member until there is news. */
@@ -52,6 +53,7 @@ class LongRequestsTest {
         .withCauseInstanceOf(RefusedException.class);
   }
 
+  @Tag("slow")
   @Test
   void watchers_beyond_the_limit_get_their_changes_and_closed_ones_make_room() {
     List<NodeId> members = List.of(MEMBER);

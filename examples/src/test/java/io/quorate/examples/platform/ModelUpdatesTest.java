@@ -26,6 +26,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** How three regions learn of a new model, on virtual time. */
@@ -132,6 +133,7 @@ class ModelUpdatesTest {
     assertThat(fromNowOn).isEmpty();
   }
 
+  @Tag("slow")
   @Test
   void a_region_that_was_cut_off_goes_on_with_the_newest_and_never_back() {
     saveAndPublish(EU, 1);

@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import javax.tools.JavaCompiler;
+import javax.tools.JavaFileManager;
 import javax.tools.JavaFileObject;
 import javax.tools.SimpleJavaFileObject;
 import javax.tools.ToolProvider;
@@ -47,6 +48,11 @@ final class Snippet {
   /** The guide combines modules, so its snippets may use these packages too. */
   private static final List<String> GUIDE =
       List.of("consensus.coordination", "consensus.raft", "consensus.store", "replication.quorum");
+
+  private static final JavaCompiler COMPILER = ToolProvider.getSystemJavaCompiler();
+
+  /** Shared, so that the jars of the class path are indexed only once. */
+  private static final JavaFileManager FILES = COMPILER.getStandardFileManager(null, null, null);
 
   private final Block block;
   private final Matcher mark;
@@ -129,14 +135,13 @@ final class Snippet {
    * @return what the compiler says against it; empty if it compiles
    */
   String compile(Path directory) {
-    JavaCompiler compiler = ToolProvider.getSystemJavaCompiler();
     StringWriter messages = new StringWriter();
     List<String> options =
         List.of(
             "-d", directory.toString(), "-cp", System.getProperty("java.class.path"),
             "-proc:none");
     boolean compiles =
-        compiler.getTask(messages, null, null, options, null, List.of(file())).call();
+        COMPILER.getTask(messages, FILES, null, options, null, List.of(file())).call();
     return compiles ? "" : block.where() + "\n" + messages;
   }
 

@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.zip.GZIPOutputStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -49,6 +50,7 @@ class RecommenderProgramTest {
     return Double.parseDouble(Run.find("\n" + source + " +[\\d,]+ +([0-9.]+)", out));
   }
 
+  @Tag("slow")
   @Test
   void equal_seeds_print_equal_tables() {
     assertThat(Run.program("recommender", "--visitors", "60", "--seed", "5").isOk())

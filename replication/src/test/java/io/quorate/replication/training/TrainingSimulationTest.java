@@ -36,6 +36,7 @@ class TrainingSimulationTest {
     }
   }
 
+  @Tag("slow")
   @ParameterizedTest
   @MethodSource("jobs")
   void the_bits_do_not_depend_on_the_number_of_workers_or_the_network(TrainingOptions options) {
