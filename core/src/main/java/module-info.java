@@ -28,6 +28,8 @@ module io.quorate.core {
       io.quorate.consensus;
   exports io.quorate.core.membership;
   exports io.quorate.core.pubsub;
+  exports io.quorate.core.pubsub.bus to
+      io.quorate.consensus;
   exports io.quorate.core.pubsub.host to
       io.quorate.consensus;
   exports io.quorate.core.storage;

@@ -66,7 +66,7 @@ public final class ReplicatedTopics extends TopicsBus {
       RaftNode<TopicCommand, TopicResult, TopicMachine> node,
       RaftBroker broker,
       BusOptions options) {
-    super(environment, MessageBus.open(environment, broker, options), broker);
+    super(environment, broker, options);
     this.environment = environment;
     this.node = node;
     this.broker = broker;
@@ -194,7 +194,7 @@ public final class ReplicatedTopics extends TopicsBus {
   public static MessageBus remote(
       Environment environment, String name, Collection<NodeId> members, BusOptions options) {
     Broker broker = new GuestBroker(environment, name, members, options.timeout());
-    return new TopicsBus(environment, MessageBus.open(environment, broker, options), broker);
+    return new TopicsBus(environment, broker, options);
   }
 
   /** Runs {@code task} with pauses of {@code pauseNanos}, until {@code broker} has ended. */

@@ -1,9 +1,8 @@
 package io.quorate.consensus.topic;
 
 import io.quorate.core.Environment;
-import io.quorate.core.callback.Scope;
-import io.quorate.core.callback.Waits;
 import io.quorate.core.pubsub.Broker;
+import io.quorate.core.pubsub.BusOptions;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.Receipt;
@@ -13,22 +12,18 @@ import io.quorate.core.pubsub.Subscriber;
 import io.quorate.core.pubsub.Subscription;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.pubsub.TopicStatus;
+import io.quorate.core.pubsub.bus.BrokerBus;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 
 /** A bus and its broker, which are closed together. */
 class TopicsBus implements MessageBus {
-  private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(1);
-
-  private final Environment environment;
-  private final MessageBus bus;
+  private final BrokerBus bus;
   private final Broker broker;
 
-  TopicsBus(Environment environment, MessageBus bus, Broker broker) {
-    this.environment = environment;
-    this.bus = bus;
+  TopicsBus(Environment environment, Broker broker, BusOptions options) {
+    this.bus = new BrokerBus(environment, broker, options);
     this.broker = broker;
   }
 
@@ -84,18 +79,12 @@ class TopicsBus implements MessageBus {
   }
 
   /**
-   * Closes the bus and its broker, within a second. Does not close the group on which it was
-   * opened.
+   * Closes the bus, and then its broker. Does not close the {@code Raft} on which it was opened.
    */
   @Override
   public void close() {
     bus.close();
-    if (Waits.areAllowed(environment)) {
-      broker.close();
-    } else {
-      // The bus has not ended yet, and must still return its messages to the broker.
-      new Scope(environment.eventLoop("topics"), environment.clock(), "the topics")
-          .finishAfter(GRACE_NANOS, broker::close);
-    }
+    // A caller that may not wait returns before the bus has sent its last settlements.
+    bus.ended().whenComplete((done, failure) -> broker.close());
   }
 }

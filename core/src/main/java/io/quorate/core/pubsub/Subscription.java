@@ -15,17 +15,17 @@ public interface Subscription extends AutoCloseable {
   boolean isOpen();
 
   /**
-   * Leaves in good order: no delivery begins any more; the subscriber finishes the one that it has
-   * in its hands, and it is settled; then the future completes. {@link Subscriber#onClosed} is the
-   * last call. What is not settled goes to other members of the group, or waits for the next one:
-   * what is in hand, too, if it takes longer than {@link BusOptions#timeout}. In a call of the
-   * subscriber itself the future is complete at once, and the rest follows when the call returns.
+   * Starts no further delivery, and waits for up to {@link BusOptions#timeout} until the subscriber
+   * has settled its deliveries, including those that it acknowledges by hand. Unsettled messages
+   * then go to other members of the group, or wait for the next member. {@link Subscriber#onClosed}
+   * is the last call. In a call of the subscriber itself, the future is complete at once, and the
+   * rest follows when the call returns.
    */
   CompletableFuture<Void> unsubscribe();
 
   /**
-   * As {@link #unsubscribe}, but waits for up to {@code patience}, and also for deliveries that the
-   * subscriber settles by hand after its call has returned.
+   * As {@link #unsubscribe}, but waits for up to {@code patience}. {@link Duration#ZERO} returns
+   * all unsettled messages at once.
    */
   default CompletableFuture<Void> drain(Duration patience) {
     return unsubscribe();

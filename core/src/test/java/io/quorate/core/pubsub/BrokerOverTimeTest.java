@@ -19,6 +19,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A durable broker through restarts, deletions and a full disk. */
 class BrokerOverTimeTest {
@@ -172,6 +174,29 @@ class BrokerOverTimeTest {
     simulation.run(ofSeconds(1));
 
     assertThat(simulation.probes().count("broker.snapshot")).isEqualTo(1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void closing_waits_for_acknowledgements_by_hand_for_up_to_the_time_out(boolean wholeBus) {
+    List<Delivery> jobs = new ArrayList<>();
+    SubscribeOptions byHand = SubscribeOptions.group("g").acknowledgedByHand();
+    Subscription closing = await(bus().subscribe("t", byHand, jobs::add));
+    publish(2);
+    simulation.run(ofSeconds(1));
+
+    if (wholeBus) {
+      bus().close();
+    } else {
+      closing.close();
+    }
+    simulation.run(ofSeconds(9));
+    await(jobs.get(0).ack());
+    simulation.run(ofSeconds(2));
+
+    CompletableFuture<Void> late = jobs.get(1).ack();
+    simulation.run(ofSeconds(1));
+    assertThat(late).isCompletedExceptionally();
   }
 
   @Test

@@ -84,6 +84,7 @@ class ClosingTest {
           assertThat(given.await(60, TimeUnit.SECONDS)).isTrue();
 
           Map<String, CompletableFuture<?>> before = askAll(bus);
+          before.put("drain", subscription.drain(Duration.ofMillis(50)));
           List<AutoCloseable> all = List.of(bus, broker, node);
           for (int each : order) {
             all.get(each).close();

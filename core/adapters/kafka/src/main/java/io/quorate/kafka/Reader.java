@@ -79,9 +79,6 @@ final class Reader implements Subscription {
 
   private volatile long endByNanos;
 
-  /** True if the end waits for deliveries that are settled by hand. */
-  private volatile boolean draining;
-
   /** This field and the following ones are owned by the fetching thread. */
   private Consumer<byte[], byte[]> consumer;
 
@@ -194,7 +191,7 @@ final class Reader implements Subscription {
     if (end == null) {
       return false;
     }
-    boolean working = dispatcher.isBusy() || (draining && shelf.hasInHand());
+    boolean working = dispatcher.isBusy() || shelf.hasInHand();
     return !working || nowNanos() - endByNanos >= 0;
   }
 
@@ -464,8 +461,8 @@ final class Reader implements Subscription {
   }
 
   /**
-   * Any thread: ends the subscription for {@code reason}; the running call has {@code patience} to
-   * finish.
+   * Any thread: ends the subscription for {@code reason}; deliveries in progress have {@code
+   * patience} to be settled.
    */
   void end(String reason, Duration patience) {
     synchronized (this) {
@@ -498,16 +495,11 @@ final class Reader implements Subscription {
 
   @Override
   public CompletableFuture<Void> unsubscribe() {
-    return leave(bus.options().timeout());
+    return drain(bus.options().timeout());
   }
 
   @Override
   public CompletableFuture<Void> drain(Duration patience) {
-    draining = true;
-    return leave(patience);
-  }
-
-  private CompletableFuture<Void> leave(Duration patience) {
     end("unsubscribed", patience);
     if (isCalledHere()) {
       return CompletableFuture.completedFuture(null);

@@ -10,6 +10,7 @@ import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.Receipt;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.SubscribeOptions;
+import io.quorate.core.pubsub.Subscription;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -130,7 +131,7 @@ class KafkaFaultsTest {
     get(bus.create("t", KafkaBus.topicOptions().withPartitions(1)));
     BlockingQueue<Delivery> before = new LinkedBlockingQueue<>();
     SubscribeOptions byHand = SubscribeOptions.group("g").acknowledgedByHand();
-    get(bus.subscribe("t", byHand, before::add));
+    Subscription subscription = get(bus.subscribe("t", byHand, before::add));
     get(bus.publish("t", Message.of("1")));
     get(bus.publish("t", Message.of("2")));
     get(before.take().ack());
@@ -138,6 +139,7 @@ class KafkaFaultsTest {
 
     server.process.kill();
     server.process.restart();
+    subscription.drain(Duration.ZERO);
     bus.close();
 
     BlockingQueue<String> after = new LinkedBlockingQueue<>();

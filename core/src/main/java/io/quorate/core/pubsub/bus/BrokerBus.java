@@ -385,6 +385,11 @@ public final class BrokerBus implements MessageBus {
     }
   }
 
+  /** Completes when the bus has closed, and needs its broker no more. */
+  public CompletableFuture<Void> ended() {
+    return closing.over.copy();
+  }
+
   /** Lets every subscriber finish its deliveries, for up to {@code patienceNanos}. */
   private void beginToClose(long patienceNanos) {
     if (closed) {

@@ -78,9 +78,6 @@ final class BusSubscription implements Subscription {
   /** True as soon as the subscription is to end: then no call begins, except the last one. */
   private volatile boolean leaving;
 
-  /** True if it leaves only after the deliveries that are settled by hand. */
-  private volatile boolean draining;
-
   private final SubscriberCalls calls = new SubscriberCalls();
 
   /** The last admitted delivery that had failed before; owned by the calling thread. */
@@ -260,7 +257,7 @@ final class BusSubscription implements Subscription {
     if (isCurrent(delivery.effect()) && inHand.getAndDecrement() >= options.credits()) {
       schedule();
     }
-    if (draining && inHand.get() <= 0) {
+    if (!open && inHand.get() <= 0) {
       bus.onLoop(() -> bus.subscriptions().settledAll(this));
     }
     forgetSuspicion(delivery);
@@ -425,11 +422,6 @@ final class BusSubscription implements Subscription {
     return calls.isUnderWay();
   }
 
-  /** Any thread: whether it must wait for settlements by hand before it leaves. */
-  boolean awaitsSettlements() {
-    return draining && inHand.get() > 0;
-  }
-
   /** Returns whether the calling thread is the subscriber's. */
   boolean isCalledHere() {
     return calls.isHere();
@@ -490,8 +482,7 @@ final class BusSubscription implements Subscription {
 
   @Override
   public CompletableFuture<Void> unsubscribe() {
-    leaving = true;
-    return bus.unsubscribe(this, bus.timeoutNanos());
+    return leave(bus.timeoutNanos());
   }
 
   @Override
@@ -499,9 +490,12 @@ final class BusSubscription implements Subscription {
     if (patience.isNegative() || patience.compareTo(Duration.ofDays(365)) > 0) {
       throw new IllegalArgumentException("patience must be 0 to 365 days, was " + patience);
     }
-    draining = true;
+    return leave(patience.toNanos());
+  }
+
+  private CompletableFuture<Void> leave(long patienceNanos) {
     leaving = true;
-    return bus.unsubscribe(this, patience.toNanos());
+    return bus.unsubscribe(this, patienceNanos);
   }
 
   @Override

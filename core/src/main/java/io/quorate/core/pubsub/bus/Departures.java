@@ -59,7 +59,7 @@ final class Departures {
   /** Lets {@code subscription} leave if its subscriber has nothing left to do. */
   void leaveIfDone(BusSubscription subscription) {
     Leaving leaving = all.get(subscription.number);
-    if (leaving != null && leaving.callsOver && !subscription.awaitsSettlements()) {
+    if (leaving != null && leaving.callsOver && subscription.inHand() <= 0) {
       subscription.whenQuiet(() -> leave(subscription));
     }
   }

@@ -301,7 +301,7 @@ final class Subscriptions {
     departures.callsOver(subscription);
   }
 
-  /** Records that the subscriber of a draining subscription has no unsettled delivery left. */
+  /** Records that the subscriber of an ending subscription has no unsettled delivery left. */
   void settledAll(BusSubscription subscription) {
     departures.leaveIfDone(subscription);
   }

@@ -45,6 +45,7 @@ public abstract class MessageBusConformance {
     CHANGES_TOPICS
   }
 
+  private final List<Subscription> subscriptions = new ArrayList<>();
   private List<MessageBus> buses;
 
   /** For {@link RealBusConformance} and {@link SimulatedBusConformance}. */
@@ -90,6 +91,8 @@ public abstract class MessageBusConformance {
 
   @AfterEach
   void endBuses() throws Exception {
+    // A closing bus would wait for the deliveries that a test has left unsettled.
+    subscriptions.forEach(subscription -> subscription.drain(Duration.ZERO));
     endAll();
   }
 
@@ -122,7 +125,9 @@ public abstract class MessageBusConformance {
   }
 
   private Subscription subscribe(int bus, String pattern, SubscribeOptions options, Inbox inbox) {
-    return await(bus(bus).subscribe(pattern, options, inbox));
+    Subscription subscription = await(bus(bus).subscribe(pattern, options, inbox));
+    subscriptions.add(subscription);
+    return subscription;
   }
 
   private void publish(int bus, String topic, String key, String... texts) {
@@ -435,7 +440,7 @@ public abstract class MessageBusConformance {
     until(() -> leaving.deliveries.size() >= 2);
     leaving.deliveries.get(0).ack();
 
-    await(subscription.unsubscribe());
+    await(subscription.drain(Duration.ZERO));
     subscribe(2, "t", SubscribeOptions.group("g"), staying);
     publish(0, "t", "key", "3");
 
@@ -478,7 +483,7 @@ public abstract class MessageBusConformance {
         .isInstanceOf(RefusedException.class)
         .hasMessageContaining("t is full");
     assertThat(failureOf(bus(0).dropGroup("t", "slow"))).hasMessageContaining("1 members");
-    await(slow.unsubscribe());
+    await(slow.drain(Duration.ZERO));
     await(bus(0).dropGroup("t", "slow"));
 
     await(bus(0).publish("t", third));
