@@ -3,7 +3,10 @@ package io.quorate.consensus.topic;
 import io.quorate.consensus.raft.RaftClient;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.core.Environment;
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerCommand;
@@ -17,6 +20,7 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
@@ -88,8 +92,9 @@ final class GuestBroker implements Broker {
     }
     // Members check which commands the releases of all others support.
     if (command instanceof BrokerCommand.Schedule schedule && !knowsTime) {
-      return throughMember(TopicPattern.of(schedule.topic()), command, patience)
-          .whenComplete((outcomes, failure) -> knowsTime |= failure == null);
+      long beganNanos = scope.nowNanos();
+      return enableScheduling(schedule.topic(), patience)
+          .thenCompose(enabled -> outbound.submit(command, left(patience, beganNanos)));
     }
     if (Releases.isNew(command) && !(command instanceof BrokerCommand.Schedule)) {
       return members.submit(command, patience);
@@ -119,6 +124,32 @@ final class GuestBroker implements Broker {
                         .submit(open, patience)
                         .thenCompose(opened -> sessions.confirm(open.session(), opened))
                     : members.submit(open, patience));
+  }
+
+  /**
+   * Lets a member check that the group supports messages for later. The command has no messages, so
+   * it can be repeated at another member.
+   */
+  private CompletableFuture<Void> enableScheduling(String topic, Duration patience) {
+    long beganNanos = scope.nowNanos();
+    BrokerCommand empty = new BrokerCommand.Schedule(topic, Optional.empty(), List.of());
+    return members
+        .submit(empty, patience)
+        .<Void>thenApply(
+            none -> {
+              knowsTime = true;
+              return null;
+            })
+        .exceptionallyCompose(
+            failure -> {
+              if (!(Failures.cause(failure) instanceof IndeterminateException lost)) {
+                return CompletableFuture.failedFuture(failure);
+              }
+              Duration left = left(patience, beganNanos);
+              return left.compareTo(LEAST_ATTEMPT) < 0 || scope.isClosed()
+                  ? CompletableFuture.failedFuture(new RefusedException(lost.getMessage(), lost))
+                  : enableScheduling(topic, left);
+            });
   }
 
   /** The question finds a member that runs, since a command for a dead one is indeterminate. */

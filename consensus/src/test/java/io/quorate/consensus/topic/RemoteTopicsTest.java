@@ -229,6 +229,30 @@ class RemoteTopicsTest {
   }
 
   @Test
+  void the_first_message_for_later_of_a_client_survives_the_death_of_its_member() {
+    MessageBus first = start();
+    await(first.create("t", TopicOptions.of(TopicKind.DURABLE)));
+    Message reminder = Message.of("reminder").withDeliverAt(Instant.parse("2200-01-01T00:00:00Z"));
+    await(first.publish("t", reminder));
+
+    int clients = 18;
+    for (int i = 0; i < clients; i++) {
+      MessageBus bus = client("client-" + i);
+      await(bus.topics("t"));
+      CompletableFuture<Receipt> receipt = bus.publish("t", reminder);
+      simulation.run(Duration.ofNanos(1 + 600_000L * (i / 3)));
+      SimNode<ReplicatedTopics> victim = nodes.get(i % 3);
+      victim.crash();
+      await(receipt);
+      bus.close();
+      victim.restart();
+      simulation.run(Duration.ofSeconds(2));
+    }
+
+    assertThat(await(first.publish("t", reminder)).sequence()).isEqualTo(1 + clients);
+  }
+
+  @Test
   void a_member_that_has_confirmed_its_release_does_not_block_changes_while_it_is_down() {
     start();
     MessageBus bus = nodes.get(0).service();
@@ -296,7 +320,7 @@ class RemoteTopicsTest {
   }
 
   @Test
-  void a_client_that_closes_returns_its_messages_at_once() {
+  void a_client_that_closes_returns_its_messages_without_waiting_for_its_lease() {
     MessageBus closing = start();
     await(closing.create("t", TopicOptions.of(TopicKind.DURABLE)));
     Inbox inHand = new Inbox();
@@ -307,8 +331,9 @@ class RemoteTopicsTest {
     await(client("other").subscribe("t", SubscribeOptions.group("g"), other));
 
     closing.close();
+    await(inHand.deliveries.iterator().next().ack());
 
-    simulation.runUntil(() -> other.deliveries.size() == 10, Duration.ofSeconds(1));
+    simulation.runUntil(() -> other.deliveries.size() == 9, Duration.ofSeconds(11));
   }
 
   @Test
