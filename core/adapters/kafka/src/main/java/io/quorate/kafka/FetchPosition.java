@@ -52,9 +52,13 @@ final class FetchPosition {
   }
 
   /** The consumer has returned a known message: the item that waits for it, or null. */
-  Shelf.Item takeAbsent(long offset) {
+  Shelf.Item reread(long offset) {
     position = offset + 1;
-    return absent.remove(offset);
+    return absent.get(offset);
+  }
+
+  void removeAbsent(Shelf.Item item) {
+    absent.remove(item.offset);
   }
 
   /** Removes the items between the last message and {@code offset}: Kafka has compacted them. */

@@ -178,6 +178,10 @@ final class Shelf {
     item.state = to;
   }
 
+  private static boolean isDue(State state) {
+    return state == State.READY || state == State.IN_HAND || state == State.ABSENT;
+  }
+
   private static boolean isWaiting(State state) {
     return state == State.DELAYED || state == State.BEHIND;
   }
@@ -195,15 +199,11 @@ final class Shelf {
     item.record = null;
   }
 
-  /** The message is due: it is ready, or has to be fetched again first. */
-  private boolean makeReady(Item item) {
-    if (item.record == null) {
-      move(item, State.ABSENT);
-      item.part.fetch.addAbsent(item);
-      return false;
-    }
-    move(item, State.READY);
-    return true;
+  /** Drops the content of a message that is due, and delivers it when it is fetched again. */
+  private void refetch(Item item) {
+    move(item, State.ABSENT);
+    item.record = null;
+    item.part.fetch.addAbsent(item);
   }
 
   synchronized List<TopicPartition> partitions() {
@@ -235,12 +235,20 @@ final class Shelf {
 
   private void addAgain(FetchPosition fetch, ConsumerRecord<byte[], byte[]> record) {
     fetch.takeCompacted(record.offset()).forEach(this::done);
-    Item item = fetch.takeAbsent(record.offset());
-    if (item != null) {
+    Item item = fetch.reread(record.offset());
+    if (item != null && !followsAbsent(item)) {
+      fetch.removeAbsent(item);
       item.record = record;
       move(item, State.READY);
       ready.addLast(item);
     }
+  }
+
+  /** Returns whether the consumer has skipped an earlier message with the key of {@code item}. */
+  private static boolean followsAbsent(Item item) {
+    TreeMap<Long, Item> behind = item.part.held.get(item.key);
+    Map.Entry<Long, Item> before = behind == null ? null : behind.lowerEntry(item.offset);
+    return before != null && before.getValue().state == State.ABSENT;
   }
 
   /** New positions for the consumer, so that it fetches absent messages again, and then goes on. */
@@ -297,7 +305,10 @@ final class Shelf {
   synchronized Object take(long nowNanos, boolean open) {
     while (!delayed.isEmpty() && delayed.peek().atNanos - nowNanos <= 0) {
       Item due = delayed.poll();
-      if (makeReady(due)) {
+      if (due.record == null) {
+        refetch(due);
+      } else {
+        move(due, State.READY);
         ready.addFirst(due);
       }
     }
@@ -354,10 +365,14 @@ final class Shelf {
     }
     while (!behind.isEmpty() && behind.firstEntry().getValue().state == State.BEHIND) {
       Item next = behind.firstEntry().getValue();
-      if (!makeReady(next)) {
-        // Later messages of the key wait for this one to be fetched again.
+      if (next.record == null) {
+        // One pass over the partition keeps their order, and needs no seek for each message.
+        behind.values().stream()
+            .filter(later -> later.state == State.BEHIND)
+            .forEach(this::refetch);
         return;
       }
+      move(next, State.READY);
       behind.remove(next.offset);
       ready.addLast(next);
     }
@@ -408,9 +423,8 @@ final class Shelf {
     behind.put(item.offset, item);
     boolean waited = false;
     for (Item later : item.part.unsettled) {
-      if (later.offset > item.offset
-          && later.key.equals(item.key)
-          && (later.state == State.READY || later.state == State.IN_HAND)) {
+      if (later.offset > item.offset && later.key.equals(item.key) && isDue(later.state)) {
+        item.part.fetch.removeAbsent(later);
         waited |= later.state == State.READY;
         move(later, State.BEHIND);
         behind.put(later.offset, later);

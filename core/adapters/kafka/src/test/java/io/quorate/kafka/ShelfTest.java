@@ -106,6 +106,44 @@ class ShelfTest {
     }
   }
 
+  @Test
+  void the_backlog_of_a_key_is_fetched_again_in_one_pass_and_waits_if_the_key_fails_again() {
+    int count = 1_000;
+    int bytes = 80_000;
+    shelf.assign(new Shelf.Part(WHERE, "t", 1, Redelivery.defaults()));
+    add(0, new byte[] {1}, bytes);
+    shelf.fail((Shelf.Turn) shelf.take(0, true), 10, false);
+    shelf.giveCredit();
+    for (int i = 1; i < count; i++) {
+      add(i, new byte[] {1}, bytes);
+    }
+
+    int seeks = 0;
+    long position = count;
+    for (long expected = 0; expected < count; ) {
+      if (shelf.take(10, true) instanceof Shelf.Turn turn) {
+        assertThat(turn.record().offset()).isEqualTo(expected);
+        if (expected == 500 && turn.attempt() == 1) {
+          shelf.fail(turn, 10, false);
+        } else {
+          shelf.settle(turn);
+          expected++;
+        }
+        shelf.giveCredit();
+      } else {
+        Map<TopicPartition, Long> moved = shelf.seeks();
+        seeks += moved.size();
+        position = moved.getOrDefault(WHERE, position);
+        for (long end = Math.min(count, position + 12); position < end; position++) {
+          add(position, new byte[] {1}, bytes);
+        }
+      }
+    }
+
+    assertThat(seeks).isLessThan(4);
+    assertThat(shelf.moved()).isEqualTo(Map.of(WHERE, (long) count));
+  }
+
   /** In UTF-8 both keys are one replacement character. */
   @Test
   void keys_are_compared_by_their_bytes() {
