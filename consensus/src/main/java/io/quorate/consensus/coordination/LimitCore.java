@@ -12,6 +12,10 @@ import java.util.Optional;
  * calls {@link #ended}. The limit holds because an update adds only permits that were free in the
  * state that was read, and is written on condition that no process has reserved since. All other
  * rules distribute the free permits.
+ *
+ * <p>A process that is far from the leader would hardly ever meet that condition. It writes a
+ * <i>claim</i> instead, reads the state again, and uses only the claimed permits that fit the limit
+ * there. Of two concurrent claims, the later one always sees the earlier one.
  */
 final class LimitCore {
   /** An idle process reserves for at least this time, so that it writes rarely. */
@@ -117,6 +121,11 @@ final class LimitCore {
 
   /** The reservation that the last round has planned. */
   private long planned;
+
+  /** The duration of the last round that wrote, and the shorter of the last two. */
+  private long lastRoundNanos;
+
+  private long usualRoundNanos;
 
   private long writtenNanos;
   private Need published = new Need(0, false);
@@ -288,12 +297,34 @@ final class LimitCore {
     return Math.max(windowNanos, state == State.IDLE ? IDLE_VALID_NANOS : BUSY_VALID_NANOS);
   }
 
+  /** Returns whether rounds take so long that other processes usually write meanwhile. */
+  boolean isFar() {
+    return ROUNDS_PER_WINDOW * usualRoundNanos > periodNanos / WINDOWS_PER_PERIOD;
+  }
+
+  /** Reduces the pending claim to the permits that are free in a state that contains it. */
+  void confirm(Optional<LimitUse> after) {
+    Pending claim = pending.orElseThrow();
+    long kept = claim.update().held() - claim.added();
+    long free = after.map(use -> limit - use.taken() - kept).orElse(0L);
+    long added = Math.max(0, Math.min(claim.added(), free));
+    planned = kept + added;
+    pending = Optional.of(new Pending(claim.update(), added, claim.returned(), claim.sentNanos()));
+  }
+
   /** Ends a round that took {@code tookNanos}. */
   void ended(Outcome outcome, long tookNanos) {
+    if (pending.isPresent() && (outcome == Outcome.DONE || outcome == Outcome.CONFLICT)) {
+      usualRoundNanos = Math.min(lastRoundNanos, tookNanos);
+      lastRoundNanos = tookNanos;
+    }
     pending.ifPresent(write -> settle(write, outcome));
     pending = Optional.empty();
     long slowNanos = Math.max(ROUNDS_PER_WINDOW * tookNanos, windowNanos / 10 * 9);
     windowNanos = Math.max(periodNanos / WINDOWS_PER_PERIOD, Math.min(periodNanos, slowNanos));
+    // A single stall does not extend the window beyond the period, but distance does.
+    windowNanos =
+        Math.max(windowNanos, Math.min(IDLE_VALID_NANOS, ROUNDS_PER_WINDOW * usualRoundNanos));
     if (outcome == Outcome.REFUSED || outcome == Outcome.UNKNOWN) {
       state = State.CUT_OFF;
     }

@@ -6,6 +6,7 @@ import io.quorate.consensus.coordination.LimitCore.Waiters;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.Ends;
 import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.consensus.store.Transaction;
 import io.quorate.consensus.store.WatchOptions;
 import io.quorate.consensus.store.lease.Handover;
 import io.quorate.core.Environment;
@@ -76,6 +77,9 @@ final class LimitDriver {
 
   private long roundNanos;
   private long advancedNanos;
+
+  /** The log index of the last write that was answered, whether or not its condition held. */
+  private long writtenIndex;
 
   /** True if the last round failed, so that an outage is logged once. */
   private boolean failing;
@@ -237,8 +241,10 @@ final class LimitDriver {
     phase = Phase.RESERVING;
     requested = false;
     roundNanos = scope.nowNanos();
+    // The condition of a write detects an outdated state, so the own replica may answer.
+    Read mode = core.isFar() && !failing ? Read.atLeast(writtenIndex) : Read.LINEARIZABLE;
     scope.then(
-        advanceLogTime().thenCompose(advanced -> read()),
+        advanceLogTime().thenCompose(advanced -> read(mode)),
         (use, error) -> {
           if (error != null || scope.isClosed()) {
             endRound(Outcome.REFUSED, error);
@@ -258,14 +264,14 @@ final class LimitDriver {
   }
 
   /** Reads all keys: the former format has one for each reservation of the last period. */
-  private CompletableFuture<LimitUse> read() {
+  private CompletableFuture<LimitUse> read(Read mode) {
     return store
-        .scanAll(USUAL_KEYS, Read.LINEARIZABLE)
+        .scanAll(USUAL_KEYS, mode)
         .thenCompose(
             scan ->
                 scan.items().size() < USUAL_KEYS
                     ? CompletableFuture.completedFuture(scan)
-                    : store.scanAll(Integer.MAX_VALUE, Read.LINEARIZABLE))
+                    : store.scanAll(Integer.MAX_VALUE, mode))
         .thenApply(scan -> new LimitUse(scan, process));
   }
 
@@ -278,15 +284,38 @@ final class LimitDriver {
       endRound(Outcome.DONE, null);
       return;
     }
+    boolean claims = core.isFar() && LimitKeys.allowsClaim(use);
+    Transaction<String, Long> write =
+        claims
+            ? keys.claim(store.transaction(), use, update.get())
+            : keys.reserve(store.transaction(), use, update.get());
+    if (core.isFar() && use.ownNames().isEmpty()) {
+      // Even after a conflict, the next round can then write a claim.
+      keys.name(write.otherwise(), update.get());
+    }
     scope.then(
-        keys.reserve(store.transaction(), use, update.get()).commit(),
+        write.commit(),
         (result, error) -> {
-          if (error == null) {
-            endRound(result.held() ? Outcome.DONE : Outcome.CONFLICT, null);
-          } else {
+          if (error != null) {
             boolean refused = Failures.cause(error) instanceof RefusedException;
             endRound(refused ? Outcome.REFUSED : Outcome.UNKNOWN, error);
+            return;
           }
+          writtenIndex = result.version();
+          if (claims && result.held()) {
+            confirmClaim();
+          } else {
+            endRound(result.held() ? Outcome.DONE : Outcome.CONFLICT, null);
+          }
+        });
+  }
+
+  private void confirmClaim() {
+    scope.then(
+        read(Read.atLeast(writtenIndex)),
+        (after, error) -> {
+          core.confirm(Optional.ofNullable(after));
+          endRound(Outcome.DONE, error);
         });
   }
 
@@ -351,7 +380,7 @@ final class LimitDriver {
   private void mergeIf(boolean necessary, Throwable failure) {
     if (necessary) {
       scope.then(
-          read().thenCompose(use -> keys.merge(store.transaction(), use).commit()),
+          read(Read.LINEARIZABLE).thenCompose(use -> keys.merge(store.transaction(), use).commit()),
           (result, error) -> mergeIf(error == null && !result.held(), error));
       return;
     }

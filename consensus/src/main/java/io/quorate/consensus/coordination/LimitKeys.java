@@ -14,8 +14,9 @@ import java.util.concurrent.TimeUnit;
  *
  * <pre>
  * mark                        the limit in force; every reservation changes this key on condition
- *                             of its version, so that only one of two concurrent ones succeeds
- * used/INDEX                  a slot: used permits, kept for a period after the last addition
+ *                             of its version, so that only one of two concurrent ones succeeds;
+ *                             a claim changes it without that condition
+ * used/INDEX-PROCESS          a slot: used permits, kept for a period after the last addition
  * used-open                   0; exists for a hundredth of a period after a slot has begun
  * held/PROCESS                a reservation, kept for a period after its last possible use
  * named/RANK/PERMITS/PROCESS  0; the number that a running process names
@@ -62,7 +63,27 @@ final class LimitKeys {
 
   /** Adds {@code update} to {@code next}, on condition that no process has reserved meanwhile. */
   Transaction<String, Long> reserve(Transaction<String, Long> next, LimitUse use, Update update) {
-    mark(next, use, update.limit());
+    requireMark(next, use);
+    write(next, use, update);
+    return next;
+  }
+
+  /** Returns whether a {@link #claim} changes no key that another process may have changed. */
+  static boolean allowsClaim(LimitUse use) {
+    return !use.ownNames().isEmpty() && use.slotCount() < SLOTS && !use.hasFormerKeys();
+  }
+
+  /**
+   * Adds {@code update} to {@code next}, whatever other processes have reserved meanwhile. Every
+   * write of this process changes its name, so a delayed claim cannot replace a later write.
+   */
+  Transaction<String, Long> claim(Transaction<String, Long> next, LimitUse use, Update update) {
+    write(next.ifVersion(keyOf(use.ownNames().get(0)), use.nameVersion()), use, update);
+    return next;
+  }
+
+  private void write(Transaction<String, Long> next, LimitUse use, Update update) {
+    mark(next, update.limit());
     addUsed(next, use, update.used());
     if (update.held() > 0) {
       next.put(HELD + process, update.held(), reservationTtl(update.validNanos()));
@@ -74,10 +95,14 @@ final class LimitKeys {
         next.delete(keyOf(earlier));
       }
     }
-    long nameNanos = Math.max(MIN_NAME_NANOS, Math.min(MAX_NAME_NANOS, 2 * update.validNanos()));
-    next.put(keyOf(update.name()), 0L, Duration.ofNanos(nameNanos));
+    name(next, update);
     update.need().ifPresent(need -> publish(next, need));
-    return next;
+  }
+
+  /** Adds only the name of the process to {@code next}. */
+  Transaction<String, Long> name(Transaction<String, Long> next, Update update) {
+    long nameNanos = Math.max(MIN_NAME_NANOS, Math.min(MAX_NAME_NANOS, 2 * update.validNanos()));
+    return next.put(keyOf(update.name()), 0L, Duration.ofNanos(nameNanos));
   }
 
   /**
@@ -93,17 +118,21 @@ final class LimitKeys {
 
   /** Moves a released reservation into a slot, so that closed limits leave no key behind. */
   Transaction<String, Long> merge(Transaction<String, Long> next, LimitUse use) {
-    mark(next, use, use.markedLimit());
+    requireMark(next, use);
+    mark(next, use.markedLimit());
     addUsed(next, use, use.held());
     return next.delete(HELD + process);
   }
 
-  private void mark(Transaction<String, Long> next, LimitUse use, long limit) {
+  private static void requireMark(Transaction<String, Long> next, LimitUse use) {
     if (use.markVersion() > 0) {
       next.ifVersion(MARK, use.markVersion());
     } else {
       next.ifAbsent(MARK);
     }
+  }
+
+  private void mark(Transaction<String, Long> next, long limit) {
     // The mark outlives every reservation, so its absence proves that no permit is taken.
     next.put(MARK, limit, reservationTtl(Math.max(periodNanos, LimitCore.IDLE_VALID_NANOS)));
   }
@@ -113,7 +142,7 @@ final class LimitKeys {
       return;
     }
     Optional<String> shared = use.slotCount() < SLOTS ? Optional.empty() : use.openSlot();
-    String slot = shared.orElse(USED + use.index());
+    String slot = shared.orElse(USED + use.index() + "-" + process);
     next.put(slot, use.usedIn(slot) + permits, usedTtl);
     if (shared.isEmpty()) {
       next.put(OPEN, 0L, Duration.ofNanos(periodNanos / SLOTS));

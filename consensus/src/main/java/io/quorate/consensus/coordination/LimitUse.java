@@ -29,6 +29,7 @@ final class LimitUse {
 
   private final Map<String, Long> reservations = new TreeMap<>();
 
+  private long nameVersion;
   private long markVersion;
   private long markedLimit;
   private long held;
@@ -68,6 +69,7 @@ final class LimitUse {
       String[] parts = key.split("/", 4);
       Name name = new Name(Long.parseLong(parts[1]), Long.parseLong(parts[2]));
       if (parts[3].equals(process)) {
+        nameVersion = ownNames.isEmpty() ? item.version() : nameVersion;
         ownNames.add(name);
       } else {
         names.put(parts[3], name);
@@ -129,6 +131,11 @@ final class LimitUse {
   /** The stored names of this process. */
   List<Name> ownNames() {
     return List.copyOf(ownNames);
+  }
+
+  /** The version of the first of the {@link #ownNames}; 0 if there is none. */
+  long nameVersion() {
+    return nameVersion;
   }
 
   /** The permits that each other process with a shortage would like to use in a period. */

@@ -157,6 +157,21 @@ class LimitInOperationTest {
   }
 
   @Test
+  void a_short_patience_serves_nine_tenths_of_a_small_limit_on_three_processes() {
+    List<SharedLimit> limits =
+        List.of(limit(0, 10, SECOND), limit(1, 10, SECOND), limit(2, 10, SECOND));
+    RandomGenerator random = simulation.random("calls");
+    List<CompletableFuture<Boolean>> calls = new ArrayList<>();
+
+    for (int call = 0; call < 100; call++) {
+      simulation.run(SECOND.dividedBy(9));
+      calls.add(limits.get(random.nextInt(3)).acquire(1, Duration.ofMillis(200)));
+    }
+
+    assertThat(calls).allMatch(this::await);
+  }
+
+  @Test
   void permits_in_the_former_format_count_however_many_keys_they_have() {
     Transaction<String, Long> former = keys(DAY).transaction().put("mark", 1_000L, DAY);
     for (int key = 0; key < 700; key++) {
