@@ -3,6 +3,7 @@ package io.quorate.consensus.replica;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 
@@ -36,10 +37,16 @@ public interface OwnKeys extends Codec<byte[]> {
 
   /**
    * Reports that a snapshot has replaced all keys. If a prefix is returned, the replica reports
-   * keys as {@link #written}: all of them if they are in the heap, otherwise those with the prefix.
+   * keys as {@link #written}: all of them if they are in the heap, otherwise those with the prefix
+   * and those that were {@link #pending}.
    */
   default Optional<byte[]> restored() {
     return Optional.empty();
+  }
+
+  /** The few keys that a replica on disk must report after it has restored the present state. */
+  default Collection<byte[]> pending() {
+    return List.of();
   }
 
   /**

@@ -5,6 +5,7 @@ import io.quorate.core.OperationException;
 import io.quorate.core.callback.Scope;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -23,9 +24,6 @@ import org.slf4j.LoggerFactory;
  * Ends the transactions in one shard whose callers have died. Each replica notes the locks and the
  * commits that it applies, and the leader resolves those that stay for too long. Without any, the
  * sweeper has no timer and sends nothing.
- *
- * <p>A replica on disk does not search its files for locks when it starts. The home shard completes
- * such locks if they belong to a commit; otherwise the next writer of the key aborts them.
  */
 final class LockSweeper implements OwnKeys {
   private static final Logger log = LoggerFactory.getLogger(LockSweeper.class);
@@ -108,6 +106,11 @@ final class LockSweeper implements OwnKeys {
   public Optional<byte[]> restored() {
     pending.clear();
     return Optional.of(StoredKey.transactions());
+  }
+
+  @Override
+  public Collection<byte[]> pending() {
+    return pending.keySet();
   }
 
   @Override

@@ -2,8 +2,11 @@ package io.quorate.consensus.sharded;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.Simulation;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.SplittableRandom;
@@ -48,6 +51,43 @@ class LockSweeperTest {
             all ->
                 assertThat(all.stream().mapToLong(item -> Codec.LONG.decode(item.value())).sum())
                     .isZero());
+  }
+
+  /** Stores a lock as a caller without heartbeats does, and returns its shard. */
+  private static ConsistentStore<byte[], byte[]> lockAsAnOlderRelease(ShardCluster cluster) {
+    byte[] key = Codec.STRING.encode("key");
+    Shards shards = cluster.shards(OPTIONS);
+    ShardLock lock = new ShardLock(new byte[ShardLock.ID_BYTES], 0, Optional.empty());
+    ConsistentStore<byte[], byte[]> shard = shards.get(shards.shardOf(key));
+    cluster.await(shard.put(StoredKey.lock(key), ShardLock.CODEC.encode(lock)));
+    return shard;
+  }
+
+  @Test
+  void a_caller_of_an_older_release_keeps_its_locks_for_a_minute() {
+    lockAsAnOlderRelease(cluster);
+
+    cluster.simulation.run(Duration.ofSeconds(55));
+    assertThat(cluster.storedItems(OPTIONS, StoredKey::isLock)).hasSize(1);
+    cluster.simulation.run(Duration.ofSeconds(10));
+    assertThat(cluster.storedItems(OPTIONS, StoredKey::isLock)).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void replicas_on_disk_find_the_locks_in_their_snapshot(boolean takenOnDisk) {
+    RaftOptions small = RaftOptions.defaults().withSnapshotLogBytes(64 << 10);
+    try (ShardCluster disks = new ShardCluster(Simulation.seeded(5), 3, small).form(3, OPTIONS)) {
+      disks.restartAll(takenOnDisk);
+      ConsistentStore<byte[], byte[]> shard = lockAsAnOlderRelease(disks);
+      disks.await(shard.put(StoredKey.value(new byte[] {1}), new byte[100_000]));
+      disks.simulation.run(Duration.ofSeconds(2));
+
+      disks.restartAll(true);
+      disks.simulation.run(Duration.ofSeconds(65));
+
+      assertThat(disks.storedItems(OPTIONS, StoredKey::isLock)).isEmpty();
+    }
   }
 
   @Test

@@ -5,6 +5,7 @@ import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Scan;
+import io.quorate.consensus.store.StoreOptions;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.MemoryBudget;
@@ -30,6 +31,7 @@ final class ShardCluster implements AutoCloseable {
   final List<SimNode<ShardedStore<String, Long>>> nodes;
 
   private final RaftOptions options;
+  private StoreOptions storeOptions = StoreOptions.defaults();
 
   /** Starts {@code size} nodes. */
   ShardCluster(long seed, int size) {
@@ -58,7 +60,16 @@ final class ShardCluster implements AutoCloseable {
         three.contains(environment.self())
             ? ConsistentStore.open(raft, "agreed", three, Codec.STRING, Codec.BYTES)
             : ConsistentStore.remote(environment, "agreed", three, Codec.STRING, Codec.BYTES);
-    return ShardedStore.open(raft, "accounts", agreed.item("accounts"), Codec.STRING, Codec.LONG);
+    return ShardedStore.open(
+        raft, "accounts", agreed.item("accounts"), Codec.STRING, Codec.LONG, storeOptions);
+  }
+
+  /** Cuts the power of all nodes, and starts them with their data on disk or in the heap. */
+  void restartAll(boolean onDisk) {
+    storeOptions = new StoreOptions(onDisk);
+    nodes.forEach(SimNode::crash);
+    nodes.forEach(SimNode::restart);
+    await(store(0).ready());
   }
 
   /** Starts a process that stores no data. */
@@ -103,7 +114,10 @@ final class ShardCluster implements AutoCloseable {
 
   /** Direct access from the first node to the shards of a store that is formed on all nodes. */
   Shards shards(ShardOptions options) {
-    Environment environment = nodes.get(0).environment();
+    return shards(options, nodes.get(0).environment());
+  }
+
+  Shards shards(ShardOptions options, Environment environment) {
     ShardLayout layout = ShardLayout.of(ids, options);
     ShardClients clients = new ShardClients(environment, "accounts", RaftOptions.defaults());
     return new Shards(

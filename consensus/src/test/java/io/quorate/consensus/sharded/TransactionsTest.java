@@ -24,6 +24,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
@@ -241,6 +242,47 @@ class TransactionsTest {
       }
     }
     assertThat(unknown).isPositive();
+  }
+
+  @Test
+  void an_abort_that_arrives_after_a_forgotten_commit_is_not_taken_for_a_conflict() {
+    ShardLayout layout = ShardLayout.of(cluster.ids, OPTIONS);
+    List<CompletableFuture<Boolean>> calls = new ArrayList<>();
+    List<Runnable> lateAborts = new ArrayList<>();
+    for (int i = 0; i < 12; i++) {
+      SimNode<?> client = cluster.client("client-" + i);
+      Shards shards = cluster.shards(OPTIONS, client.environment());
+      Footprint footprint = Footprint.empty();
+      for (String name : NAMES) {
+        byte[] key = Codec.STRING.encode(i + "-" + name);
+        footprint.writes().put(key, Write.of(Codec.LONG.encode(1L)));
+        cluster.await(shards.get(layout.shardOf(key)).delete(key));
+      }
+      byte[] id = new byte[ShardLock.ID_BYTES];
+      new SplittableRandom(i).nextBytes(id);
+      Heartbeat.mark(id);
+      int home = footprint.byShard(layout::shardOf).firstKey();
+      lateAborts.add(() -> cluster.await(new LockBreaker(shards()).abort(home, id)));
+      Transactions transactions = new Transactions(shards, new SplittableRandom(i), client.clock());
+      calls.add(transactions.commit(footprint, HeldLocks.NONE));
+      // Some clients are cut off between the decision and its answer.
+      cluster.simulation.run(Duration.ofNanos(1 + 400_000L * i));
+      cluster.simulation.network().isolate(client.id());
+      cluster.ids.forEach(node -> cluster.simulation.network().breakConnections(client.id(), node));
+      client.pause(Duration.ofSeconds(90));
+    }
+    cluster.simulation.run(Duration.ofSeconds(80));
+    lateAborts.forEach(Runnable::run);
+    cluster.simulation.network().heal();
+    cluster.simulation.run(Duration.ofSeconds(30));
+
+    List<String> committed = new ArrayList<>();
+    for (int i = 0; i < calls.size(); i++) {
+      if (cluster.await(cluster.store(0).get(i + "-ada")).isPresent()) {
+        committed.add(calls.get(i).handle((held, e) -> e == null ? "" + held : "unknown").join());
+      }
+    }
+    assertThat(committed).contains("unknown").doesNotContain("false");
   }
 
   private static CompletableFuture<Boolean> putAll(

@@ -15,6 +15,8 @@ import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
@@ -22,13 +24,15 @@ import java.util.concurrent.CompletableFuture;
 /**
  * Records on disk, of which only recent changes, indexes and filters are in the heap.
  *
- * <p>Each record that expires has an entry in a second tree, whose keys are the time and the key.
- * An entry remains when its record is replaced or deleted, and is skipped when its time comes. So
- * writes need not read the former record.
+ * <p>Each record that expires has an entry in a second tree, whose keys are the time and the key. A
+ * write therefore reads the former record, unless no record expires. Earlier releases left the
+ * entries of replaced records behind; such an entry is skipped when its time comes. A bookmark is
+ * an entry whose time never comes, so earlier releases ignore it.
  */
 final class DiskRecords implements Records {
   private static final byte[] DELETED = {};
   private static final byte[] PRESENT = {};
+  private static final long NEVER = Long.MAX_VALUE;
   private static final ValueFormat<byte[]> EXPIRIES =
       new ValueFormat<>(
           new Codec<>() {
@@ -71,6 +75,7 @@ final class DiskRecords implements Records {
 
   @Override
   public void put(byte[] key, Record record) {
+    removeExpiry(key);
     records.put(key, record);
     if (record.expiryMillis() != 0) {
       expiries.put(expiryKey(record.expiryMillis(), key), PRESENT);
@@ -84,7 +89,15 @@ final class DiskRecords implements Records {
 
   @Override
   public void remove(byte[] key) {
+    removeExpiry(key);
     records.remove(key);
+  }
+
+  private void removeExpiry(byte[] key) {
+    Record former = nextExpiryMillis == NEVER ? null : records.get(key);
+    if (former != null && former.expiryMillis() != 0) {
+      expiries.remove(expiryKey(former.expiryMillis(), key));
+    }
   }
 
   @Override
@@ -128,6 +141,31 @@ final class DiskRecords implements Records {
     return nextExpiryMillis == Long.MAX_VALUE
         ? OptionalLong.empty()
         : OptionalLong.of(nextExpiryMillis);
+  }
+
+  @Override
+  public void bookmark(Collection<byte[]> keys) {
+    bookmarks().forEach(key -> expiries.remove(expiryKey(NEVER, key)));
+    keys.forEach(key -> expiries.put(expiryKey(NEVER, key), PRESENT));
+  }
+
+  @Override
+  public void visitBookmarks(ByteTree.Visitor<? super Record> visitor) {
+    for (byte[] key : bookmarks()) {
+      Record record = records.get(key);
+      if (record != null && !visitor.visit(key, record)) {
+        return;
+      }
+    }
+  }
+
+  private List<byte[]> bookmarks() {
+    List<byte[]> keys = new ArrayList<>();
+    expiries.visit(
+        expiryKey(NEVER, DELETED),
+        null,
+        (entry, present) -> keys.add(Arrays.copyOfRange(entry, Long.BYTES, entry.length)));
+    return keys;
   }
 
   @Override

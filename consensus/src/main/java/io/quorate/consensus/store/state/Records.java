@@ -6,6 +6,7 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.lsm.ByteTree;
 import java.io.DataInputStream;
 import java.io.IOException;
+import java.util.Collection;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
@@ -47,6 +48,12 @@ public interface Records {
 
   /** Captures the present records for a snapshot of the store. */
   Frozen snapshot(long index);
+
+  /** Replaces the bookmarks, which are keys that {@link #visitBookmarks} finds after a restore. */
+  default void bookmark(Collection<byte[]> keys) {}
+
+  /** Visits the records that have a bookmark. Records in the heap have no bookmarks. */
+  default void visitBookmarks(ByteTree.Visitor<? super Record> visitor) {}
 
   /** Replaces all records by those of a snapshot, without its index. Blocks. */
   void restore(int format, DataInputStream in) throws IOException;

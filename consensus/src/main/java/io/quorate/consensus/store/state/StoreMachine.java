@@ -255,6 +255,7 @@ public final class StoreMachine implements OwnMachine<StoreCommand, StoreResult>
   @Override
   public Frozen freeze() {
     removedBytes.set(0);
+    records.bookmark(keys.pending());
     return records.snapshot(index);
   }
 
@@ -287,17 +288,22 @@ public final class StoreMachine implements OwnMachine<StoreCommand, StoreResult>
     index = data.readLong();
     records.restore(format, data);
     recent.jumpedTo(index);
-    keys.restored().ifPresent(prefix -> reportKeys(executor.isPresent() ? prefix : EMPTY));
+    // A snapshot without files has just been read whole, so a second pass costs no more.
+    keys.restored().ifPresent(prefix -> reportKeys(isInFiles(format) ? prefix : EMPTY));
+  }
+
+  private boolean isInFiles(int format) {
+    return executor.isPresent() && format == StoreSnapshot.FILES;
   }
 
   private void reportKeys(byte[] prefix) {
-    records.visit(
-        prefix,
-        Range.endOf(prefix),
+    ByteTree.Visitor<Record> report =
         (key, record) -> {
           keys.written(key, record.value(), record.version());
           return true;
-        });
+        };
+    records.visit(prefix, Range.endOf(prefix), report);
+    records.visitBookmarks(report);
   }
 
   /** As {@link Records#visit}, but looks up single keys on disk where that is possible. */
