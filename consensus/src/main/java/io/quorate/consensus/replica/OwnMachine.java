@@ -1,7 +1,7 @@
 package io.quorate.consensus.replica;
 
 import io.quorate.consensus.raft.Frozen;
-import io.quorate.consensus.raft.StateMachine;
+import io.quorate.consensus.raft.ShrinkableStateMachine;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.lsm.RunFile;
 import java.util.List;
@@ -17,7 +17,7 @@ import java.util.concurrent.Executor;
  * @param <C> the type of commands
  * @param <R> the type of results
  */
-public interface OwnMachine<C, R> extends StateMachine<C, R> {
+public interface OwnMachine<C, R> extends ShrinkableStateMachine<C, R> {
   /** The name of this kind of state machine. It is stored with the data, so it never changes. */
   String kind();
 
@@ -50,10 +50,7 @@ public interface OwnMachine<C, R> extends StateMachine<C, R> {
     return 0;
   }
 
-  /**
-   * Returns whether {@code command} does not increase the size of the state. Such commands are
-   * accepted while the disk or the memory is full. Thread-safe.
-   */
+  @Override
   default boolean frees(C command) {
     return false;
   }

@@ -3,14 +3,20 @@ package io.quorate.consensus.store;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.consensus.raft.Applied;
+import io.quorate.consensus.raft.Frozen;
 import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.raft.ShrinkableStateMachine;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
+import java.io.IOException;
+import java.io.InputStream;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -124,6 +130,24 @@ class DiskSpaceTest {
     }
   }
 
+  @Test
+  void renewed_values_leave_no_trace_of_their_former_expiry() {
+    start(1, true);
+    String padding = "k".repeat(4_000);
+    for (int renewal = 0; renewal < 300; renewal++) {
+      Transaction<String, byte[]> all = storeOf(0).transaction();
+      for (int key = 0; key < 100; key++) {
+        all.put(key + padding, new byte[1], Duration.ofDays(30));
+      }
+      await(all.commit());
+      simulation.run(Duration.ofMillis(10));
+    }
+
+    simulation.run(Duration.ofMinutes(10));
+
+    assertThat(usedBytes()).isLessThan(65 * MIB);
+  }
+
   private void restart() {
     node.crash();
     node.restart();
@@ -157,6 +181,61 @@ class DiskSpaceTest {
 
     for (int i = 0; i < values / 5; i++) {
       await(storeOf(i).put("new-" + i, new byte[VALUE_BYTES]));
+    }
+  }
+
+  /** A state whose size is the sum of the commands. */
+  private static final class Pile implements ShrinkableStateMachine<byte[], Long> {
+    private long bytes;
+
+    /** An empty command deletes three fifths. */
+    @Override
+    public boolean frees(byte[] command) {
+      return command.length == 0;
+    }
+
+    @Override
+    public Long apply(Applied at, byte[] command) {
+      bytes = frees(command) ? bytes / 5 * 2 : bytes + command.length;
+      return bytes;
+    }
+
+    @Override
+    public Frozen freeze() {
+      int size = (int) bytes;
+      return out -> out.write(new byte[size]);
+    }
+
+    @Override
+    public void restore(InputStream in) throws IOException {
+      bytes = in.readAllBytes().length;
+    }
+  }
+
+  @Test
+  void a_state_machine_that_identifies_its_deletions_recovers_from_a_full_disk() {
+    SimNode<RaftNode<byte[], Long, Pile>> host =
+        simulation.node(
+            ID,
+            environment ->
+                Raft.open(environment)
+                    .group("pile")
+                    .members(List.of(ID))
+                    .open(new Pile(), Codec.BYTES, Codec.LONG));
+    host.disk().capacityBytes(160 * MIB);
+    RaftNode<byte[], Long, Pile> pile = host.service();
+    for (int refusals = 0; refusals < 3; ) {
+      if (await(pile.submit(new byte[VALUE_BYTES]).handle((sum, failure) -> failure != null))) {
+        refusals++;
+        simulation.run(Duration.ofSeconds(30));
+      }
+    }
+
+    assertThat(await(pile.submit(new byte[0]))).isGreaterThan(20 * MIB);
+    simulation.run(Duration.ofMinutes(1));
+
+    for (int i = 0; i < 50; i++) {
+      await(pile.submit(new byte[VALUE_BYTES]));
     }
   }
 

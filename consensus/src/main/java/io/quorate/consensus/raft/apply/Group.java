@@ -1,5 +1,6 @@
 package io.quorate.consensus.raft.apply;
 
+import io.quorate.consensus.raft.ShrinkableStateMachine;
 import io.quorate.consensus.raft.StateMachine;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.replica.OwnMachine;
@@ -22,9 +23,14 @@ public record Group<C, R>(
     return machine instanceof OwnMachine;
   }
 
+  /** Returns whether the state machine identifies the commands that free space. */
+  public boolean isShrinkable() {
+    return machine instanceof ShrinkableStateMachine;
+  }
+
   /** Returns whether {@code command} does not increase the size of the state. */
   public boolean frees(C command) {
-    return machine instanceof OwnMachine<C, R> own && own.frees(command);
+    return machine instanceof ShrinkableStateMachine<C, R> shrinkable && shrinkable.frees(command);
   }
 
   /** Throws if the state machine cannot decode {@code command}. May call the codec of a user. */

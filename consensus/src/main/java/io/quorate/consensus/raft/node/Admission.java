@@ -12,6 +12,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Decides which commands a leader accepts while its disk or its memory is full: those that do not
@@ -19,6 +21,8 @@ import java.util.function.Supplier;
  * loop.
  */
 final class Admission<C, R> {
+  private static final Logger log = LoggerFactory.getLogger(Admission.class);
+
   private final Group<C, R> group;
   private final NodeId self;
   private final JournalKeeper journal;
@@ -35,17 +39,17 @@ final class Admission<C, R> {
     this.memory = state.node().memory();
   }
 
-  /** Passes the commands for which there is room to {@code log}, and refuses the others. */
+  /** Passes the commands for which there is room to {@code append}, and refuses the others. */
   void admit(
       List<Proposal> batch,
       List<? extends Completion<R>> completions,
-      BiConsumer<List<Proposal>, List<? extends Completion<R>>> log) {
+      BiConsumer<List<Proposal>, List<? extends Completion<R>>> append) {
     String shortage = journal.isFull() ? JournalKeeper.FULL + FullDisks.REMEDY : memory.shortage();
     if (shortage.isEmpty()) {
       shortage = others.get();
     }
     if (shortage.isEmpty()) {
-      log.accept(batch, completions);
+      append.accept(batch, completions);
       return;
     }
     RefusedException refused = new RefusedException(self + ": " + shortage);
@@ -60,13 +64,21 @@ final class Admission<C, R> {
       }
     }
     if (!admitted.isEmpty()) {
-      log.accept(admitted, waiting);
+      append.accept(admitted, waiting);
     }
   }
 
   private boolean frees(Proposal proposal) {
-    // A client needs a session before it can delete data.
-    return proposal.kind() != Entry.COMMAND
-        || group.isOwn() && group.frees(group.commands().read(new ByteReader(proposal.payload())));
+    if (proposal.kind() != Entry.COMMAND) {
+      // A client needs a session before it can delete data.
+      return true;
+    }
+    try {
+      return group.isShrinkable()
+          && group.frees(group.commands().read(new ByteReader(proposal.payload())));
+    } catch (RuntimeException e) {
+      log.warn("command refused, cannot tell whether it frees space group={}", group.name(), e);
+      return false;
+    }
   }
 }

@@ -164,12 +164,12 @@ final class DiskSpace {
     check();
   }
 
-  /** A user's state machine has no reserve, since its deletions look like any other command. */
+  /** A reserve would refuse the deletions of a state machine that does not identify them. */
   private long reserveBytes() {
     long unwritten = 0;
     long largest = 0;
     for (Snapshots<?, ?> group : groups) {
-      if (group.isOwn()) {
+      if (group.isShrinkable()) {
         unwritten += group.unwrittenBytes();
         largest = Math.max(largest, group.largestFileBytes());
       }

@@ -69,7 +69,7 @@ final class GroupState<C, R> {
             new Commands<>(
                 group, node.options().sessionTimeout().toMillis(), environment.metrics()),
             driver::applierStopped);
-    this.journal = new JournalKeeper(() -> group.isOwn() && node.compaction().isDiskLow());
+    this.journal = new JournalKeeper(() -> group.isShrinkable() && node.compaction().isDiskLow());
     this.memory = node.memory().open();
   }
 

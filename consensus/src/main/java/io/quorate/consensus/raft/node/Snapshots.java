@@ -91,6 +91,10 @@ public final class Snapshots<C, R> {
     return state.group().isOwn();
   }
 
+  boolean isShrinkable() {
+    return state.group().isShrinkable();
+  }
+
   /** Rewrites one file of the state without its dead data; completes with false if none is due. */
   CompletableFuture<Boolean> reclaim() {
     return state.group().machine() instanceof OwnMachine<?, ?> own
@@ -171,7 +175,7 @@ public final class Snapshots<C, R> {
 
   /** An estimate of the disk space that the next snapshot adds. */
   long unwrittenBytes() {
-    return Math.min(uncoveredBytes(), applier.stateBytes());
+    return isOwn() ? Math.min(uncoveredBytes(), applier.stateBytes()) : uncoveredBytes();
   }
 
   /** Returns whether a snapshot is being taken. */
