@@ -189,7 +189,11 @@ final class SnapshotReceiver {
     if (state.isStopped()) {
       return;
     }
-    log.warn("snapshot not stored, will retry group={}", group, cause);
+    if (cause instanceof Download.GoneException) {
+      log.info("snapshot replaced during its transfer, will fetch the newer one group={}", group);
+    } else {
+      log.warn("snapshot not stored, will retry group={}", group, cause);
+    }
     scope.then(
         scope.blocking(
             node.blocking(),

@@ -72,6 +72,9 @@ public final class HistoryFiles implements BrokerHistory {
 
   private boolean failing;
 
+  /** True from the warning about a failed write until the disk has ample room again. */
+  private boolean reported;
+
   /** The failed sync of a file; null if there was none. */
   private volatile StorageException failedSync;
 
@@ -250,10 +253,13 @@ public final class HistoryFiles implements BrokerHistory {
   public Optional<Block> write(byte[] bytes, int length) {
     Stored block = new Stored(length, crcOf(bytes, length));
     try {
-      if (storage.usableBytes() < RESERVED_BYTES + length) {
+      long spareBytes = storage.usableBytes() - RESERVED_BYTES - length;
+      if (spareBytes < 0) {
         return noRoom("less than " + RESERVED_BYTES + " bytes are left for the log", null);
       }
       append(block, bytes);
+      // Free space changes with each snapshot, so a disk near the reserve is reported only once.
+      reported &= spareBytes < RESERVED_BYTES / 2;
     } catch (StorageException e) {
       return noRoom(e.getMessage(), e);
     }
@@ -262,8 +268,9 @@ public final class HistoryFiles implements BrokerHistory {
   }
 
   private Optional<Block> noRoom(String why, StorageException cause) {
-    if (!failing) {
-      failing = true;
+    failing = true;
+    if (!reported) {
+      reported = true;
       log.warn(
           "messages not written to disk, they stay in the heap directory={} problem={}",
           folder.directory(),
