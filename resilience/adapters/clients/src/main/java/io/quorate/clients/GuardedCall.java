@@ -106,11 +106,24 @@ final class GuardedCall<Q, A> extends ClientCall<Q, A> {
     if (result.isDone()) {
       return;
     }
+    Context.CancellationListener listener = ended -> cancelIfContextIsCancelled();
+    context.addListener(listener, Runnable::run);
+    result.thenRun(() -> context.removeListener(listener));
+    if (result.isDone()) {
+      return;
+    }
     Deadline deadline = deadline(options.getDeadline()).earlier(deadline(context.getDeadline()));
     CompletableFuture<Answer<A>> call = guard.within(deadline).callAsync(replicas, this::attempt);
     call.whenComplete(
         (answer, failure) -> result.complete(failure == null ? answer : failed(failure)));
     result.thenRun(() -> call.cancel(true));
+  }
+
+  /** A passed deadline also cancels a context, but that is a time-out for the guard to judge. */
+  private void cancelIfContextIsCancelled() {
+    if (context.isCancelled() && !(context.cancellationCause() instanceof TimeoutException)) {
+      cancel("the context was cancelled", context.cancellationCause());
+    }
   }
 
   private static Deadline deadline(io.grpc.Deadline deadline) {
@@ -131,7 +144,7 @@ final class GuardedCall<Q, A> extends ClientCall<Q, A> {
     Context before = context.attach();
     try {
       ClientCall<Q, A> call = replica.newCall(method, own);
-      call.start(new Collector<>(ended), copy);
+      call.start(new Collector(ended), copy);
       call.request(1);
       call.sendMessage(request);
       call.halfClose();
@@ -142,9 +155,9 @@ final class GuardedCall<Q, A> extends ClientCall<Q, A> {
     return ended;
   }
 
-  private static final class Collector<A> extends Listener<A> {
+  private final class Collector extends Listener<A> {
     private final CompletableFuture<Answer<A>> ended;
-    private Metadata headers;
+    private Metadata answerHeaders;
     private A message;
 
     Collector(CompletableFuture<Answer<A>> ended) {
@@ -153,7 +166,7 @@ final class GuardedCall<Q, A> extends ClientCall<Q, A> {
 
     @Override
     public void onHeaders(Metadata received) {
-      headers = received;
+      answerHeaders = received;
     }
 
     @Override
@@ -163,6 +176,8 @@ final class GuardedCall<Q, A> extends ClientCall<Q, A> {
 
     @Override
     public void onClose(Status status, Metadata trailers) {
+      // The attempt may notice the cancellation before the listener of the context does.
+      cancelIfContextIsCancelled();
       if (status.getCode() == Status.Code.DEADLINE_EXCEEDED) {
         ended.completeExceptionally(
             new TimeoutException(status.getDescription())
@@ -176,7 +191,7 @@ final class GuardedCall<Q, A> extends ClientCall<Q, A> {
       } else if (FAILURES.contains(status.getCode())) {
         ended.completeExceptionally(status.asRuntimeException(trailers));
       } else {
-        ended.complete(new Answer<>(headers, message, status, trailers));
+        ended.complete(new Answer<>(answerHeaders, message, status, trailers));
       }
     }
   }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientInterceptors;
+import io.grpc.Context;
 import io.grpc.ManagedChannel;
 import io.grpc.MethodDescriptor;
 import io.grpc.Server;
@@ -17,6 +18,7 @@ import io.grpc.stub.ClientCalls;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.ServerCalls;
 import io.quorate.resilience.Guard;
+import io.quorate.resilience.Outcome;
 import io.quorate.resilience.Retry;
 import io.quorate.resilience.balance.LoadBalancer;
 import io.quorate.resilience.balance.Policy;
@@ -30,6 +32,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -61,9 +64,18 @@ class GrpcInterceptorTest {
 
   private final List<Server> servers = new ArrayList<>();
   private final List<ManagedChannel> channels = new ArrayList<>();
-  private final Guard guard = Guard.named("ranker").retry(Retry.idempotent(3)).build();
+  private final List<Object> answers = new CopyOnWriteArrayList<>();
+  private final Guard guard =
+      Guard.named("ranker").retry(Retry.idempotent(3)).classify(this::classify).build();
   private final CompletableFuture<Void> received = new CompletableFuture<>();
   private final CompletableFuture<Void> cancelled = new CompletableFuture<>();
+
+  private Outcome classify(Object answer, Throwable failure) {
+    if (failure == null) {
+      answers.add(answer);
+    }
+    return Outcome.Classifier.standard().of(answer, failure);
+  }
 
   /** Replicas that end each call with a status; those with {@code CANCELLED} never answer. */
   private Channel channel(Status... statuses) throws IOException {
@@ -142,6 +154,24 @@ class GrpcInterceptorTest {
     CallOptions soon = CallOptions.DEFAULT.withDeadlineAfter(100, TimeUnit.MILLISECONDS);
     assertThatThrownBy(() -> ClientCalls.blockingUnaryCall(channel, RANK, soon, "a"))
         .hasMessageStartingWith("DEADLINE_EXCEEDED");
+  }
+
+  @Test
+  void a_cancelled_context_is_neither_an_answer_nor_a_failure() throws Exception {
+    Channel channel = channel(Status.CANCELLED);
+    try (Context.CancellableContext context = Context.current().withCancellation()) {
+      Future<String> call =
+          context.call(
+              () -> ClientCalls.futureUnaryCall(channel.newCall(RANK, CallOptions.DEFAULT), "a"));
+      received.get(1, TimeUnit.MINUTES);
+
+      context.cancel(null);
+
+      assertThatThrownBy(call::get).hasMessageContaining("CANCELLED");
+      assertThat(cancelled).succeedsWithin(Duration.ofMinutes(1));
+      assertThat(guard.stats().retries()).isZero();
+      assertThat(answers).isEmpty();
+    }
   }
 
   @Test
