@@ -3,6 +3,8 @@ package io.quorate.resilience.serving;
 import io.quorate.resilience.Bulkhead;
 import io.quorate.resilience.Guard;
 import io.quorate.resilience.Timer;
+import java.io.FileNotFoundException;
+import java.nio.file.NoSuchFileException;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -110,6 +112,19 @@ final class ModelLoads<I, O> {
       throw new CompletionException(e);
     } finally {
       cancel.run();
+    }
+  }
+
+  /** Logs a failed load. Any client can name a missing model, so that gets no stack trace. */
+  static void report(ModelSlot.Key key, Throwable reason) {
+    if (reason instanceof NoSuchFileException || reason instanceof FileNotFoundException) {
+      log.warn(
+          "model not found name={} version={} reason={}",
+          key.name(),
+          key.version(),
+          reason.getMessage());
+    } else {
+      log.warn("model not loaded name={} version={}", key.name(), key.version(), reason);
     }
   }
 

@@ -353,7 +353,7 @@ final class ModelTable<I, O> {
     } finally {
       lock.unlock();
     }
-    log.warn("model not loaded name={} version={}", slot.key.name(), slot.key.version(), reason);
+    ModelLoads.report(slot.key, reason);
     failedLoads.increment();
     slot.ready.completeExceptionally(reason);
     slot.ended.complete(null);

@@ -166,6 +166,17 @@ class ServingUnderLoadTest {
   }
 
   @Test
+  void a_cancelled_reload_closes_the_former_copy_all_the_same() {
+    server.load("ranker", "1");
+    time.pass(1);
+
+    server.reload("ranker", "1").cancel(true);
+    time.pass(1);
+
+    assertThat(closed).containsExactly(1);
+  }
+
+  @Test
   void a_model_that_cannot_be_loaded_is_no_invalid_request() {
     isBroken = true;
     CompletableFuture<Integer> answer = server.predict("ranker", "1", 0, in(1));

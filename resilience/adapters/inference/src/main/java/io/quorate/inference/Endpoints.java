@@ -3,6 +3,7 @@ package io.quorate.inference;
 import com.fasterxml.jackson.core.JsonGenerator;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.RealTime;
+import io.quorate.resilience.Verdict;
 import io.quorate.resilience.serving.ModelServer;
 import io.quorate.resilience.serving.Signature;
 import io.quorate.resilience.serving.Tensor;
@@ -119,28 +120,52 @@ final class Endpoints<I, O> {
       throw unknown(exchange);
     }
     require(exchange, action.equals("infer") ? "POST" : "GET");
-    CompletableFuture<String> version =
+    CompletableFuture<List<String>> candidates =
         hasVersion
-            ? CompletableFuture.completedFuture(name("version", path.get(1)))
-            : defaultVersion(model);
+            ? CompletableFuture.completedFuture(List.of(name("version", path.get(1))))
+            : candidates(model);
     if (action.equals("ready")) {
-      return ready(model, version);
+      return ready(model, candidates);
     }
     if (action.isEmpty()) {
-      return version
-          .thenCompose(chosen -> metadata(model, chosen))
+      return candidates
+          .thenCompose(known -> withLoadable(model, known, chosen -> metadata(model, chosen)))
           .orTimeout(options.timeout().toNanos(), TimeUnit.NANOSECONDS);
     }
     long receivedNanos = RealTime.clock().getAsLong();
-    Function<String, CompletableFuture<Reply>> infer =
-        chosen -> infer(exchange, model, chosen, receivedNanos, loop);
+    Function<List<String>, CompletableFuture<Reply>> infer =
+        known -> infer(exchange, model, known, receivedNanos, loop);
     return exchange.isLarge()
-        ? version.thenComposeAsync(infer, workers)
-        : version.thenCompose(infer);
+        ? candidates.thenComposeAsync(infer, workers)
+        : candidates.thenCompose(infer);
+  }
+
+  /**
+   * Calls the last of the versions. If that version cannot be loaded, for example while its file is
+   * being copied, calls the one before.
+   */
+  private <V> CompletableFuture<V> withLoadable(
+      String model, List<String> candidates, Function<String, CompletableFuture<V>> call) {
+    int last = candidates.size() - 1;
+    CompletableFuture<V> answer = call.apply(candidates.get(last));
+    if (last == 0) {
+      return answer;
+    }
+    return answer.exceptionallyCompose(
+        failure -> {
+          boolean isBroken =
+              Verdict.of(answer) == Verdict.FAILED && !isLoaded(model, candidates.get(last));
+          return isBroken ? withLoadable(model, candidates.subList(0, last), call) : answer;
+        });
+  }
+
+  private boolean isLoaded(String model, String version) {
+    return models.loaded().stream()
+        .anyMatch(loaded -> loaded.name().equals(model) && loaded.version().equals(version));
   }
 
   private CompletableFuture<Reply> infer(
-      Exchange exchange, String model, String version, long receivedNanos, Executor loop) {
+      Exchange exchange, String model, List<String> candidates, long receivedNanos, Executor loop) {
     Message request = exchange.decode();
     long nanos = options.timeout().toNanos();
     if (request.timeoutMicros() > 0) {
@@ -149,17 +174,25 @@ final class Endpoints<I, O> {
     Deadline deadline =
         Deadline.afterNanos(
             nanos - (RealTime.clock().getAsLong() - receivedNanos), RealTime.clock());
-    CompletableFuture<O> answer =
-        models.predict(model, version, toInput.apply(request.tensors()), deadline);
-    exchange.cancelOnRelease(answer);
-    // Encoded elsewhere, so that the model's thread begins its next batch at once.
-    return answer
-        .thenApply(toOutputs)
-        .thenCompose(
-            outputs ->
-                CompletableFuture.supplyAsync(
-                    () -> reply(exchange, MessageWriter.response(model, version, request, outputs)),
-                    isLarge(outputs) ? workers : loop));
+    I input = toInput.apply(request.tensors());
+    return withLoadable(
+        model,
+        candidates,
+        version -> {
+          CompletableFuture<O> answer = models.predict(model, version, input, deadline);
+          exchange.cancelOnRelease(answer);
+          // Encoded elsewhere, so that the model's thread begins its next batch at once.
+          return answer
+              .thenApply(toOutputs)
+              .thenCompose(
+                  outputs ->
+                      CompletableFuture.supplyAsync(
+                          () ->
+                              reply(
+                                  exchange,
+                                  MessageWriter.response(model, version, request, outputs)),
+                          isLarge(outputs) ? workers : loop));
+        });
   }
 
   private static boolean isLarge(Tensors outputs) {
@@ -178,11 +211,13 @@ final class Endpoints<I, O> {
   }
 
   /** The question loads the model; otherwise no balancer would ever send it a first request. */
-  private CompletableFuture<Reply> ready(String model, CompletableFuture<String> version) {
+  private CompletableFuture<Reply> ready(String model, CompletableFuture<List<String>> candidates) {
+    Function<String, CompletableFuture<Optional<Signature>>> load =
+        version -> models.signature(model, version).exceptionally(Endpoints::notLoaded);
     CompletableFuture<Boolean> loaded =
         isReady
-            ? version
-                .thenCompose(chosen -> models.signature(model, chosen))
+            ? candidates
+                .thenCompose(known -> withLoadable(model, known, load))
                 .thenApply(signature -> true)
                 .completeOnTimeout(false, READY_MILLIS, TimeUnit.MILLISECONDS)
             : CompletableFuture.completedFuture(false);
@@ -265,7 +300,8 @@ final class Endpoints<I, O> {
     CompletableFuture<Void> done =
         switch (path.get(2)) {
           case "load" ->
-              defaultVersion(model).thenCompose(version -> models.reload(model, version));
+              candidates(model)
+                  .thenCompose(known -> models.reload(model, known.get(known.size() - 1)));
           case "unload" ->
               CompletableFuture.allOf(
                   models.loaded().stream()
@@ -289,8 +325,9 @@ final class Endpoints<I, O> {
     json.writeEndArray();
   }
 
-  private CompletableFuture<String> defaultVersion(String model) {
-    return versions(model).thenApply(known -> known.isEmpty() ? "1" : known.get(known.size() - 1));
+  /** The versions for a request that names none, the preferred one last. */
+  private CompletableFuture<List<String>> candidates(String model) {
+    return versions(model).thenApply(known -> known.isEmpty() ? List.of("1") : known);
   }
 
   /** The loader's last answer. A new one is fetched in the background once a second. */

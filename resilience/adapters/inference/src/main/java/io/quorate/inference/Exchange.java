@@ -82,7 +82,13 @@ final class Exchange {
     if (!encoding.equalsIgnoreCase("identity")) {
       body = body.decompressed(encoding, maxBytes, this::reserve);
     }
-    return MessageReader.request(body, maxBytes, this::reserve);
+    long bodyBytes = held.get();
+    Message request = MessageReader.request(body, maxBytes, this::reserve);
+    // Only the tensors stay in memory while the request waits for its model.
+    if (held.getAndUpdate(now -> now < 0 ? now : now - bodyBytes) >= 0) {
+      budget.addAndGet(bodyBytes);
+    }
+    return request;
   }
 
   /** The encoding for the response: {@code gzip}, {@code deflate} or none. */

@@ -11,7 +11,9 @@ import io.quorate.resilience.serving.ModelServer;
 import io.quorate.resilience.serving.ServingOptions;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.PrintStream;
 import java.net.Socket;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -26,8 +28,11 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.function.UnaryOperator;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
@@ -124,6 +129,52 @@ class InferenceServerTest {
   }
 
   @Test
+  void the_default_version_is_the_highest_that_can_be_loaded() throws Exception {
+    ModelServer.Loader<Tensors, Tensors> loader =
+        new ModelServer.Loader<>() {
+          @Override
+          public Model<Tensors, Tensors> load(String name, String version) throws IOException {
+            return InferenceServerTest.this.load(version.equals("2") ? name : "good", version);
+          }
+
+          @Override
+          public List<String> versions(String name) {
+            return List.of("1", "2");
+          }
+        };
+    server.close();
+    try (ModelServer<Tensors, Tensors> two = ModelServer.open(loader, ServingOptions.memory(1))) {
+      server = InferenceServer.open(two, InferenceOptions.port(0));
+      byte[] body = REQUEST.getBytes(StandardCharsets.UTF_8);
+
+      assertThat(post("/v2/models/good/infer", body, "identity").body())
+          .contains("\"model_version\":\"2\"");
+      assertThat(post("/v2/models/damaged/infer", body, "identity").body())
+          .contains("\"model_version\":\"1\"");
+      assertThat(exchange("GET /v2/models/damaged HTTP/1.0\r\n\r\n")).contains("200 OK");
+      assertThat(post("/v2/models/damaged/versions/2/infer", body, "identity").statusCode())
+          .isEqualTo(500);
+      assertThat(post("/v2/models/broken/infer", body, "identity").statusCode()).isEqualTo(500);
+    }
+  }
+
+  @Test
+  void an_unknown_model_is_logged_without_a_stack_trace() {
+    ByteArrayOutputStream logged = new ByteArrayOutputStream();
+    PrintStream errors = System.err;
+    System.setErr(new PrintStream(logged, true, StandardCharsets.UTF_8));
+    try {
+      assertThat(infer("missing")).failsWithin(MINUTE);
+    } finally {
+      System.setErr(errors);
+    }
+
+    assertThat(logged.toString(StandardCharsets.UTF_8))
+        .contains("name=missing")
+        .doesNotContain("\tat ");
+  }
+
+  @Test
   void tensors_come_back_in_every_encoding() {
     assertThat(server.address().getAddress().isLoopbackAddress()).isTrue();
     float[] values = new float[30_000];
@@ -216,6 +267,35 @@ class InferenceServerTest {
     }
     assertThat(post("/v2/models/echo/infer", bomb, "br").statusCode()).isEqualTo(415);
     assertThat(exchange("no request\r\n\r\n")).startsWith("HTTP/1.1 400");
+  }
+
+  @Test
+  void a_waiting_request_holds_memory_for_its_tensors_but_not_for_its_body() throws Exception {
+    BlockingQueue<Object> arrivals = new LinkedBlockingQueue<>();
+    UnaryOperator<Tensors> noteArrival =
+        inputs -> {
+          arrivals.add(inputs);
+          return inputs;
+        };
+    server.close();
+    server =
+        InferenceServer.open(
+            models,
+            noteArrival,
+            outputs -> ROW,
+            InferenceOptions.port(0).withMaxRequestBytes(1 << 20));
+    Tensors image = Tensors.of("x", Tensor.row(new float[25_000]));
+    List<CompletableFuture<Tensors>> answers = new ArrayList<>();
+
+    // Nine tenths of the 4 MiB that all requests may hold.
+    for (int i = 0; i < 37; i++) {
+      answers.add(RemoteModel.of(server.uri(), "slow").infer(image, Deadline.none()));
+      answers.get(i).whenComplete((outputs, failure) -> arrivals.add("answered"));
+      arrivals.take();
+    }
+    proceed.complete(null);
+
+    assertThat(answers).allSatisfy(answer -> assertThat(answer).succeedsWithin(MINUTE));
   }
 
   @Test

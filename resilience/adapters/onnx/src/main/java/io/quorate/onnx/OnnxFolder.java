@@ -23,9 +23,11 @@ import java.util.stream.Stream;
  * fails with {@link NoSuchFileException}. Outputs of 16-bit floats keep their type.
  */
 public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
-  /** Shorter names first, so that version 10 follows version 9. */
+  /** Numbers last, so that a copy such as 9.bak is not the default; version 10 follows 9. */
   private static final Comparator<String> VERSIONS =
-      Comparator.comparingInt(String::length).thenComparing(Comparator.naturalOrder());
+      Comparator.<String, Boolean>comparing(version -> version.matches("[0-9]+"))
+          .thenComparingInt(String::length)
+          .thenComparing(Comparator.naturalOrder());
 
   private final Path folder;
 
@@ -64,7 +66,7 @@ public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
     }
   }
 
-  /** The versions in ascending order; the highest is the default. */
+  /** The versions in ascending order; the highest number is the default. */
   @Override
   public List<String> versions(String name) throws IOException {
     return List.copyOf(files(name).keySet());

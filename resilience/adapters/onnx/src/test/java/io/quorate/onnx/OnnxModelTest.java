@@ -127,7 +127,7 @@ class OnnxModelTest {
   @Test
   void a_folder_orders_versions_and_takes_no_name_for_a_path() throws Exception {
     Path models = directory.resolve("models");
-    for (String version : List.of("10", "9", ".upload")) {
+    for (String version : List.of("10", "9", "9.bak", ".upload")) {
       Files.write(
           Files.createDirectories(models.resolve("sums/" + version)).resolve("model.onnx"),
           inOneFile(ANY));
@@ -135,7 +135,7 @@ class OnnxModelTest {
     Files.write(directory.resolve("outside.onnx"), inOneFile(ANY));
     OnnxFolder folder = OnnxFolder.of(models);
 
-    assertThat(folder.versions("sums")).containsExactly("9", "10");
+    assertThat(folder.versions("sums")).containsExactly("9.bak", "9", "10");
     assertThatThrownBy(() -> folder.load("../outside", "1"))
         .isInstanceOf(NoSuchFileException.class);
     assertThatThrownBy(() -> folder.load("sums", "../sums/9"))
