@@ -11,10 +11,13 @@ import java.util.TreeMap;
 
 /** The evidence about the versions on trial. Guarded by the lock of {@link SplitRouter}. */
 final class Canaries {
-  /** A call hangs if it takes this long, and ten times as long as any call of the main version. */
+  /**
+   * A call hangs if it takes this long, and ten times as long as recent calls of the main version.
+   */
   private static final long HANG_NANOS = 5_000_000_000L;
 
   private static final int MAX_PENDING = 1_000;
+  private static final int RECENT_ANSWERS = 1_000;
   private static final int MAX_USERS = 64;
 
   /** A call to a version on trial. Compared by identity. */
@@ -48,14 +51,20 @@ final class Canaries {
   private final Map<String, Trial> trials = new TreeMap<>();
   private String main = "";
 
-  /** The longest time that the main version took to answer; -1 before its first answer. */
+  /** The slowest of the main version's last 1,000 to 2,000 answers; -1 before the first. */
   private long slowestNanos = -1;
+
+  /** The slowest answer since {@link #answers} was 0. */
+  private long latelyNanos;
+
+  private int answers;
 
   /** Follows a new split. Evidence stays while a version is on trial against the same main one. */
   void follow(Split split, long nowNanos) {
     if (!split.main().equals(main)) {
       main = split.main();
       slowestNanos = -1;
+      latelyNanos = 0;
       trials.clear();
     }
     trials.keySet().retainAll(split.trials());
@@ -81,6 +90,12 @@ final class Canaries {
     }
     if (verdict == Verdict.ANSWERED) {
       slowestNanos = Math.max(slowestNanos, tookNanos);
+      latelyNanos = Math.max(latelyNanos, tookNanos);
+      if (++answers == RECENT_ANSWERS) {
+        slowestNanos = latelyNanos;
+        latelyNanos = 0;
+        answers = 0;
+      }
     }
     if (verdict == Verdict.ANSWERED || verdict.isAgainstTarget()) {
       trials.values().forEach(trial -> trial.comparison.addPeer(verdict.isAgainstTarget()));

@@ -303,6 +303,26 @@ class ReleasesTest {
   }
 
   @Test
+  void one_slow_answer_of_the_main_version_does_not_protect_a_hanging_canary_for_long() {
+    EventTime time = new EventTime();
+    SplitRouter router = SplitRouter.builder(SPLITS.get(0)).clock(time).build();
+    router.call("", version -> time.answer(60, 200));
+    time.pass(61);
+
+    time.repeat(
+        100,
+        new Random(1),
+        () ->
+            router.call(
+                "",
+                version ->
+                    version.equals("v8") ? new CompletableFuture<>() : time.answer(0.01, 200)));
+    time.pass(45);
+
+    assertThat(router.split().rolledBack()).containsExactly("v8");
+  }
+
+  @Test
   void only_allowing_lifts_a_rollback() {
     Split shared = SPLITS.get(1);
     SplitRouter router =
