@@ -142,6 +142,45 @@ class RunningJobTest {
     }
   }
 
+  @Test
+  void restarts_leave_no_pinned_checkpoints_behind() {
+    TrainingOptions.Limits limits =
+        new TrainingOptions.Limits(Duration.ofMinutes(1), Duration.ofSeconds(2), 2, 3);
+    try (Fleet fleet = fleet(1, Fleet.job(2).withLimits(limits))) {
+      for (int steps = 10; steps <= 50; steps += 10) {
+        fleet.addWorker();
+        try (TrainingMaster master = fleet.master(steps).keepBest(model -> -model.step()).open()) {
+          assertThat(fleet.await(master.best()).orElseThrow().step()).isEqualTo(steps);
+        }
+      }
+
+      fleet.await(fleet.store.collect());
+      assertThat(fleet.await(fleet.store.list()).stream().map(CheckpointInfo::step))
+          .containsExactly(50L, 48L, 46L);
+    }
+  }
+
+  @Test
+  void a_job_that_keeps_returning_to_the_same_step_fails_with_the_reason() {
+    TrainingOptions.Limits limits =
+        new TrainingOptions.Limits(Duration.ofSeconds(20), Duration.ofSeconds(2), 1_000, 3);
+    TrainingOptions options = Fleet.job(1).withCodec(GradientCodec.topK(0.1)).withLimits(limits);
+    try (Fleet fleet = new Fleet(1, options, 50, 1)) {
+      fleet.computing = context -> Duration.ofSeconds(1);
+      CompletableFuture<TrainingReport> report = fleet.master(1_000).open().report();
+      // Each crash comes before the extra anchor, which is planned after half as many steps.
+      for (int steps : List.of(60, 25, 10, 3)) {
+        assertThat(report).isNotDone();
+        fleet.runSteps(steps);
+        fleet.workers.get(fleet.workers.size() - 1).crash();
+        fleet.addWorker();
+      }
+
+      assertThatThrownBy(() -> fleet.await(report))
+          .hasMessageContaining("returned to step 0 4 times, last because worker w3 was lost");
+    }
+  }
+
   @Tag("campaign")
   @Test
   void slow_validation_skips_large_models_but_not_the_last(@TempDir Path directory)

@@ -6,7 +6,10 @@ import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingModel;
+import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.Iterator;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -22,6 +25,8 @@ import org.slf4j.LoggerFactory;
 final class BestCheckpoint {
   private static final Logger log =
       LoggerFactory.getLogger("io.quorate.replication.training.TrainingMaster");
+
+  private record Candidate(CheckpointInfo info, double loss) {}
 
   private final Scope scope;
   private final Executor thread;
@@ -52,7 +57,8 @@ final class BestCheckpoint {
   }
 
   /**
-   * Finds the best checkpoint of earlier masters. No pin is removed, since a user may have set it.
+   * Finds the best checkpoint of earlier masters. No pin is removed, since a user may have set it,
+   * so only the winner gets one.
    */
   void resume(String job) {
     then(
@@ -61,37 +67,52 @@ final class BestCheckpoint {
                 .list()
                 .thenComposeAsync(
                     all -> {
-                      CompletableFuture<Void> chain = CompletableFuture.completedFuture(null);
+                      List<Candidate> candidates = new ArrayList<>();
+                      CompletableFuture<Void> chain = done();
                       // Oldest first, since old checkpoints are deleted first.
                       for (CheckpointInfo info :
                           all.stream()
                               .sorted(Comparator.comparingLong(CheckpointInfo::step))
                               .toList()) {
                         if (StateShards.jobOf(info).filter(job::equals).isPresent()) {
-                          chain = chain.thenCompose(done -> validateOld(info));
+                          chain =
+                              chain
+                                  .thenCompose(done -> lossOf(info))
+                                  .thenAccept(loss -> candidates.add(new Candidate(info, loss)));
                         }
                       }
-                      return chain;
+                      return chain.thenCompose(
+                          done ->
+                              pinFirst(
+                                  candidates.stream()
+                                      .filter(each -> each.loss() < Double.POSITIVE_INFINITY)
+                                      .sorted(Comparator.comparingDouble(Candidate::loss))
+                                      .iterator()));
                     },
                     scope));
   }
 
-  /** Pins a checkpoint as soon as it is the best one, since training goes on and deletes others. */
-  private CompletableFuture<Void> validateOld(CheckpointInfo info) {
-    Optional<CheckpointInfo> former = best;
-    double formerLoss = bestLoss;
-    return validate(info)
-        .thenCompose(loser -> loser.equals(Optional.of(info)) ? done() : store.pin(info.id()))
-        .handleAsync(
-            (pinned, problem) -> {
-              if (problem != null) {
-                report(problem);
-                best = former;
-                bestLoss = formerLoss;
-              }
-              return null;
+  /** Pins the first candidate that training has not deleted meanwhile. */
+  private CompletableFuture<Void> pinFirst(Iterator<Candidate> candidates) {
+    if (!candidates.hasNext()) {
+      return done();
+    }
+    Candidate first = candidates.next();
+    return store
+        .pin(first.info().id())
+        .thenRunAsync(() -> adopt(first), scope)
+        .exceptionallyComposeAsync(
+            problem -> {
+              report(problem);
+              return pinFirst(candidates);
             },
             scope);
+  }
+
+  private void adopt(Candidate better) {
+    best = Optional.of(better.info());
+    bestLoss = better.loss();
+    log.info("best checkpoint step={} loss={}", better.info().step(), bestLoss);
   }
 
   /** Validates {@code info}, unless a newer checkpoint arrives before its turn. */
@@ -116,19 +137,27 @@ final class BestCheckpoint {
 
   /** Compares {@code info} with the best checkpoint, and returns the worse of the two. */
   private CompletableFuture<Optional<CheckpointInfo>> validate(CheckpointInfo info) {
+    return lossOf(info)
+        .thenApplyAsync(
+            loss -> {
+              if (!(loss < bestLoss)) {
+                return Optional.of(info);
+              }
+              Optional<CheckpointInfo> former = best;
+              adopt(new Candidate(info, loss));
+              return former;
+            },
+            scope);
+  }
+
+  /** The loss of a checkpoint; NaN if its validation fails. */
+  private CompletableFuture<Double> lossOf(CheckpointInfo info) {
     return TrainingModel.read(store, info)
         .thenCompose(model -> scope.blocking(thread, () -> validation.applyAsDouble(model)))
         .handleAsync(
             (loss, problem) -> {
               report(problem);
-              if (problem != null || !(loss < bestLoss)) {
-                return Optional.of(info);
-              }
-              Optional<CheckpointInfo> former = best;
-              best = Optional.of(info);
-              bestLoss = loss;
-              log.info("best checkpoint step={} loss={}", info.step(), loss);
-              return former;
+              return problem == null ? loss : Double.NaN;
             },
             scope);
   }
