@@ -68,15 +68,20 @@ class ParquetFormatTest {
   }
 
   private long write(int number, CompressionCodecName codec) throws IOException {
+    return write(number, codec, ROWS, 700);
+  }
+
+  private long write(int number, CompressionCodecName codec, int rows, int groupRows)
+      throws IOException {
     Path file = directory.resolve("part-" + number + ".parquet");
     SplittableRandom random = new SplittableRandom(number);
     try (ParquetWriter<Group> out =
         ExampleParquetWriter.builder(new LocalOutputFile(file))
             .withType(SCHEMA)
             .withCompressionCodec(codec)
-            .withRowGroupRowCountLimit(700)
+            .withRowGroupRowCountLimit(groupRows)
             .build()) {
-      for (long id = (long) number * ROWS; id < (number + 1L) * ROWS; id++) {
+      for (long id = (long) number * rows; id < (number + 1L) * rows; id++) {
         Group row = new SimpleGroup(SCHEMA).append("id", id).append("views", -1);
         if (id % 2 == 1) {
           row.append("price", 1_250);
@@ -143,6 +148,24 @@ class ParquetFormatTest {
           .isEqualTo(LongStream.range(0, 3 * ROWS).boxed().toList());
       assertThat(bytesRead.sum()).isLessThan(bytes / 3);
       assertThat(other.batch(0, 17, 2, 4)).isEqualTo(batches.batch(0, 17, 2, 4));
+    }
+  }
+
+  @Test
+  void a_job_over_100_gb_starts_after_reading_only_footers() throws IOException {
+    int rows = 250_000;
+    long fileBytes = write(0, CompressionCodecName.UNCOMPRESSED, rows, 50_000);
+    long files = 100_000_000_000L / fileBytes + 1;
+    for (int link = 1; link < files; link++) {
+      Files.createLink(
+          directory.resolve("part-" + link + ".parquet"), directory.resolve("part-0.parquet"));
+    }
+
+    try (FileBatches<Long> batches = open(IDS)) {
+      assertThat(batches.index().examples()).isEqualTo(files * rows);
+      assertThat(bytesRead.sum()).as("the start").isLessThan(10_000_000);
+      assertThat(batches.batch(0, 0, 3, 4)).hasSize(100);
+      assertThat(bytesRead.sum()).as("the first batch").isLessThan(12_000_000);
     }
   }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.Environment;
+import io.quorate.parquet.ParquetFormat;
 import io.quorate.replication.data.DataFolder;
 import io.quorate.replication.data.ExampleFormat;
 import io.quorate.replication.data.FileBatchOptions;
@@ -11,17 +12,33 @@ import io.quorate.replication.data.FileBatches;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import org.apache.parquet.example.data.Group;
+import org.apache.parquet.example.data.simple.SimpleGroup;
+import org.apache.parquet.hadoop.ParquetWriter;
+import org.apache.parquet.hadoop.example.ExampleParquetWriter;
+import org.apache.parquet.io.LocalOutputFile;
+import org.apache.parquet.io.api.Binary;
+import org.apache.parquet.schema.MessageType;
+import org.apache.parquet.schema.MessageTypeParser;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.core.interceptor.Context;
+import software.amazon.awssdk.core.interceptor.ExecutionAttributes;
+import software.amazon.awssdk.core.interceptor.ExecutionInterceptor;
 import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.GetObjectResponse;
 
 /** Training data in a bucket of a real server. */
 class S3FolderTest {
@@ -78,6 +95,83 @@ class S3FolderTest {
                   .toList())
           .isEqualTo(IntStream.range(0, 60_000).boxed().toList());
     }
+  }
+
+  @Test
+  void a_job_over_parquet_files_starts_after_their_footers(@TempDir Path local) throws IOException {
+    int rows = 2_000;
+    long stored = 0;
+    for (int part = 0; part < 3; part++) {
+      byte[] file = parquet(local.resolve("part-" + part), part * rows, rows);
+      put("parquet/part-" + part + ".parquet", file);
+      stored += file.length;
+    }
+    LongAdder fetched = new LongAdder();
+    ExecutionInterceptor counter =
+        new ExecutionInterceptor() {
+          @Override
+          public void afterExecution(Context.AfterExecution call, ExecutionAttributes unused) {
+            if (call.response() instanceof GetObjectResponse range) {
+              fetched.add(range.contentLength());
+            }
+          }
+        };
+
+    try (S3Client client = server.connect(counter);
+        Environment node = Environment.local(local, "worker").get(0);
+        FileBatches<Long> batches =
+            FileBatches.open(
+                    node,
+                    S3Folder.of(client, S3Server.BUCKET, "parquet"),
+                    ParquetFormat.of(List.of("id"), row -> row.integer("id")),
+                    FileBatchOptions.of(3_000, 2, 1))
+                .join()) {
+      assertThat(fetched.sum()).isBetween(1L, stored / 100);
+      assertThat(
+              IntStream.range(0, 2)
+                  .boxed()
+                  .flatMap(shard -> batches.batch(0, 0, shard, 2).stream())
+                  .sorted()
+                  .toList())
+          .isEqualTo(LongStream.range(0, 3 * rows).boxed().toList());
+      assertThat(fetched.sum()).as("without the column of images").isLessThan(stored / 4);
+    }
+  }
+
+  private static byte[] parquet(Path file, int firstId, int rows) throws IOException {
+    MessageType schema =
+        MessageTypeParser.parseMessageType(
+            "message rows { required int64 id; required binary image; }");
+    SplittableRandom random = new SplittableRandom(firstId);
+    try (ParquetWriter<Group> out =
+        ExampleParquetWriter.builder(new LocalOutputFile(file))
+            .withType(schema)
+            .withRowGroupRowCountLimit(700)
+            .build()) {
+      for (long id = firstId; id < firstId + rows; id++) {
+        byte[] image = new byte[2_000];
+        random.nextBytes(image);
+        out.write(
+            new SimpleGroup(schema)
+                .append("id", id)
+                .append("image", Binary.fromConstantByteArray(image)));
+      }
+    }
+    return Files.readAllBytes(file);
+  }
+
+  @Test
+  void a_reader_that_seeks_stays_within_one_version_until_the_folder_is_listed_again()
+      throws IOException {
+    put("versions/file", new byte[] {1, 1});
+    DataFolder folder = folder("versions");
+    assertThat(folder.open("file", 0).read()).isEqualTo(1);
+
+    put("versions/file", new byte[] {2, 2, 2});
+
+    assertThatThrownBy(() -> folder.open("file", 1).read()).hasMessageContaining("was replaced");
+    assertThat(folder.files()).containsExactly("file");
+    assertThat(folder.open("file", 0).readAllBytes()).containsExactly(2, 2, 2);
   }
 
   @Test
