@@ -47,7 +47,6 @@
     <!-- The examples' JSON. -->
     <gson.version>2.13.2</gson.version>
     <!-- The examples' CSV. -->
-    <fastcsv.version>4.4.0</fastcsv.version>
 
     <!-- The adapter for PyTorch calls a part of DJL without a stable API: run all its tests after an update. -->
     <djl.version>0.36.0</djl.version>
@@ -110,11 +109,6 @@
         <groupId>com.google.code.gson</groupId>
         <artifactId>gson</artifactId>
         <version>${gson.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>de.siegmar</groupId>
-        <artifactId>fastcsv</artifactId>
-        <version>${fastcsv.version}</version>
       </dependency>
       <dependency>
         <groupId>org.assertj</groupId>

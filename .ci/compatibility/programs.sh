@@ -105,7 +105,7 @@ examples_of() { # examples_of RELEASE
   name=$(short "$1")
   javac --release 17 -nowarn -Xlint:-deprecation -proc:none -d "$work/examples-$name" -p "$work/jars:$1/lib" \
     $(find "$1/examples/java" -name '*.java') || fail "the examples of $name do not compile"
-  java -cp "$1/examples-classes.jar:$work/jars/*:$work/lib/*" io.quorate.examples.Main \
+  java -cp "$1/examples-classes.jar:$work/jars/*:$work/lib/*:$1/lib/*" io.quorate.examples.Main \
     platform --seconds 5 --rate 60 --epochs 2 >"$work/platform-$name.txt" 2>&1 || code=$?
   # Its exit code is 1 if a promise was broken. Those about speed are the machine's as well: they do not count here. Two
   # epochs are too few to learn much, but always lead to the same parameters, and those to this accuracy.

@@ -1,7 +1,6 @@
 /** Runnable programs that compose the modules. */
 module io.quorate.examples {
   requires com.google.gson;
-  requires de.siegmar.fastcsv;
   requires info.picocli;
   requires io.netty.buffer;
   requires io.netty.codec;

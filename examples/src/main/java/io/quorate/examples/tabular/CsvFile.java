@@ -1,9 +1,14 @@
 package io.quorate.examples.tabular;
 
-import de.siegmar.fastcsv.reader.CsvParseException;
-import de.siegmar.fastcsv.reader.CsvReader;
-import de.siegmar.fastcsv.reader.CsvRecord;
-import de.siegmar.fastcsv.reader.FieldMismatchStrategy;
+import io.quorate.replication.data.BrokenExampleException;
+import io.quorate.replication.data.CsvLine;
+import io.quorate.replication.data.ExampleFormat;
+import io.quorate.replication.data.ExampleReader;
+import io.quorate.replication.data.FilePosition;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.text.Normalizer;
 import java.util.ArrayList;
@@ -11,8 +16,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
+import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
@@ -28,7 +32,7 @@ public record CsvFile(Path file, char separator, List<Line> lines) {
   /**
    * A line of the table.
    *
-   * @param number the number of its first line in the file, from 1 on
+   * @param number the number of its last line in the file, from 1 on
    * @param cells the cells without quotes and surrounding space
    */
   public record Line(long number, List<String> cells) {
@@ -50,14 +54,6 @@ public record CsvFile(Path file, char separator, List<Line> lines) {
     }
   }
 
-  private static final List<Character> SEPARATORS = List.of(',', ';', '\t', '|');
-
-  /** The line with which some spreadsheets name the separator. */
-  private static final Pattern HINT = Pattern.compile("\"?sep=(.)\"?(\r\n?|\n)", Pattern.DOTALL);
-
-  private static final int LOOKED_AT = 1_000;
-  private static final int MAX_TITLES = 10;
-
   public CsvFile {
     lines = List.copyOf(lines);
   }
@@ -68,13 +64,24 @@ public record CsvFile(Path file, char separator, List<Line> lines) {
    * @throws TableException if the file cannot be read or has no table
    */
   public static CsvFile read(Path file) {
-    String text = TextFile.read(file);
-    Matcher hint = HINT.matcher(text);
-    boolean hinted = hint.lookingAt();
-    // The line is replaced by an empty one, so that the others keep their numbers.
-    String table = hinted ? "\n" + text.substring(hint.end()) : text;
-    char separator = hinted ? hint.group(1).charAt(0) : separator(file, table);
-    return new CsvFile(file, separator, table(file, parse(file, table, separator, -1)));
+    byte[] text = TextFile.read(file).getBytes(StandardCharsets.UTF_8);
+    List<Line> lines = new ArrayList<>();
+    char separator = ',';
+    try {
+      ExampleReader<CsvLine> rows =
+          ExampleFormat.csvLines().open(new ByteArrayInputStream(text), FilePosition.BEGIN);
+      for (Optional<CsvLine> row = rows.next(); row.isPresent(); row = rows.next()) {
+        separator = row.get().separator();
+        List<String> cells = row.get().cells().stream().map(CsvFile::strip).toList();
+        lines.add(new Line(rows.position().line() - 1, cells));
+      }
+    } catch (BrokenExampleException e) {
+      throw new TableException(file + ": line " + e.line() + ": " + e.getMessage());
+    } catch (IOException e) {
+      throw new TableException(file + ": " + e.getMessage());
+    }
+    lines.removeIf(Line::isBlank);
+    return new CsvFile(file, separator, table(file, lines));
   }
 
   /** Splits one line of such a table, separated by commas. */
@@ -83,38 +90,14 @@ public record CsvFile(Path file, char separator, List<Line> lines) {
       return List.of(line.split(",", -1));
     }
     try {
-      return CsvReader.builder().ofSingleCsvRecord(line).getFields();
-    } catch (CsvParseException e) {
+      InputStream bytes = new ByteArrayInputStream(line.getBytes(StandardCharsets.UTF_8));
+      return ExampleFormat.csv(',', false, cells -> cells)
+          .open(bytes, FilePosition.BEGIN)
+          .next()
+          .orElseThrow();
+    } catch (IOException e) {
       throw new IllegalArgumentException("unbalanced quotes: " + line, e);
     }
-  }
-
-  private static List<Line> parse(Path file, String text, char separator, int most) {
-    List<Line> lines = new ArrayList<>();
-    long last = 0;
-    try {
-      for (CsvRecord found :
-          CsvReader.builder()
-              .fieldSeparator(separator)
-              .extraFieldStrategy(FieldMismatchStrategy.IGNORE)
-              .missingFieldStrategy(FieldMismatchStrategy.IGNORE)
-              .allowUnclosedQuote(false)
-              .trimWhitespacesAroundQuotes(true)
-              .ofCsvRecord(text)) {
-        last = found.getStartingLineNumber();
-        Line line = new Line(last, found.getFields().stream().map(CsvFile::strip).toList());
-        if (!line.isBlank()) {
-          lines.add(line);
-        }
-        if (lines.size() == most) {
-          return lines;
-        }
-      }
-    } catch (CsvParseException e) {
-      Throwable cause = e.getCause() == null ? e : e.getCause();
-      throw new TableException(file + ": line " + (last + 1) + " or after: " + cause.getMessage());
-    }
-    return lines;
   }
 
   /** Normalizes accents, wide digits and special spaces, so that equal texts have one form. */
@@ -122,49 +105,9 @@ public record CsvFile(Path file, char separator, List<Line> lines) {
     return Normalizer.normalize(cell, Normalizer.Form.NFKC).strip();
   }
 
-  /**
-   * The separator that gives most lines the same width; among several, the one that gives more
-   * numbers.
-   */
-  private static char separator(Path file, String text) {
-    char best = ',';
-    long bestScore = 0;
-    for (char separator : SEPARATORS) {
-      List<Line> lines;
-      try {
-        lines = parse(file, text, separator, LOOKED_AT);
-      } catch (TableException e) {
-        // The quotes may be valid with another separator; if not, reading reports the error.
-        continue;
-      }
-      int width = usualWidth(lines);
-      long fitting = lines.stream().filter(line -> line.width() == width).count();
-      long numbers =
-          lines.stream()
-              .flatMap(line -> line.cells().stream())
-              .filter(NumberStyle::isNumber)
-              .count();
-      long score = width < 2 ? 0 : fitting * LOOKED_AT * 100 + numbers;
-      if (score > bestScore) {
-        best = separator;
-        bestScore = score;
-      }
-    }
-    return best;
-  }
-
-  /** The lines of the table: those with the most common width, without titles above. */
-  private static List<Line> table(Path file, List<Line> lines) {
-    int usual = usualWidth(lines);
-    int width = usual;
-    int first = 0;
-    while (first < Math.min(MAX_TITLES, lines.size())
-        && width > 1
-        && lines.get(first).width() == 1
-        && lines.size() > first + 1) {
-      first++;
-    }
-    List<Line> table = lines.subList(first, lines.size());
+  /** Checks that all lines have the most common width, and drops the columns without data. */
+  private static List<Line> table(Path file, List<Line> table) {
+    int width = usualWidth(table);
     int named = table.isEmpty() ? 0 : table.get(0).width();
     if (table.stream().allMatch(line -> line.cells().size() >= named)) {
       // The last columns may have a name but no values.

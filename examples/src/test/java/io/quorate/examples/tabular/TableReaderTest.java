@@ -188,7 +188,9 @@ class TableReaderTest {
     assertThatThrownBy(() -> TableReader.read(file(("k,x\n" + rows + "Elm,2\n").getBytes(UTF_8))))
         .hasMessageContaining("line 38: \"elm\" and \"Elm\" are different labels");
     assertThatThrownBy(() -> TableReader.read(file(("k,x\n" + rows + "Sum,72\n").getBytes(UTF_8))))
-        .hasMessageContaining("line 38: the last line alone has the label \"Sum\"");
+        .hasMessageContaining("line 38: the last row looks like a total");
+    assertThatThrownBy(() -> TableReader.read(file(("k,x\n" + rows + "All,72\n").getBytes(UTF_8))))
+        .hasMessageContaining("line 38: the last line alone has the label \"All\"");
   }
 
   @Test

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
@@ -35,6 +36,16 @@ record CsvDialect(char separator, int titles, boolean header, boolean decimalCom
 
   /** A number whose mark may separate thousands. */
   private static final Pattern AMBIGUOUS = Pattern.compile("[+-]?[1-9]\\d{0,2}[.,]\\d{3}");
+
+  /** A row that begins with the label that spreadsheets give to sums. */
+  private static final Pattern SUM =
+      Pattern.compile(
+          "[\\s\""
+              + SEPARATORS
+              + "]*+(grand |sub)?(totals?|sum|summe|gesamt|totaal|totale):?[ \"]*+["
+              + SEPARATORS
+              + "]",
+          Pattern.CASE_INSENSITIVE);
 
   /**
    * Detects the dialect of a file that begins with {@code sample}, and has one of {@code
@@ -176,10 +187,13 @@ record CsvDialect(char separator, int titles, boolean header, boolean decimalCom
       for (int i = 0; i < dialect.titles; i++) {
         lines.header();
       }
-      String header = dialect.header || table.needsHeader() ? lines.header() : "";
+      String header = table.skipsHeader(dialect) ? lines.header() : "";
       LineReader<String> rows =
           first ? lines : new LineReader<>(bytes, start, separator, text -> text);
-      return rows.continueWith(header, table.parser(dialect, header));
+      // A format with a fixed separator takes its rows literally, as it did in earlier releases.
+      boolean detects = table.separators().length() > 1;
+      Predicate<String> isSum = text -> detects && SUM.matcher(text).lookingAt();
+      return rows.continueWith(header, isSum, table.parser(dialect, header));
     }
   }
 
@@ -204,8 +218,8 @@ record CsvDialect(char separator, int titles, boolean header, boolean decimalCom
     /** The separators that a file may have. */
     String separators();
 
-    /** Returns whether the first row is a header, whatever it looks like. */
-    boolean needsHeader();
+    /** Returns whether the first row of a file in {@code dialect} is no example. */
+    boolean skipsHeader(CsvDialect dialect);
 
     Parser<String, E> parser(CsvDialect dialect, String header) throws IOException;
 

@@ -10,8 +10,8 @@ record CsvNumbers<E>(Parser<List<String>, E> parser) implements CsvDialect.Table
   }
 
   @Override
-  public boolean needsHeader() {
-    return false;
+  public boolean skipsHeader(CsvDialect dialect) {
+    return dialect.header();
   }
 
   @Override

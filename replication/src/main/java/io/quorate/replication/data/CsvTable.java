@@ -55,7 +55,7 @@ record CsvTable<E>(String separators, Parser<CsvRow, E> parser) implements CsvDi
   }
 
   @Override
-  public boolean needsHeader() {
+  public boolean skipsHeader(CsvDialect dialect) {
     return true;
   }
 

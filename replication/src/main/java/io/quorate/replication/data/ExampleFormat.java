@@ -69,7 +69,8 @@ public interface ExampleFormat<E> {
 
   /**
    * As {@link #csvByName(char, Parser)}, for files with commas, semicolons, tabs or vertical bars.
-   * The first 64 KiB of each file show its separator.
+   * The first 64 KiB of each file show its separator. A last row that begins with a word such as
+   * {@code Total} is not a valid example.
    */
   static <E> ExampleFormat<E> csvByName(Parser<CsvRow, E> parser) {
     return new CsvTable<>(CsvDialect.SEPARATORS, parser);
@@ -81,5 +82,13 @@ public interface ExampleFormat<E> {
    */
   static <E> ExampleFormat<E> csvOfNumbers(Parser<List<String>, E> parser) {
     return new CsvNumbers<>(parser);
+  }
+
+  /**
+   * All rows below the titles, including a header, of the files that {@link #csvByName(Parser)}
+   * reads. For programs that find out themselves what the columns mean.
+   */
+  static ExampleFormat<CsvLine> csvLines() {
+    return new CsvLines();
   }
 }

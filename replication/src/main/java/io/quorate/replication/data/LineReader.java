@@ -7,6 +7,7 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -46,6 +47,9 @@ final class LineReader<E> implements ExampleReader<E> {
 
   /** The column names of the file; empty if there are none. */
   private String header = "";
+
+  /** Recognizes a row that is refused if it is the last one. */
+  private Predicate<String> isSum = text -> false;
 
   private int length;
   private int next;
@@ -142,8 +146,10 @@ final class LineReader<E> implements ExampleReader<E> {
   }
 
   /** The remaining rows as examples of {@code other}, without lines that repeat {@code names}. */
-  <T> ExampleReader<T> continueWith(String names, ExampleFormat.Parser<String, T> other) {
+  <T> ExampleReader<T> continueWith(
+      String names, Predicate<String> isSum, ExampleFormat.Parser<String, T> other) {
     header = names;
+    this.isSum = isSum;
     return new ExampleReader<>() {
       @Override
       public Optional<T> next() throws IOException {
@@ -168,6 +174,12 @@ final class LineReader<E> implements ExampleReader<E> {
       String text = read();
       if (text == null) {
         return Optional.empty();
+      }
+      if (isSum.test(text) && isAtLastRow()) {
+        throw new BrokenExampleException(
+            begin,
+            number - begin,
+            "the last row looks like a total: delete it, or move it up if it is data");
       }
       if (!isBlank(text) && !isHeader(text)) {
         try {
@@ -250,6 +262,15 @@ final class LineReader<E> implements ExampleReader<E> {
   private boolean endsWith(byte[] bytes) {
     int from = length - bytes.length;
     return from >= 0 && Arrays.equals(line, from, length, bytes, 0, bytes.length);
+  }
+
+  /** Returns whether only blank rows follow. The position stays as it is. */
+  private boolean isAtLastRow() throws IOException {
+    System.arraycopy(buffer, next, buffer, 0, end - next);
+    end -= next;
+    next = 0;
+    end += in.readNBytes(buffer, end, buffer.length - end);
+    return end < buffer.length && isBlank(new String(buffer, 0, end, StandardCharsets.UTF_8));
   }
 
   private boolean fill() throws IOException {

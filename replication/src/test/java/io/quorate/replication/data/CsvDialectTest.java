@@ -61,6 +61,22 @@ class CsvDialectTest {
         .hasMessageContaining("decimals or thousands");
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"Total,3", "\"Grand total\",3\r\n,\r\n\r\n", "SUM:,3\n"})
+  void a_total_is_refused_as_the_last_row_and_is_data_elsewhere(String sum) throws IOException {
+    String table = "name,price\n" + "a,1\n".repeat(20_000);
+    FilePosition last = new FilePosition(table.length(), 20_002);
+
+    for (FilePosition start : List.of(FilePosition.BEGIN, last)) {
+      assertThatThrownBy(() -> read(table + sum, start))
+          .isInstanceOfSatisfying(
+              BrokenExampleException.class, e -> assertThat(e.line()).isEqualTo(20_002))
+          .hasMessageContaining("looks like a total");
+    }
+    assertThat(read(table + sum + "\nb,2", FilePosition.BEGIN)).hasSize(20_002).endsWith("b=2.0");
+    assertThat(read(table + "totally,3", last)).containsExactly("totally=3.0");
+  }
+
   @Test
   void random_text_is_read_or_refused() {
     SplittableRandom random = new SplittableRandom(1);
