@@ -418,6 +418,7 @@
         <module>resilience/adapters/inference</module>
         <module>resilience/adapters/clients</module>
         <module>consensus/adapters/bucket4j</module>
+        <module>consensus/adapters/cli</module>
         <module>consensus/adapters/shedlock</module>
         <module>consensus/adapters/spring-integration</module>
         <module>replication/adapters/cassandra</module>

@@ -1,4 +1,5 @@
 /** A Raft node, leader election, the strongly consistent store, and replicated topics. */
+@SuppressWarnings("module") // The module that the qualified export names is built later.
 module io.quorate.consensus {
   requires transitive io.quorate.core;
   requires io.quorate.partitioning;
@@ -8,6 +9,8 @@ module io.quorate.consensus {
   exports io.quorate.consensus.coordination;
   exports io.quorate.consensus.election;
   exports io.quorate.consensus.raft;
+  exports io.quorate.consensus.raft.node to
+      io.quorate.cli;
   exports io.quorate.consensus.sharded;
   exports io.quorate.consensus.store;
   exports io.quorate.consensus.topic;

@@ -20,6 +20,11 @@ public record StoreName(String value) {
     check(value);
   }
 
+  /** The name under which operators see a store: its own, or else that of its directory. */
+  public static String forOperators(String name, String directory) {
+    return name.isEmpty() ? directory.replaceFirst("/cells$", "") : name;
+  }
+
   /** Rejects an invalid name. */
   public static void check(String name) {
     Values.required("name", name);

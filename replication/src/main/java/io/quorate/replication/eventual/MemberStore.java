@@ -10,6 +10,7 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.replication.calls.Calls;
+import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.scan.Scan;
@@ -47,7 +48,7 @@ abstract class MemberStore {
   /** Shows this store to operators until it closes. */
   final void register(
       Environment environment, String kind, EventualOptions options, Operable operable) {
-    String name = options.name().isEmpty() ? options.local().directory() : options.name();
+    String name = StoreName.forOperators(options.name(), options.local().directory());
     operations = Admin.of(environment).register(kind, name, operable);
   }
 

@@ -100,6 +100,11 @@ public final class RaftCore {
     return state.log.configuration().votes(state.member);
   }
 
+  /** The time for which this node has been waiting for its disk. */
+  public long diskWaitNanos(long nowNanos) {
+    return state.out.waitingNanos(nowNanos);
+  }
+
   /** The committed entries that the member furthest behind lacks; 0 unless this node leads. */
   public long largestLag() {
     return leadership == null ? 0 : leadership.largestLag();

@@ -54,6 +54,8 @@ public final class GroupInspection {
                 : Report.of("running", true)
                     .with("votes", state.core().votes())
                     .with("largestLag", state.core().largestLag())
+                    .with(
+                        "diskWaitMillis", state.core().diskWaitNanos(state.nowNanos()) / 1_000_000)
                     .with("lastTerm", state.log().lastTerm())
                     .with("obstacle", eligibility.whyNotLead()));
   }

@@ -13,6 +13,7 @@ import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.Endings;
+import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.calls.Values;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
@@ -108,7 +109,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
         Admin.of(environment)
             .register(
                 "quorum",
-                options.name().isEmpty() ? options.local().directory() : options.name(),
+                StoreName.forOperators(options.name(), options.local().directory()),
                 movable
                     ? new QuorumOperations.Changing<>(
                         store, keys, values, environment.self(), quorums)

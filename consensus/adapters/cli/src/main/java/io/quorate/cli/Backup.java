@@ -1,0 +1,173 @@
+package io.quorate.cli;
+
+import io.quorate.core.RefusedException;
+import io.quorate.core.admin.Report;
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** Writes all components of a running cluster to one archive. */
+@Command(name = "backup", description = "Save all stores and topics in one archive, under load.")
+final class Backup extends Operation {
+  @Parameters(paramLabel = "FILE", description = "The new archive.")
+  private Path file;
+
+  private final List<Transfer> open = new ArrayList<>();
+  private Tally tally;
+
+  Backup(Context context) {
+    super(context);
+  }
+
+  @Override
+  public Integer call() throws IOException {
+    Path folder = file.toAbsolutePath().getParent();
+    if (Files.exists(file) || !Files.isDirectory(folder)) {
+      throw new IllegalArgumentException("FILE must be new, in an existing folder, was " + file);
+    }
+    Survey survey = session().survey();
+    tally = new Tally(out, "saving");
+    // Only its owner can read a temporary file, and only a complete archive gets the name.
+    Path partial = Files.createTempFile(folder, file.getFileName() + ".", ".partial");
+    partial.toFile().deleteOnExit();
+    try {
+      write(survey, partial);
+      Files.move(partial, file);
+      try (FileChannel directory = FileChannel.open(folder)) {
+        directory.force(true);
+      }
+    } finally {
+      open.forEach(Transfer::close);
+      Files.deleteIfExists(partial);
+    }
+    tally.print(tally.titles());
+    noteOmissions(survey);
+    out.say("Saved " + Units.bytes(Files.size(file)) + " in " + file + ".");
+    return Main.DONE;
+  }
+
+  private void write(Survey survey, Path partial) throws IOException {
+    try (FileChannel channel = FileChannel.open(partial, StandardOpenOption.WRITE)) {
+      OutputStream bytes = new BufferedOutputStream(Channels.newOutputStream(channel));
+      Archive.Writer archive =
+          new Archive.Writer(bytes, session().cluster(), session().nowMillis());
+      for (List<Part> parts : survey.components(any -> true)) {
+        Part part = survey.best(parts);
+        if (parts.stream().allMatch(each -> each.report().has("unreported"))) {
+          throw new RefusedException(part.title() + ": " + part.report().text("unreported"));
+        } else if (part.kind().equals("sharded")) {
+          saveShards(survey, parts, archive);
+        } else if (parts.stream().anyMatch(each -> each.report().flag("backup"))) {
+          Transfer transfer = opened(part, session().act(part, "backup", Report.EMPTY));
+          save(transfer, session().await(transfer.read()), archive);
+        }
+      }
+      archive.end();
+      bytes.flush();
+      channel.force(true);
+    }
+  }
+
+  private Transfer opened(Part part, Report id) {
+    open.add(new Transfer(session(), part, id));
+    return open.get(open.size() - 1);
+  }
+
+  /** Pauses the commits across shards until each leader has captured its shards. */
+  private void saveShards(Survey survey, List<Part> parts, Archive.Writer archive)
+      throws IOException {
+    Part store = parts.get(0);
+    if (!survey.nodesThatAre("older").isEmpty()) {
+      throw new RefusedException(
+          "a backup of " + store.name() + " needs this release on " + survey.nodesThatAre("older"));
+    }
+    Map<String, List<String>> shards = shardsByLeader(survey, parts);
+    if (shards.isEmpty()) {
+      out.say(store.title() + " is not formed, and has no data.");
+      return;
+    }
+    Map<Part, CompletableFuture<Report>> begun = new LinkedHashMap<>();
+    Map<Transfer, CompletableFuture<Report>> captured = new LinkedHashMap<>();
+    Report paused = session().act(store, "pause", Report.EMPTY);
+    try {
+      shards.forEach(
+          (node, groups) -> {
+            Part part = new Part(node, store.report());
+            Report arguments = Report.of("groups", groups);
+            begun.put(part, session().begin(part, "backup", arguments, Session.TIMEOUT));
+          });
+      begun.forEach(
+          (part, id) -> {
+            Transfer transfer = opened(part, session().await(id));
+            captured.put(transfer, transfer.read());
+          });
+      captured.values().forEach(session()::await);
+    } finally {
+      session().act(store, "resume", paused);
+    }
+    for (Map.Entry<Transfer, CompletableFuture<Report>> each : captured.entrySet()) {
+      save(each.getKey(), session().await(each.getValue()), archive);
+    }
+  }
+
+  private static Map<String, List<String>> shardsByLeader(Survey survey, List<Part> parts) {
+    Map<String, List<String>> shards = new TreeMap<>();
+    long count = parts.stream().mapToLong(part -> part.report().number("shards")).max().orElse(0);
+    for (int shard = 0; shard < count; shard++) {
+      String group = parts.get(0).name() + "." + shard;
+      String leader =
+          survey
+              .group(group)
+              .flatMap(Group::leaderName)
+              .orElseThrow(() -> new RefusedException("shard " + group + " has no leader"));
+      shards.computeIfAbsent(leader, first -> new ArrayList<>()).add(group);
+    }
+    return shards;
+  }
+
+  private void save(Transfer transfer, Report first, Archive.Writer archive) throws IOException {
+    String title = transfer.part().title();
+    archive.beginSection(title);
+    Report next = first;
+    while (next.has("chunk")) {
+      CompletableFuture<Report> following = transfer.read();
+      byte[] chunk = next.bytes("chunk");
+      archive.chunk(chunk);
+      if (tally.add(title, 0, chunk.length)) {
+        open.stream().filter(other -> other != transfer).forEach(Transfer::touch);
+      }
+      next = session().await(following);
+    }
+    transfer.markEnded();
+    archive.endSection(next.number("items"));
+    tally.add(title, next.number("items"), 0);
+  }
+
+  private void noteOmissions(Survey survey) {
+    List<String> covered =
+        survey.components(part -> part.report().flag("backup")).stream()
+            .map(parts -> parts.get(0).report().text("group"))
+            .toList();
+    List<String> omitted =
+        survey.groups().stream()
+            .filter(group -> survey.storeOf(group).isEmpty() && !covered.contains(group.name()))
+            .map(Group::name)
+            .toList();
+    if (!omitted.isEmpty()) {
+      out.say("Not saved, for lack of a backup function: groups " + Units.names(omitted) + ".");
+    }
+  }
+}

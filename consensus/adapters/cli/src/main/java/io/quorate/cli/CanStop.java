@@ -1,0 +1,84 @@
+package io.quorate.cli;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** Says whether a node may stop now. */
+@Command(name = "can-stop", description = "Say whether all data keeps its quorum without a node.")
+final class CanStop extends Operation {
+  @Parameters(paramLabel = "NODE", description = "The name of the node.")
+  private String node;
+
+  CanStop(Context context) {
+    super(context);
+  }
+
+  @Override
+  public Integer call() {
+    Survey survey = session().survey();
+    survey.require(node);
+    List<String> reasons = new ArrayList<>(groupsAtRisk(survey));
+    survey.ofKind("quorum").forEach(parts -> addKeysAtRisk(survey, parts, reasons));
+    out.field("canStop", reasons.isEmpty());
+    if (!survey.isUp(node) && !survey.isOlder(node) && !reasons.isEmpty()) {
+      reasons.add(node + " does not answer, but may be running behind a broken link.");
+    }
+    out.say(reasons.isEmpty() ? "Yes: all data keeps its quorum without " + node + "." : "No.");
+    reasons.forEach(out::say);
+    return reasons.isEmpty() ? Main.DONE : Main.NO;
+  }
+
+  private List<String> groupsAtRisk(Survey survey) {
+    Map<String, List<String>> byCause = new TreeMap<>();
+    for (Group group : survey.groups()) {
+      boolean votes =
+          group.voters().contains(node) || group.newest().report().texts("outgoing").contains(node);
+      if (votes && !group.hasQuorumWithout(node)) {
+        List<String> others = group.missing().stream().filter(each -> !each.equals(node)).toList();
+        String cause =
+            others.isEmpty()
+                ? "there are only " + Units.count(group.voters().size(), "voter")
+                : Units.names(others) + " cannot vote";
+        byCause.computeIfAbsent(cause, first -> new ArrayList<>()).add(group.name());
+      }
+    }
+    return byCause.entrySet().stream()
+        .map(
+            each ->
+                Units.names(each.getValue()) + " would have no majority: " + each.getKey() + ".")
+        .toList();
+  }
+
+  private void addKeysAtRisk(Survey survey, List<Part> parts, List<String> reasons) {
+    Part own = parts.stream().filter(part -> part.node().equals(node)).findFirst().orElse(null);
+    // A node without a report may share keys with any member.
+    List<String> partners =
+        own == null ? parts.get(0).report().texts("members") : own.report().texts("partners");
+    List<String> down =
+        partners.stream()
+            .filter(partner -> !partner.equals(node) && !survey.isOlder(partner))
+            .filter(partner -> parts.stream().noneMatch(part -> serves(part, partner)))
+            .toList();
+    if (parts.get(0).report().texts("members").contains(node)
+        && down.size() >= parts.get(0).report().number("spare")) {
+      reasons.add(
+          "Keys of "
+              + parts.get(0).name()
+              + " would have no quorum: "
+              + (down.isEmpty()
+                  ? "they have too few replicas"
+                  : Units.names(down) + " cannot serve")
+              + ".");
+    }
+  }
+
+  private static boolean serves(Part part, String node) {
+    return part.node().equals(node)
+        && part.report().flag("caughtUp")
+        && part.report().flag("writable");
+  }
+}

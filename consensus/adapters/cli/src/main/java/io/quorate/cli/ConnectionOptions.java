@@ -1,0 +1,151 @@
+package io.quorate.cli;
+
+import io.quorate.core.Environment;
+import io.quorate.core.EnvironmentOptions;
+import io.quorate.core.NodeId;
+import io.quorate.core.transport.Address;
+import io.quorate.core.transport.TlsOptions;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.cert.CertificateException;
+import java.security.cert.CertificateFactory;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.UUID;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ScopeType;
+
+/** The options that say which cluster to reach, and as whom. */
+final class ConnectionOptions {
+  private static final int DNS = 2;
+  private static final int URI = 6;
+
+  @Option(
+      names = "--node",
+      paramLabel = "HOST:PORT",
+      scope = ScopeType.INHERIT,
+      description = "Any node, or several with commas. Default: $QUORATE_NODE.")
+  private String nodes;
+
+  @Option(
+      names = "--cluster",
+      paramLabel = "NAME",
+      scope = ScopeType.INHERIT,
+      description = "Default: $QUORATE_CLUSTER, or quorate.")
+  private String cluster;
+
+  @Option(
+      names = "--certificate",
+      paramLabel = "FILE",
+      scope = ScopeType.INHERIT,
+      description = "Your certificate, for TLS. Default: $QUORATE_CERTIFICATE.")
+  private String certificate;
+
+  @Option(
+      names = "--key",
+      paramLabel = "FILE",
+      scope = ScopeType.INHERIT,
+      description = "Its private key. Default: $QUORATE_KEY.")
+  private String key;
+
+  @Option(
+      names = "--authority",
+      paramLabel = "FILE",
+      scope = ScopeType.INHERIT,
+      description = "The cluster's authority. Default: $QUORATE_AUTHORITY.")
+  private String authority;
+
+  @Option(
+      names = "--insecure",
+      scope = ScopeType.INHERIT,
+      description = "Reach other machines without TLS, for reports only.")
+  private boolean insecure;
+
+  @Option(
+      names = "--silence",
+      paramLabel = "TIME",
+      converter = Units.Time.class,
+      scope = ScopeType.INHERIT,
+      description = "The time after which a node counts as silent. Default: 1500ms.")
+  private Duration silence = Duration.ofMillis(1_500);
+
+  Session connect(Map<String, String> variables) {
+    List<Address> addresses =
+        Arrays.stream(required(nodes, "node", variables).split(","))
+            .map(address -> Address.parse(address.strip()))
+            .toList();
+    String name = setting(cluster, "cluster", variables).orElse("quorate");
+    Environment environment = Environment.real(options(name, variables));
+    try {
+      return Session.open(environment, name, addresses, silence);
+    } catch (RuntimeException e) {
+      environment.close();
+      throw e;
+    }
+  }
+
+  private EnvironmentOptions options(String name, Map<String, String> variables) {
+    if (setting(certificate, "certificate", variables).isEmpty()) {
+      // Two processes with one name would replace each other's connections.
+      NodeId self = NodeId.of("operator-" + UUID.randomUUID().toString().substring(0, 8));
+      EnvironmentOptions plain = EnvironmentOptions.of(self, name);
+      return insecure ? plain.insecure() : plain;
+    }
+    Path own = Path.of(required(certificate, "certificate", variables));
+    return EnvironmentOptions.of(nameIn(own, name), name)
+        .withTls(
+            TlsOptions.of(
+                own,
+                Path.of(required(key, "key", variables)),
+                Path.of(required(authority, "authority", variables))));
+  }
+
+  private static NodeId nameIn(Path file, String cluster) {
+    String prefix = "quorate://" + cluster + "/";
+    try (InputStream in = Files.newInputStream(file)) {
+      X509Certificate read =
+          (X509Certificate) CertificateFactory.getInstance("X.509").generateCertificate(in);
+      Collection<List<?>> names =
+          Objects.requireNonNullElse(read.getSubjectAlternativeNames(), List.of());
+      for (List<?> name : names) {
+        String value = String.valueOf(name.get(1));
+        if (name.get(0).equals(DNS)) {
+          return NodeId.of(value);
+        } else if (name.get(0).equals(URI) && value.startsWith(prefix)) {
+          return NodeId.of(value.substring(prefix.length()));
+        }
+      }
+    } catch (IOException | CertificateException e) {
+      throw new IllegalArgumentException("--certificate cannot be read: " + e, e);
+    }
+    throw new IllegalArgumentException(
+        "--certificate must have your name as a subject alternative name, was " + file);
+  }
+
+  private static String required(String given, String name, Map<String, String> variables) {
+    return setting(given, name, variables)
+        .orElseThrow(
+            () ->
+                new IllegalArgumentException("--" + name + " or " + variable(name) + " is needed"));
+  }
+
+  private static Optional<String> setting(
+      String given, String name, Map<String, String> variables) {
+    return Optional.ofNullable(given)
+        .or(() -> Optional.ofNullable(variables.get(variable(name))))
+        .filter(value -> !value.isBlank());
+  }
+
+  private static String variable(String option) {
+    return "QUORATE_" + option.toUpperCase(Locale.ROOT);
+  }
+}

@@ -1,0 +1,44 @@
+package io.quorate.cli;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine.Command;
+
+/** Prints the problems of a cluster. */
+@Command(name = "doctor", description = "Name each problem, its cause and its remedy.")
+final class Doctor extends Operation {
+  /** Longer than an election, and than the usual lag of a healthy replica. */
+  private static final Duration INTERVAL = Duration.ofSeconds(3);
+
+  Doctor(Context context) {
+    super(context);
+  }
+
+  @Override
+  public Integer call() {
+    Survey before = session().survey();
+    session().pause(INTERVAL);
+    Survey now = session().survey();
+    List<Finding> findings = new ArrayList<>(new GroupChecks(before, now).findings());
+    findings.addAll(new NodeChecks(before, now, session().nowMillis()).findings());
+    out.field("problems", findings.stream().map(Finding::report).toList());
+    for (Finding finding : findings) {
+      out.print("Problem: ", finding.problem());
+      out.print("Cause:   ", finding.cause());
+      out.print("Remedy:  ", finding.remedy());
+      finding.command().ifPresent(command -> out.line("           " + command));
+      out.line("");
+    }
+    if (!now.nodesThatAre("older").isEmpty()) {
+      out.say(
+          "Not examined, for an older release: " + Units.names(now.nodesThatAre("older")) + ".");
+    }
+    out.say(
+        (findings.isEmpty() ? "No problems" : Units.count(findings.size(), "problem"))
+            + " on "
+            + Units.count(now.nodes().size(), "node")
+            + ".");
+    return findings.isEmpty() ? Main.DONE : Main.NO;
+  }
+}

@@ -1,0 +1,143 @@
+package io.quorate.cli;
+
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.callback.Failures;
+import java.io.PrintWriter;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Function;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ScopeType;
+
+/** Parses the arguments, runs one command, and turns its outcome into an exit code. */
+@Command(
+    name = "quorate",
+    description = "Inspects, repairs and backs up any application that embeds Quorate.",
+    usageHelpWidth = 100,
+    synopsisSubcommandLabel = "COMMAND",
+    abbreviateSynopsis = true,
+    sortOptions = false,
+    exitCodeListHeading = "%nExit codes:%n",
+    exitCodeList = {
+      "0:done, or nothing is wrong",
+      "1:the answer is no, or problems were found",
+      "2:the arguments are wrong",
+      "3:failed, and nothing was changed",
+      "4:failed, and the change may have taken effect"
+    })
+public final class Main {
+  static final int DONE = 0;
+  static final int NO = 1;
+  static final int FAILED = 3;
+  static final int UNKNOWN = 4;
+
+  @Mixin private final ConnectionOptions connection = new ConnectionOptions();
+
+  @Option(names = "--json", scope = ScopeType.INHERIT, description = "Print one JSON object.")
+  private boolean json;
+
+  @Option(
+      names = {"-h", "--help"},
+      usageHelp = true,
+      scope = ScopeType.INHERIT,
+      description = "Show this help.")
+  private boolean help;
+
+  @Option(names = "--version", versionHelp = true, description = "Show the release.")
+  private boolean version;
+
+  private Main() {}
+
+  /** Runs the command line. */
+  public static void main(String[] arguments) {
+    Map.of("defaultLogLevel", "error", "showThreadName", "false", "showLogName", "false")
+        .forEach(
+            (name, value) ->
+                System.getProperties().putIfAbsent("org.slf4j.simpleLogger." + name, value));
+    System.exit(
+        run(
+            options -> options.connect(System.getenv()),
+            new PrintWriter(System.out, true, StandardCharsets.UTF_8),
+            new PrintWriter(System.err, true, StandardCharsets.UTF_8),
+            arguments));
+  }
+
+  static int run(
+      Function<ConnectionOptions, Session> connect,
+      PrintWriter out,
+      PrintWriter err,
+      String... arguments) {
+    Main main = new Main();
+    Terminal terminal = new Terminal(out, err, () -> main.json);
+    try (Context context = new Context(terminal, () -> connect.apply(main.connection))) {
+      CommandLine line = new CommandLine(main);
+      commands(context).forEach(line::addSubcommand);
+      line.getCommandSpec()
+          .version(
+              Objects.requireNonNullElse(Main.class.getPackage().getImplementationVersion(), "?"));
+      line.getSubcommands()
+          .values()
+          .forEach(each -> each.getCommandSpec().usageMessage().abbreviateSynopsis(true));
+      int code =
+          line.setOut(out)
+              .setErr(err)
+              .setUsageHelpWidth(Terminal.WIDTH)
+              // A key or a value may begin with @.
+              .setExpandAtFiles(false)
+              .setParameterExceptionHandler((wrong, all) -> misused(terminal, wrong))
+              .setExecutionExceptionHandler((failure, where, parsed) -> failed(terminal, failure))
+              .execute(arguments);
+      terminal.finish(code);
+      return code;
+    }
+  }
+
+  private static List<Object> commands(Context context) {
+    return List.of(
+        new Status(context),
+        new Doctor(context),
+        new CanStop(context),
+        new KeyCommands.Get(context),
+        new KeyCommands.Scan(context),
+        new KeyCommands.Put(context),
+        new KeyCommands.Delete(context),
+        new CoordinationCommands.Locks(context),
+        new CoordinationCommands.Release(context),
+        new CoordinationCommands.Jobs(context),
+        new CoordinationCommands.Limits(context),
+        new TopicCommands.Topics(context),
+        new TopicCommands.Peek(context),
+        new TopicCommands.Rewind(context),
+        new TopicCommands.Resend(context),
+        new MemberCommands.Add(context),
+        new MemberCommands.Replace(context),
+        new MemberCommands.Remove(context),
+        new MoveLeader(context),
+        new Backup(context),
+        new Restore(context),
+        new Verify(context),
+        new RecoveryCommands.Inspect(context),
+        new RecoveryCommands.Recover(context),
+        new RecoveryCommands.AcceptLoss(context));
+  }
+
+  private static int misused(Terminal terminal, CommandLine.ParameterException wrong) {
+    String command = wrong.getCommandLine().getCommandSpec().qualifiedName();
+    terminal.error(wrong.getMessage() + "; see " + command + " --help");
+    return CommandLine.ExitCode.USAGE;
+  }
+
+  private static int failed(Terminal terminal, Exception failure) {
+    Throwable cause = Failures.cause(failure);
+    terminal.error(Failures.reason(cause));
+    if (cause instanceof IllegalArgumentException) {
+      return CommandLine.ExitCode.USAGE;
+    }
+    return cause instanceof IndeterminateException && terminal.isChanging() ? UNKNOWN : FAILED;
+  }
+}

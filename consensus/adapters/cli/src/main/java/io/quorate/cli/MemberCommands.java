@@ -1,0 +1,171 @@
+package io.quorate.cli;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.admin.Report;
+import java.time.Duration;
+import java.util.List;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The commands that change the list of nodes. */
+final class MemberCommands {
+  private static final Duration POLL = Duration.ofSeconds(3);
+
+  private MemberCommands() {}
+
+  abstract static class Change extends Operation.Planned {
+    @Option(
+        names = "--group",
+        paramLabel = "NAME",
+        description = "Change this Raft group, in an application without a list of nodes.")
+    private String group = "";
+
+    @Option(
+        names = "--patience",
+        paramLabel = "TIME",
+        converter = Units.Time.class,
+        description = "The time to wait for the change. Default: 30m.")
+    private Duration patience = Duration.ofMinutes(30);
+
+    Change(Context context) {
+      super(context);
+    }
+
+    final int change(String action, List<String> joining, List<String> leaving) {
+      joining.forEach(NodeId::of);
+      Survey survey = session().survey();
+      Part part = group.isEmpty() ? list(survey) : replica(survey.requireGroup(group));
+      List<String> present = part.report().texts("members");
+      if (present.isEmpty()) {
+        // The list begins with the members of its group.
+        present = survey.requireGroup(part.report().text("group")).members();
+      }
+      SortedSet<String> next = new TreeSet<>(present);
+      next.addAll(joining);
+      if (!present.containsAll(leaving) && !part.report().flag("changing")) {
+        throw new IllegalArgumentException(
+            "NODE must be one of " + present + ", was " + leaving.get(0));
+      }
+      leaving.forEach(next::remove);
+      if (next.size() < 3 && !leaving.isEmpty()) {
+        out.say("With fewer than three nodes, the cluster survives no failure.");
+      }
+      noteOthers(survey, part, leaving);
+      if (confirm("Change the nodes from " + present + " to " + next + ", and move their data.")) {
+        Report arguments =
+            Report.of("node", leaving.isEmpty() ? joining.get(0) : leaving.get(0))
+                .with("successor", joining.stream().findFirst())
+                .with("joining", joining)
+                .with("leaving", leaving)
+                .with("millis", patience.toMillis());
+        String name = group.isEmpty() ? action : "change-members";
+        follow(session().begin(part, name, arguments, patience.plus(Session.TIMEOUT)));
+        out.say(leaving.isEmpty() ? "Done." : "Done. Stop " + leaving.get(0) + " if it runs.");
+      }
+      return Main.DONE;
+    }
+
+    private static Part list(Survey survey) {
+      if (survey.ofKind("list").isEmpty()) {
+        throw new RefusedException("the cluster has no list of nodes; change each --group");
+      }
+      return survey.find("list of nodes", List.of("list"), "");
+    }
+
+    private static Part replica(Group group) {
+      return group.leader().orElse(group.newest());
+    }
+
+    private void noteOthers(Survey survey, Part list, List<String> leaving) {
+      List<String> others =
+          survey.groups().stream()
+              .filter(each -> survey.storeOf(each).isEmpty())
+              .filter(each -> !each.newest().report().flag("listed"))
+              .filter(each -> leaving.isEmpty() || each.members().containsAll(leaving))
+              .map(Group::name)
+              .filter(name -> !name.equals(list.report().text("group")))
+              .toList();
+      if (group.isEmpty() && !others.isEmpty()) {
+        out.say("These groups do not follow the list; see --group: " + Units.names(others) + ".");
+      }
+    }
+
+    private void follow(CompletableFuture<Report> change) {
+      String shown = "";
+      while (!session().awaitFor(change, POLL)) {
+        String state = progress();
+        if (!state.equals(shown)) {
+          out.progress(state);
+        }
+        shown = state;
+      }
+      session().await(change);
+    }
+
+    private String progress() {
+      try {
+        Survey survey = session().survey();
+        Report list = group.isEmpty() ? list(survey).report() : Report.of("changing", true);
+        if (!list.flag("changing")) {
+          return "waiting until the new node runs, and has found the others";
+        }
+        return list.text("problem").isEmpty() ? "moving data" : list.text("problem");
+      } catch (RefusedException e) {
+        return "the progress is unknown: " + e.getMessage();
+      }
+    }
+  }
+
+  @Command(name = "add", description = "Add a running node to all components.")
+  static final class Add extends Change {
+    @Parameters(paramLabel = "NODE", description = "The name of the new node.")
+    private String node;
+
+    Add(Context context) {
+      super(context);
+    }
+
+    @Override
+    public Integer call() {
+      return change("add", List.of(node), List.of());
+    }
+  }
+
+  @Command(name = "replace", description = "Put a running node in the place of another.")
+  static final class Replace extends Change {
+    @Parameters(index = "0", paramLabel = "NODE", description = "The node to remove; may be dead.")
+    private String node;
+
+    @Parameters(index = "1", paramLabel = "SUCCESSOR", description = "The name of the new node.")
+    private String successor;
+
+    Replace(Context context) {
+      super(context);
+    }
+
+    @Override
+    public Integer call() {
+      return change("replace", List.of(successor), List.of(node));
+    }
+  }
+
+  @Command(name = "remove", description = "Remove a live or dead node from all components.")
+  static final class Remove extends Change {
+    @Parameters(paramLabel = "NODE", description = "The name of the node.")
+    private String node;
+
+    Remove(Context context) {
+      super(context);
+    }
+
+    @Override
+    public Integer call() {
+      return change("remove", List.of(), List.of(node));
+    }
+  }
+}

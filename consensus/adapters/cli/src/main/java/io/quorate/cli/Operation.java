@@ -1,0 +1,41 @@
+package io.quorate.cli;
+
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Option;
+
+/** A command, whose result is the exit code. */
+abstract class Operation implements Callable<Integer> {
+  final Terminal out;
+  private final Context context;
+
+  Operation(Context context) {
+    this.context = context;
+    this.out = context.out();
+  }
+
+  final Session session() {
+    return context.session();
+  }
+
+  /** A command that prints its plan, and changes something only with {@code --execute}. */
+  abstract static class Planned extends Operation {
+    @Option(names = "--execute", description = "Carry out the plan; without this, only print it.")
+    private boolean execute;
+
+    Planned(Context context) {
+      super(context);
+    }
+
+    /** Prints the plan; returns whether to carry it out. */
+    final boolean confirm(String plan) {
+      out.say(plan);
+      out.field("executed", execute);
+      if (execute) {
+        out.beginChange();
+      } else {
+        out.say("Nothing was changed. Add --execute to carry this out.");
+      }
+      return execute;
+    }
+  }
+}

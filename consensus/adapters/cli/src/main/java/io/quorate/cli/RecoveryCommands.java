@@ -1,0 +1,194 @@
+package io.quorate.cli;
+
+import io.quorate.consensus.raft.node.StoppedNode;
+import io.quorate.core.Environment;
+import io.quorate.core.EnvironmentOptions;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.admin.Report;
+import io.quorate.core.storage.Storage;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.ToIntBiFunction;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The commands for the files of a stopped node, and for the loss of a majority. */
+final class RecoveryCommands {
+  private RecoveryCommands() {}
+
+  /** Calls {@code work} with the files and the name of their node, which cannot start meanwhile. */
+  private static int withNode(Path directory, ToIntBiFunction<StoppedNode, String> work)
+      throws IOException {
+    String name = ownerOf(directory);
+    requireSameUser(directory);
+    EnvironmentOptions options = EnvironmentOptions.of(NodeId.of(name), "stopped");
+    try (Environment environment = Environment.real(options.withDataDirectory(directory))) {
+      StoppedNode node = StoppedNode.open(environment).join();
+      try {
+        return work.applyAsInt(node, name);
+      } finally {
+        node.close().join();
+      }
+    }
+  }
+
+  private static String ownerOf(Path directory) {
+    String wrong = "DIRECTORY must be the data directory of a node, was " + directory;
+    if (!Files.isDirectory(directory.resolve("raft"))) {
+      throw new IllegalArgumentException(wrong);
+    }
+    try (Storage storage = Storage.directory(directory)) {
+      return StoppedNode.owner(storage).orElseThrow(() -> new IllegalArgumentException(wrong));
+    }
+  }
+
+  /** Opening a log may create files, which the node must be able to write later. */
+  private static void requireSameUser(Path directory) throws IOException {
+    String owner = Files.getOwner(directory.resolve("raft")).getName();
+    String user = System.getProperty("user.name");
+    if (user.equals("root") && !owner.equals(user)) {
+      throw new RefusedException("run this as the user " + owner + ", who owns the files");
+    }
+  }
+
+  private static void print(Terminal out, List<Report> groups) {
+    out.table(
+        "groups",
+        groups,
+        "GROUP,SNAPSHOT,LAST INDEX,VOTERS",
+        row ->
+            row.has("damage")
+                ? List.of(row.text("group"), "-", "-", "DAMAGED: " + row.text("damage"))
+                : List.of(
+                    row.text("group"),
+                    row.number("snapshotIndex"),
+                    row.number("lastIndex"),
+                    String.join(", ", row.texts("voters"))
+                        + (row.flag("ordered") ? " (recovers at the next start)" : "")));
+  }
+
+  @Command(name = "inspect", description = "Read and check the Raft files of a stopped node.")
+  static final class Inspect extends Operation {
+    @Parameters(paramLabel = "DIRECTORY", description = "The data directory of the node.")
+    private Path directory;
+
+    Inspect(Context context) {
+      super(context);
+    }
+
+    @Override
+    public Integer call() throws IOException {
+      return withNode(
+          directory,
+          (node, name) -> {
+            List<Report> groups = node.groups().join();
+            print(out, groups);
+            boolean damaged = groups.stream().anyMatch(group -> group.has("damage"));
+            out.field("node", name);
+            out.say(
+                damaged
+                    ? "Files of "
+                        + name
+                        + " are damaged. If other nodes have the data, start it"
+                        + " with an empty directory."
+                    : "The log and the snapshots of " + name + " are intact.");
+            return damaged ? Main.NO : Main.DONE;
+          });
+    }
+  }
+
+  @Command(name = "recover", description = "Make a stopped node the only voter of its groups.")
+  static final class Recover extends Operation.Planned {
+    @Parameters(paramLabel = "DIRECTORY", description = "The data directory of the survivor.")
+    private Path directory;
+
+    @Option(
+        names = "--group",
+        split = ",",
+        paramLabel = "NAME",
+        description = "Default: all groups and shards of the node.")
+    private List<String> names = new ArrayList<>();
+
+    Recover(Context context) {
+      super(context);
+    }
+
+    @Override
+    public Integer call() throws IOException {
+      return withNode(directory, this::recover);
+    }
+
+    private int recover(StoppedNode node, String name) {
+      List<Report> all = node.groups().join();
+      List<String> stored = all.stream().map(group -> group.text("group")).toList();
+      if (!stored.containsAll(names)) {
+        throw new IllegalArgumentException(
+            "--group must name some of " + stored + ", was " + names);
+      }
+      List<String> chosen = names.isEmpty() ? stored : names;
+      List<Report> groups = all.stream().filter(row -> chosen.contains(row.text("group"))).toList();
+      print(out, groups);
+      if (groups.isEmpty() || groups.stream().anyMatch(group -> group.has("damage"))) {
+        throw new RefusedException("this node lacks data; recover another, or restore a backup");
+      }
+      List<String> others =
+          groups.stream()
+              .flatMap(group -> group.texts("voters").stream())
+              .filter(voter -> !voter.equals(name))
+              .distinct()
+              .sorted()
+              .toList();
+      if (confirm(
+          "Make "
+              + name
+              + " the only voter of these groups. Acknowledged writes after each last index are"
+              + " lost: those that only "
+              + Units.names(others)
+              + " stored. Recover each group on one node only, and never start the lost nodes with"
+              + " their old directories.")) {
+        node.orderRecovery(chosen).join();
+        out.say(
+            "Done. Start "
+                + name
+                + ". Then start the lost nodes with empty directories, or remove them.");
+      }
+      return Main.DONE;
+    }
+  }
+
+  @Command(name = "accept-loss", description = "Let a quorum store serve after losing disks.")
+  static final class AcceptLoss extends Operation.Planned {
+    @Parameters(paramLabel = "STORE", description = "The name of the quorum store.")
+    private String store;
+
+    AcceptLoss(Context context) {
+      super(context);
+    }
+
+    @Override
+    public Integer call() {
+      Survey survey = session().survey();
+      String title = survey.find("quorum store", List.of("quorum"), store).title();
+      List<Part> waiting =
+          survey.components(part -> part.title().equals(title)).get(0).stream()
+              .filter(part -> !part.report().flag("caughtUp"))
+              .toList();
+      if (waiting.isEmpty()) {
+        out.say("All replicas of " + store + " have caught up.");
+      } else if (confirm(
+          "Let "
+              + Units.names(waiting.stream().map(Part::node).toList())
+              + " serve with the keys that they get from the other nodes. Writes that only the lost"
+              + " disks stored are lost.")) {
+        waiting.forEach(part -> session().act(part, "accept-loss", Report.EMPTY));
+        out.say("Done.");
+      }
+      return Main.DONE;
+    }
+  }
+}

@@ -1,0 +1,166 @@
+package io.quorate.cli;
+
+import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
+import io.quorate.core.OperationException;
+import io.quorate.core.RefusedException;
+import io.quorate.core.admin.Admin;
+import io.quorate.core.admin.Report;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.NoServiceException;
+import io.quorate.core.transport.Address;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.function.Consumer;
+
+/** A connection to a cluster, through the first of some nodes that answers. Its methods block. */
+final class Session implements AutoCloseable {
+  static final Duration TIMEOUT = Duration.ofMinutes(1);
+
+  private final Environment environment;
+  private final String cluster;
+  private final Duration silence;
+
+  /** Returns once a future is done. */
+  private final Consumer<CompletableFuture<?>> waiter;
+
+  /** The nodes at the given addresses; these addresses count, whatever the nodes advertise. */
+  private final List<String> contacts = new ArrayList<>();
+
+  private final Map<String, String> advertised = new TreeMap<>();
+
+  Session(
+      Environment environment,
+      String cluster,
+      List<NodeId> contacts,
+      Duration silence,
+      Consumer<CompletableFuture<?>> waiter) {
+    this.environment = environment;
+    this.cluster = cluster;
+    this.silence = silence;
+    this.waiter = waiter;
+    contacts.forEach(node -> this.contacts.add(node.value()));
+  }
+
+  static Session open(
+      Environment environment, String cluster, List<Address> addresses, Duration silence) {
+    List<CompletableFuture<List<NodeId>>> visits =
+        addresses.stream().map(environment.transport()::meet).toList();
+    // A frozen node must not delay the others.
+    CompletableFuture<Void> enough =
+        CompletableFuture.allOf(visits.toArray(CompletableFuture<?>[]::new));
+    for (CompletableFuture<List<NodeId>> visit : visits) {
+      visit.whenComplete(
+          (found, never) -> {
+            if (!found.isEmpty()) {
+              enough.complete(null);
+            }
+          });
+    }
+    enough.join();
+    List<NodeId> found =
+        visits.stream().flatMap(visit -> visit.getNow(List.of()).stream()).distinct().toList();
+    if (found.isEmpty()) {
+      throw new RefusedException(
+          "no node of cluster "
+              + cluster
+              + " answers at "
+              + addresses
+              + ". Check the address, --cluster and the options for TLS. The certificate must not"
+              + " be that of a node");
+    }
+    return new Session(
+        environment, cluster, found, silence, future -> future.handle((any, why) -> any).join());
+  }
+
+  String cluster() {
+    return cluster;
+  }
+
+  long nowMillis() {
+    return environment.clock().wallMillis();
+  }
+
+  /** The reports of all nodes. */
+  Survey survey() {
+    RuntimeException last = null;
+    for (String contact : contacts) {
+      try {
+        Report arguments = Report.of("millis", silence.toMillis());
+        return learn(
+            new Survey(
+                await(send(contact, "gather", arguments, silence.multipliedBy(8))), contact));
+      } catch (NoServiceException e) {
+        last = new RefusedException(contact + " runs an older release; name a newer node", e);
+      } catch (OperationException e) {
+        last = new RefusedException(contact + " does not answer: " + e.getMessage(), e);
+      }
+    }
+    throw last;
+  }
+
+  private Survey learn(Survey survey) {
+    if (survey.has(environment.self().value())) {
+      throw new RefusedException(
+          "the certificate belongs to node " + environment.self() + "; use one of your own");
+    }
+    for (Report node : survey.up()) {
+      String name = node.text("node");
+      String address = node.text("address");
+      if (!contacts.contains(name) && !address.equals(advertised.put(name, address))) {
+        environment.transport().setPeer(NodeId.of(name), Address.parse(address));
+      }
+    }
+    return survey;
+  }
+
+  /** Runs an action of a component on its node. */
+  Report act(Part part, String action, Report arguments) {
+    return await(begin(part, action, arguments, TIMEOUT));
+  }
+
+  CompletableFuture<Report> begin(Part part, String action, Report arguments, Duration timeout) {
+    return send(
+        part.node(),
+        action,
+        arguments.with("kind", part.kind()).with("name", part.name()),
+        timeout);
+  }
+
+  private CompletableFuture<Report> send(
+      String node, String action, Report arguments, Duration timeout) {
+    return Admin.of(environment).ask(NodeId.of(node), action, arguments, timeout);
+  }
+
+  <T> T await(CompletableFuture<T> future) {
+    waiter.accept(future);
+    try {
+      return future.join();
+    } catch (CompletionException e) {
+      throw Failures.cause(e) instanceof RuntimeException cause ? cause : e;
+    }
+  }
+
+  void pause(Duration time) {
+    awaitFor(new CompletableFuture<>(), time);
+  }
+
+  /** Returns whether {@code future} is done after at most {@code time}. */
+  boolean awaitFor(CompletableFuture<?> future, Duration time) {
+    CompletableFuture<Void> either = new CompletableFuture<>();
+    environment.eventLoop("admin").schedule(time.toNanos(), () -> either.complete(null));
+    future.whenComplete((any, why) -> either.complete(null));
+    waiter.accept(either);
+    return future.isDone();
+  }
+
+  @Override
+  public void close() {
+    environment.close();
+  }
+}

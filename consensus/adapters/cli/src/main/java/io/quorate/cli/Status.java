@@ -1,0 +1,149 @@
+package io.quorate.cli;
+
+import io.quorate.core.admin.Report;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** Shows the nodes, the groups and the stores. */
+@Command(name = "status", description = "Show the nodes, and the leader and lag of each group.")
+final class Status extends Operation {
+  @Option(names = "--shards", description = "Show each shard, also those that are healthy.")
+  private boolean shards;
+
+  Status(Context context) {
+    super(context);
+  }
+
+  @Override
+  public Integer call() {
+    Survey survey = session().survey();
+    out.table(
+        "nodes", survey.nodes(), "NODE,STATE,ZONE,RELEASE,DISK FREE,EXPIRES,ADDRESS", this::node);
+    out.line("");
+    out.table(
+        "groups",
+        survey.groups().stream()
+            .filter(group -> shards || survey.storeOf(group).isEmpty() || !isHealthy(group))
+            .map(group -> describe(survey, group))
+            .toList(),
+        "GROUP,LEADER,INDEX,MEMBERS",
+        row -> List.of(row.text("group"), or(row, "leader"), row.number("index"), members(row)));
+    out.line("");
+    out.table(
+        "stores",
+        survey.components(part -> KeyCommands.KINDS.contains(part.kind())).stream()
+            .map(parts -> store(survey, parts))
+            .toList(),
+        "STORE,KIND,STATE",
+        row -> List.of(row.text("store"), row.text("kind"), row.text("state")));
+    return Main.DONE;
+  }
+
+  private List<String> node(Report node) {
+    Report disk = node.report("disk");
+    String expiry = "certificateExpiryMillis";
+    return List.of(
+        node.text("node"),
+        node.text("state").equals("older") ? "up" : node.text("state"),
+        or(node, "zone"),
+        node.text("state").equals("older") ? "older" : or(node, "release"),
+        disk.has("usableBytes") ? Units.bytes(disk.number("usableBytes")) : "-",
+        node.has(expiry)
+            ? LocalDate.ofInstant(Instant.ofEpochMilli(node.number(expiry)), ZoneOffset.UTC) + ""
+            : "-",
+        or(node, "address"));
+  }
+
+  private static String or(Report row, String name) {
+    return row.has(name) ? row.text(name) : "-";
+  }
+
+  private static boolean isHealthy(Group group) {
+    return group.leaderName().isPresent()
+        && group.missing().isEmpty()
+        && group.replicas().stream().noneMatch(part -> part.report().has("failure"));
+  }
+
+  private static Report describe(Survey survey, Group group) {
+    List<Report> members = new ArrayList<>();
+    for (String node : group.members()) {
+      members.add(
+          Report.of("node", node)
+              .with("voter", group.voters().contains(node))
+              .with("lag", group.on(node).map(group::lagOf))
+              .with("problem", problem(survey, group, node)));
+    }
+    return Report.of("group", group.name())
+        .with("leader", group.leaderName())
+        .with("index", group.commitIndex())
+        .with("members", members);
+  }
+
+  private static Optional<String> problem(Survey survey, Group group, String node) {
+    if (!survey.isUp(node)) {
+      return Optional.of(survey.isOlder(node) ? "older release" : "silent");
+    } else if (group.on(node).isEmpty()) {
+      return Optional.of("not open");
+    } else if (group.on(node).get().report().has("failure")) {
+      return Optional.of("stopped");
+    }
+    return Optional.of("no vote yet").filter(any -> group.missing().contains(node));
+  }
+
+  private static String members(Report group) {
+    List<String> members = new ArrayList<>();
+    for (Report member : group.reports("members")) {
+      List<String> notes = new ArrayList<>();
+      if (!member.flag("voter")) {
+        notes.add("learner");
+      }
+      if (member.has("problem")) {
+        notes.add(member.text("problem"));
+      }
+      if (member.number("lag") > 0) {
+        notes.add("lag " + member.number("lag"));
+      }
+      members.add(
+          member.text("node") + (notes.isEmpty() ? "" : " (" + String.join(", ", notes) + ")"));
+    }
+    return members.isEmpty() ? "none yet" : String.join(", ", members);
+  }
+
+  private static Report store(Survey survey, List<Part> parts) {
+    Part first = parts.get(0);
+    String state =
+        switch (first.kind()) {
+          case "store", "view" -> "in group " + first.report().text("group");
+          case "sharded" -> leaders(survey, first);
+          default ->
+              "keys: "
+                  + parts.stream()
+                      .map(part -> part.report().number("keys") + " on " + part.node())
+                      .collect(Collectors.joining(", "));
+        };
+    return Report.of("store", first.name()).with("kind", first.kind()).with("state", state);
+  }
+
+  private static String leaders(Survey survey, Part store) {
+    Map<String, Long> led = new TreeMap<>();
+    long shards = store.report().number("shards");
+    for (int shard = 0; shard < shards; shard++) {
+      Optional<String> leader = survey.group(store.name() + "." + shard).flatMap(Group::leaderName);
+      led.merge(leader.map(node -> "led by " + node).orElse("without a leader"), 1L, Long::sum);
+    }
+    return shards == 0
+        ? "not formed"
+        : led.entrySet().stream()
+            .map(each -> each.getValue() + " " + each.getKey())
+            .collect(Collectors.joining(", ", "shards: ", ""));
+  }
+}

@@ -1,0 +1,47 @@
+package io.quorate.cli;
+
+import io.quorate.core.admin.Report;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** The items and bytes of each component in an archive. */
+final class Tally {
+  private static final long PROGRESS_NANOS = 3_000_000_000L;
+
+  private final Terminal out;
+  private final String verb;
+  private final Map<String, Report> rows = new LinkedHashMap<>();
+  private long shownNanos = System.nanoTime();
+
+  Tally(Terminal out, String verb) {
+    this.out = out;
+    this.verb = verb;
+  }
+
+  /** Adds to a component; returns true every few seconds, after showing the progress. */
+  boolean add(String title, long items, long bytes) {
+    Report before = rows.getOrDefault(title, Report.of("component", title));
+    long total = before.number("bytes") + bytes;
+    rows.put(title, before.with("items", before.number("items") + items).with("bytes", total));
+    if (System.nanoTime() - shownNanos < PROGRESS_NANOS) {
+      return false;
+    }
+    shownNanos = System.nanoTime();
+    out.progress(verb + " " + title + ": " + Units.bytes(total));
+    return true;
+  }
+
+  List<String> titles() {
+    return List.copyOf(rows.keySet());
+  }
+
+  void print(List<String> titles) {
+    out.table(
+        "components",
+        titles.stream().map(rows::get).toList(),
+        "COMPONENT,ITEMS,SIZE",
+        row ->
+            List.of(row.text("component"), row.number("items"), Units.bytes(row.number("bytes"))));
+  }
+}

@@ -1,0 +1,61 @@
+package io.quorate.cli;
+
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
+import java.util.Collection;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import picocli.CommandLine;
+
+/** Times, sizes and lists as people write them. */
+final class Units {
+  private static final int MAX_NAMED = 8;
+
+  private Units() {}
+
+  /** Reads times such as {@code 90s}. */
+  static final class Time implements CommandLine.ITypeConverter<Duration> {
+    private static final Pattern FORM = Pattern.compile("(\\d{1,9}) ?(ms|s|m|h|d)");
+    private static final Map<String, ChronoUnit> UNITS =
+        Map.of(
+            "ms", ChronoUnit.MILLIS,
+            "s", ChronoUnit.SECONDS,
+            "m", ChronoUnit.MINUTES,
+            "h", ChronoUnit.HOURS,
+            "d", ChronoUnit.DAYS);
+
+    @Override
+    public Duration convert(String text) {
+      Matcher time = FORM.matcher(text.strip());
+      if (!time.matches()) {
+        throw new CommandLine.TypeConversionException(
+            "expected a time such as 500ms, 90s, 10m, 2h or 7d, was '" + text + "'");
+      }
+      return Duration.of(Long.parseLong(time.group(1)), UNITS.get(time.group(2)));
+    }
+  }
+
+  static String bytes(long count) {
+    List<String> units = List.of("kB", "MB", "GB", "TB", "PB", "EB");
+    double value = count;
+    int unit = -1;
+    while (value >= 1_000) {
+      value /= 1_000;
+      unit++;
+    }
+    return unit < 0 ? count + " B" : String.format(Locale.ROOT, "%.1f %s", value, units.get(unit));
+  }
+
+  /** The names with commas; a long list ends with the number of the others. */
+  static String names(Collection<String> names) {
+    String some = String.join(", ", names.stream().limit(MAX_NAMED).toList());
+    return names.size() > MAX_NAMED ? some + " and " + (names.size() - MAX_NAMED) + " more" : some;
+  }
+
+  static String count(long number, String noun) {
+    return number + " " + noun + (number == 1 ? "" : "s");
+  }
+}

@@ -1,0 +1,125 @@
+package io.quorate.cli;
+
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.consensus.sharded.ShardOptions;
+import io.quorate.consensus.sharded.ShardedStore;
+import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
+import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.Simulation;
+import io.quorate.partitioning.ConsistentHashRing;
+import io.quorate.partitioning.Member;
+import io.quorate.partitioning.RingOptions;
+import io.quorate.replication.quorum.Placement;
+import io.quorate.replication.quorum.PlacementRegister;
+import io.quorate.replication.quorum.QuorumOptions;
+import io.quorate.replication.quorum.QuorumStore;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/** A simulated application on nodes n1, n2 and so on, and the command line beside it. */
+final class Simulated implements AutoCloseable {
+  private static final Duration LIMIT = Duration.ofHours(1);
+
+  final Simulation simulation;
+  private final List<SimNode<Service>> nodes;
+  private int commands;
+
+  record Service(
+      Cluster cluster,
+      ConsistentStore<String, Long> prices,
+      ShardedStore<String, Long> accounts,
+      CompletableFuture<QuorumStore<String, String>> profiles) {}
+
+  Simulated(long seed, int size) {
+    this(seed, size, cluster -> {});
+  }
+
+  /** Starts the nodes, each of which passes its cluster to {@code more}. */
+  Simulated(long seed, int size, Consumer<Cluster> more) {
+    this.simulation = Simulation.seeded(seed);
+    List<NodeId> ids = IntStream.rangeClosed(1, size).mapToObj(i -> NodeId.of("n" + i)).toList();
+    String founders = ids.stream().map(id -> id + "=" + id + ":1").collect(Collectors.joining(","));
+    ClusterOptions options = ClusterOptions.of("n1", founders);
+    this.nodes =
+        ids.stream()
+            .map(id -> simulation.node(id, environment -> boot(environment, options, more)))
+            .toList();
+    simulation.run(Duration.ofMillis(1));
+    await(on(1).cluster().ready());
+    RingOptions ring = RingOptions.defaults().withReplicas(3);
+    await(
+        register(on(1).cluster())
+            .form(Placement.of(ConsistentHashRing.of(Member.all(ids, NodeId::value), ring))));
+    for (SimNode<Service> node : nodes) {
+      await(node.service().cluster().ready());
+      await(await(node.service().profiles()).ready());
+    }
+    await(on(1).prices().put("mug", 250L));
+    run(20);
+  }
+
+  private static Service boot(Environment environment, ClusterOptions all, Consumer<Cluster> more) {
+    Cluster cluster = Cluster.open(environment, all);
+    more.accept(cluster);
+    return new Service(
+        cluster,
+        cluster.store("prices", Codec.STRING, Codec.LONG),
+        cluster.sharded(
+            "accounts", Codec.STRING, Codec.LONG, new ShardOptions(4, 3, Optional.empty())),
+        QuorumStore.open(
+            environment,
+            register(cluster),
+            Codec.STRING,
+            Codec.STRING,
+            QuorumOptions.in("profiles")));
+  }
+
+  private static PlacementRegister register(Cluster cluster) {
+    return PlacementRegister.on(cluster.coordination().item("profiles"));
+  }
+
+  SimNode<Service> node(int number) {
+    return nodes.get(number - 1);
+  }
+
+  Service on(int number) {
+    return node(number).service();
+  }
+
+  <T> T await(CompletableFuture<T> future) {
+    return simulation.await(future, LIMIT);
+  }
+
+  void run(int seconds) {
+    simulation.run(Duration.ofSeconds(seconds));
+  }
+
+  /** Runs a command through the first node that runs. */
+  Output quorate(String line) {
+    NodeId contact = nodes.stream().filter(SimNode::isRunning).findFirst().orElseThrow().id();
+    Environment operator = simulation.environment(NodeId.of("operator" + commands++));
+    return Output.of(
+        options ->
+            new Session(
+                operator,
+                "quorate",
+                List.of(contact),
+                Duration.ofMillis(1_500),
+                future -> simulation.runUntil(future::isDone, LIMIT)),
+        line.split(" "));
+  }
+
+  @Override
+  public void close() {
+    simulation.close();
+  }
+}

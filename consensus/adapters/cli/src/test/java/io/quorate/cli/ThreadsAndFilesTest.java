@@ -1,0 +1,113 @@
+package io.quorate.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.MessageBus;
+import io.quorate.core.pubsub.Redelivery;
+import io.quorate.core.pubsub.SubscribeOptions;
+import io.quorate.core.pubsub.TopicKind;
+import io.quorate.core.pubsub.TopicOptions;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests the commands for topics and for stopped nodes, which need real threads and files. */
+@Timeout(300)
+class ThreadsAndFilesTest {
+  @TempDir private Path directory;
+
+  @Test
+  void a_live_group_is_rewound_and_dead_letters_are_sent_again_once() throws Exception {
+    try (Running cluster = new Running(directory, 1, 2).start(UnaryOperator.identity())) {
+      MessageBus bus = cluster.first().cluster().topics();
+      Redelivery once = Redelivery.defaults().withMaxDeliveries(1).withDeadLetterTopic("failed");
+      TopicOptions options = TopicOptions.of(TopicKind.DURABLE).withPartitions(1);
+      bus.create("orders", options.withRedelivery(once)).join();
+      AtomicBoolean broken = new AtomicBoolean();
+      List<Message> handled = new CopyOnWriteArrayList<>();
+      bus.subscribe(
+              "orders",
+              SubscribeOptions.group("shipping"),
+              order -> {
+                if (broken.get()) {
+                  throw new IllegalStateException("no stamps");
+                }
+                handled.add(order.message());
+              })
+          .join();
+      Message first = Message.of("first");
+      Message second = Message.of("second").withKey("ada").withHeader("trace", "7");
+      bus.publish("orders", first).join();
+      Running.await(() -> cluster.quorate("topics").text().contains("lag 0, 1 subscriber"));
+
+      assertThat(cluster.quorate("rewind", "orders", "shipping", "1h", "--execute").text())
+          .contains("receives 1 message again, and skips 0");
+      Running.await(() -> handled.size() == 2);
+
+      broken.set(true);
+      bus.publish("orders", second).join();
+      Running.await(() -> cluster.quorate("peek", "failed").text().contains("no stamps"));
+      broken.set(false);
+      assertThat(cluster.quorate("resend", "failed", "--execute").text())
+          .contains("Done: 1 letter to orders");
+      Running.await(() -> handled.size() == 3);
+      assertThat(handled).containsExactly(first, first, second);
+      assertThat(cluster.quorate("resend", "failed", "--execute").text()).contains("has no dead");
+      assertThat(cluster.quorate("rewind", "orders", "other", "1h").text(Main.FAILED))
+          .contains("there is no group \"other\"; the topic has [shipping]");
+    }
+  }
+
+  @Test
+  void a_stopped_node_is_inspected_and_recovered_with_all_its_shards() throws Exception {
+    try (Running cluster = new Running(directory, 3, 4).start(UnaryOperator.identity())) {
+      String survivor = cluster.directoryOf(1).toString();
+      for (int i = 0; i < 20; i++) {
+        cluster.first().accounts().put("a" + i, 1L).join();
+      }
+      assertThat(cluster.quorate("verify").text()).contains("equal on n1, n2, n3");
+      assertThat(cluster.quorate("recover", survivor, "--execute").text(Main.FAILED))
+          .containsPattern("in use|locked");
+      cluster.stop();
+      Files.move(cluster.directoryOf(2), directory.resolve("lost2"));
+      Files.move(cluster.directoryOf(3), directory.resolve("lost3"));
+
+      assertThat(cluster.quorate("recover", survivor).text())
+          .contains("accounts.3", "those that only n2, n3 stored", "Nothing was changed");
+      assertThat(cluster.quorate("inspect", survivor).text()).doesNotContain("recovers");
+      cluster.quorate("recover", survivor, "--execute").text();
+      cluster.start(UnaryOperator.identity());
+
+      assertThat(cluster.nodes.get(2).accounts().forEach(item -> {}).join()).isEqualTo(20);
+      assertThat(cluster.directoryOf(1).resolve("raft-recovery")).isEmptyDirectory();
+      assertThat(cluster.quorate("inspect", directory.toString()).text(2))
+          .contains("must be the data directory of a node");
+    }
+  }
+
+  @Test
+  void inspect_names_a_damaged_snapshot() throws Exception {
+    try (Running cluster = new Running(directory, 1, 2).start(UnaryOperator.identity())) {
+      cluster.first().cluster().coordination().node().snapshot().join();
+      cluster.stop();
+      Path group = cluster.directoryOf(1).resolve("raft/coordination");
+      try (var files = Files.list(group)) {
+        Path snapshot = files.filter(file -> file.toFile().length() > 0).findFirst().orElseThrow();
+        byte[] bytes = Files.readAllBytes(snapshot);
+        bytes[bytes.length / 2] ^= 1;
+        Files.write(snapshot, bytes);
+      }
+
+      String node = cluster.directoryOf(1).toString();
+      assertThat(cluster.quorate("inspect", node).text(Main.NO)).contains("coordination - - DAMAG");
+      cluster.quorate("recover", node, "--execute").text(Main.FAILED);
+    }
+  }
+}
