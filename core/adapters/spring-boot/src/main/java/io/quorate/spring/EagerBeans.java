@@ -1,5 +1,6 @@
 package io.quorate.spring;
 
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.coordination.NodeList;
 import io.quorate.core.pubsub.MessageBus;
@@ -18,7 +19,8 @@ import org.springframework.boot.LazyInitializationExcludeFilter;
  */
 final class EagerBeans implements LazyInitializationExcludeFilter {
   private static final List<Class<?>> SHARED =
-      List.of(QuorateStores.class, MessageBus.class, Coordination.class, NodeList.class);
+      List.of(
+          QuorateStores.class, MessageBus.class, Coordination.class, NodeList.class, Cluster.class);
 
   private final ConfigurableListableBeanFactory beans;
 

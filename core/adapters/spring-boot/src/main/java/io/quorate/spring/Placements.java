@@ -1,9 +1,7 @@
 package io.quorate.spring;
 
-import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.NodeId;
-import io.quorate.core.codec.Codec;
 import io.quorate.partitioning.ConsistentHashRing;
 import io.quorate.partitioning.Member;
 import io.quorate.partitioning.RingOptions;
@@ -14,7 +12,6 @@ import io.quorate.replication.quorum.PlacementState;
 import io.quorate.replication.quorum.QuorumStore;
 import java.util.Collection;
 import java.util.Optional;
-import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -22,20 +19,18 @@ import java.util.function.Consumer;
 
 /**
  * The placements of the quorum stores in a cluster that grows. The nodes agree on them in a Raft
- * group, whose leader moves keys to the members that were added.
+ * group, and the list of nodes moves the keys.
  */
 final class Placements {
-  private static final String GROUP = "quorate-placements";
+  static final String GROUP = "quorate-placements";
   private static final int REPLICAS = 3;
 
-  private final Growth growth;
+  private final MemberSettings members;
   private final ConsistentStore<String, byte[]> agreed;
 
-  Placements(Raft raft, Growth growth, WatchedGroups groups) {
-    this.growth = growth;
-    this.agreed = ConsistentStore.open(raft, GROUP, growth.founders(), Codec.STRING, Codec.BYTES);
-    groups.add(GROUP, agreed.node());
-    growth.follow(GROUP, agreed.node());
+  Placements(MemberSettings members, ConsistentStore<String, byte[]> agreed) {
+    this.members = members;
+    this.agreed = agreed;
   }
 
   /** Three copies of each key, or as many as there are members. */
@@ -47,29 +42,26 @@ final class Placements {
   /** The register for the store in {@code directory}, which is the same on all nodes. */
   PlacementRegister register(String directory) {
     PlacementRegister register = PlacementRegister.on(agreed.item(directory));
-    return growth.founders().isEmpty()
-        ? register
-        : new FoundersRegister(register, PlacementState.first(on(growth.first())));
+    return members.first().contains(agreed.environment().self())
+        ? new FoundersRegister(register, PlacementState.first(on(members.first())))
+        : register;
   }
 
-  /** Moves keys to later members whenever this node leads the group. */
+  /** Moves keys whenever the list of nodes changes. */
   void follow(String directory, PlacementRegister register, QuorumStore<?, ?> store) {
-    growth.whileLeading(
-        agreed.node(),
-        "keys are not moved to new members, trying again directory=" + directory,
-        () ->
-            register
-                .form(on(growth.first()))
-                .thenCompose(formed -> store.placement())
-                .thenCompose(state -> grow(store, state)));
-  }
-
-  private CompletableFuture<?> grow(QuorumStore<?, ?> store, PlacementState state) {
-    SortedSet<NodeId> members = new TreeSet<>(growth.members());
-    members.addAll(state.nodes());
-    return state.isMoving() || state.nodes().containsAll(members)
-        ? CompletableFuture.completedFuture(state)
-        : store.change(PlacementChange.to(on(members)));
+    members.repeat(
+        "the keys in " + directory + " have no agreed placement yet",
+        () -> register.form(on(members.first())));
+    members.follow(
+        "quorum/" + directory,
+        nodes ->
+            store
+                .placement()
+                .thenCompose(
+                    state ->
+                        !state.isMoving() && nodes.equals(new TreeSet<>(state.nodes()))
+                            ? CompletableFuture.completedFuture(state)
+                            : store.change(PlacementChange.to(on(nodes)))));
   }
 
   /**

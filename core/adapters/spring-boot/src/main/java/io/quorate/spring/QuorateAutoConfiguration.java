@@ -1,6 +1,7 @@
 package io.quorate.spring;
 
 import io.micrometer.core.instrument.MeterRegistry;
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.coordination.NodeList;
 import io.quorate.consensus.raft.Raft;
@@ -27,6 +28,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import org.slf4j.Logger;
@@ -75,7 +77,8 @@ public class QuorateAutoConfiguration {
   @Bean
   @Lazy
   @ConditionalOnMissingBean
-  Environment quorateEnvironment(QuorateProperties properties, Metrics metrics) {
+  Environment quorateEnvironment(
+      QuorateProperties properties, Metrics metrics, WatchedGroups groups) {
     NodeId self = properties.self(QuorateAutoConfiguration::hostName);
     EnvironmentOptions options =
         EnvironmentOptions.of(self, properties.cluster())
@@ -94,7 +97,12 @@ public class QuorateAutoConfiguration {
       options =
           options.withTls(TlsOptions.of(tls.certificates(), tls.privateKey(), tls.authorities()));
     }
+    if (!properties.addresses().isEmpty()) {
+      // Nodes that these settings do not name yet announce themselves.
+      options = options.withPeers(List.copyOf(properties.addresses().values()));
+    }
     Environment node = Environment.real(options);
+    groups.noteNode();
     properties
         .addresses()
         .forEach(
@@ -116,13 +124,43 @@ public class QuorateAutoConfiguration {
 
   @Bean
   @Lazy
-  Growth quorateGrowth(Environment node, QuorateProperties properties, GrowthProperties growth) {
+  MemberSettings quorateMembers(
+      Raft raft, QuorateProperties properties, GrowthProperties growth, ListableBeanFactory beans) {
     SortedSet<NodeId> members = new TreeSet<>(properties.addresses().keySet());
     if (members.isEmpty()) {
-      members.add(node.self());
+      members.add(raft.self());
     }
-    return new Growth(
-        node.self(), members, growth.initialMembers().stream().map(NodeId::of).toList());
+    List<NodeId> initial = growth.initialMembers().stream().map(NodeId::of).toList();
+    Optional<Coordination> given = applicationsCoordination(raft, beans);
+    Coordination coordination = given.orElseGet(() -> Coordination.open(raft, List.of()));
+    Cluster cluster = Cluster.on(raft, coordination, initial.isEmpty() ? members : initial);
+    return new MemberSettings(cluster, members, initial, given.isEmpty());
+  }
+
+  /** The application's own bean, if that has opened the group on this node. */
+  private static Optional<Coordination> applicationsCoordination(
+      Raft raft, ListableBeanFactory beans) {
+    if (beans.containsBean("quorateCoordination")) {
+      return Optional.empty();
+    }
+    return beans.getBeanProvider(Coordination.class).stream()
+        .filter(bean -> bean.all().environment().equals(raft.environment()) && isMember(bean))
+        .findFirst();
+  }
+
+  private static boolean isMember(Coordination coordination) {
+    try {
+      return coordination.node() != null;
+    } catch (IllegalStateException remote) {
+      return false;
+    }
+  }
+
+  /** The entry point, for sharded stores and for Raft groups of the application. */
+  @Bean(destroyMethod = "")
+  @Lazy
+  Cluster quorateCluster(MemberSettings members) {
+    return members.cluster();
   }
 
   /** Opens the application's stores. */
@@ -130,8 +168,8 @@ public class QuorateAutoConfiguration {
   @Lazy
   @ConditionalOnMissingBean
   QuorateStores quorateStores(
-      Environment node, Raft raft, Growth growth, WatchedGroups groups, ListableBeanFactory beans) {
-    return new QuorateStores(node, raft, growth, groups, beans);
+      MemberSettings members, WatchedGroups groups, ListableBeanFactory beans) {
+    return new QuorateStores(members, groups, beans);
   }
 
   /**
@@ -141,16 +179,10 @@ public class QuorateAutoConfiguration {
   @Lazy
   @ConditionalOnMissingBean(MessageBus.class)
   ReplicatedTopics quorateTopics(
-      Raft raft, Growth growth, WatchedGroups groups, ObjectProvider<TopicsOptions> options) {
+      MemberSettings members, WatchedGroups groups, ObjectProvider<TopicsOptions> options) {
     ReplicatedTopics topics =
-        ReplicatedTopics.open(
-            raft,
-            "quorate-topics",
-            growth.founders(),
-            options.getIfAvailable(TopicsOptions::defaults),
-            ReplicatedTopics.busDefaults());
+        members.cluster().topics(options.getIfAvailable(TopicsOptions::defaults));
     groups.add("quorate-topics", topics.node());
-    growth.follow("quorate-topics", topics.node());
     return topics;
   }
 
@@ -158,10 +190,9 @@ public class QuorateAutoConfiguration {
   @Bean
   @Lazy
   @ConditionalOnMissingBean
-  Coordination quorateCoordination(Raft raft, Growth growth, WatchedGroups groups) {
-    Coordination coordination = Coordination.open(raft, growth.founders());
+  Coordination quorateCoordination(MemberSettings members, WatchedGroups groups) {
+    Coordination coordination = members.cluster().coordination();
     groups.add("coordination", coordination.node());
-    growth.follow(coordination);
     return coordination;
   }
 
@@ -262,6 +293,16 @@ public class QuorateAutoConfiguration {
       return own != null
           ? own
           : settings.getProperty("management.health.defaults.enabled", Boolean.class, true);
+    }
+  }
+
+  /** The endpoint with the reports of all nodes. */
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(org.springframework.boot.actuate.endpoint.annotation.Endpoint.class)
+  static class Reports {
+    @Bean
+    QuorateEndpoint quorateEndpoint(WatchedGroups groups, ObjectProvider<Environment> node) {
+      return new QuorateEndpoint(groups, node);
     }
   }
 

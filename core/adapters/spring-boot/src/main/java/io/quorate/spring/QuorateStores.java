@@ -1,6 +1,6 @@
 package io.quorate.spring;
 
-import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.Environment;
 import io.quorate.core.codec.Codec;
@@ -10,6 +10,7 @@ import io.quorate.replication.eventual.EventualStore;
 import io.quorate.replication.quorum.PlacementRegister;
 import io.quorate.replication.quorum.QuorumOptions;
 import io.quorate.replication.quorum.QuorumStore;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import org.springframework.beans.factory.BeanFactoryUtils;
@@ -27,32 +28,27 @@ import org.springframework.beans.factory.ListableBeanFactory;
  */
 public final class QuorateStores {
   private final Environment environment;
-  private final Raft raft;
-  private final Growth growth;
+  private final MemberSettings members;
   private final WatchedGroups groups;
   private final ListableBeanFactory beans;
 
   /** Null until a quorum store of a growing cluster needs it. Guarded by this. */
   private Placements placements;
 
-  QuorateStores(
-      Environment environment,
-      Raft raft,
-      Growth growth,
-      WatchedGroups groups,
-      ListableBeanFactory beans) {
-    this.environment = environment;
-    this.raft = raft;
-    this.growth = growth;
+  QuorateStores(MemberSettings members, WatchedGroups groups, ListableBeanFactory beans) {
+    this.environment = members.cluster().environment();
+    this.members = members;
     this.groups = groups;
     this.beans = beans;
   }
 
   /** Opens a strongly consistent store, replicated on every member by Raft. */
   public <K, V> ConsistentStore<K, V> strong(String name, Codec<K> keys, Codec<V> values) {
-    ConsistentStore<K, V> store = ConsistentStore.open(raft, name, growth.founders(), keys, values);
+    Cluster cluster = members.cluster();
+    ConsistentStore<K, V> store =
+        ConsistentStore.open(cluster.raft(), name, List.of(), keys, values);
     groups.add(name, store.node());
-    growth.follow(name, store.node());
+    cluster.follow(store.node());
     return store;
   }
 
@@ -73,10 +69,10 @@ public final class QuorateStores {
   /** As {@link #quorum(String, Codec, Codec)}, with settings of your own. */
   public <K, V> QuorumStore<K, V> quorum(QuorumOptions options, Codec<K> keys, Codec<V> values) {
     String directory = options.local().directory();
-    if (!growth.isPlanned()) {
+    if (!members.isPlanned()) {
       try {
         return opened(
-            QuorumStore.open(environment, Placements.on(growth.members()), keys, values, options));
+            QuorumStore.open(environment, Placements.on(members.members()), keys, values, options));
       } catch (StorageException e) {
         if (e.problem() != StorageException.Problem.OTHER) {
           throw e;
@@ -99,7 +95,7 @@ public final class QuorateStores {
 
   private synchronized Placements placements() {
     if (placements == null) {
-      placements = new Placements(raft, growth, groups);
+      placements = new Placements(members, strong(Placements.GROUP, Codec.STRING, Codec.BYTES));
     }
     return placements;
   }
@@ -118,7 +114,10 @@ public final class QuorateStores {
   /** As {@link #eventual(String, Codec, Codec)}, with settings of your own. */
   public <K, V> EventualStore<K, V> eventual(
       EventualOptions options, Codec<K> keys, Codec<V> values) {
-    return opened(EventualStore.open(environment, growth.members(), keys, values, options));
+    EventualStore<K, V> store =
+        opened(EventualStore.open(environment, members.members(), keys, values, options));
+    members.follow("eventual/" + options.local().directory(), store::changeMembersEverywhere);
+    return store;
   }
 
   /** Counts the declared beans, because the order in which they are created may differ by node. */

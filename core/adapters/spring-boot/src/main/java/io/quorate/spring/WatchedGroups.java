@@ -12,6 +12,17 @@ final class WatchedGroups {
   private final Map<String, RaftNode<?, ?, ?>> groups = new ConcurrentSkipListMap<>();
   private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
 
+  private volatile boolean hasNode;
+
+  void noteNode() {
+    hasNode = true;
+  }
+
+  /** Returns whether the application has started a node. */
+  boolean hasNode() {
+    return hasNode;
+  }
+
   void add(String name, RaftNode<?, ?, ?> group) {
     groups.put(name, group);
     group.listen(status -> listeners.forEach(Runnable::run));

@@ -241,6 +241,58 @@ class QuorateAutoConfigurationTest {
   }
 
   @Test
+  void settings_alone_replace_a_dead_founder_and_old_settings_undo_nothing() throws Exception {
+    int[] ports = freePorts();
+    String successor = "quorate.members.d=127.0.0.1:" + freePorts()[0];
+    member("local", ports)
+        .run(
+            local -> {
+              prices(local).put("tea", "9.50").get(1, TimeUnit.MINUTES);
+              Coordination shared = local.getBean(Coordination.class);
+              member("b", ports)
+                  .run(
+                      b -> {
+                        prices(b);
+                        member("c", ports).run(c -> awaitVoters(prices(c), "b", "c", "local"));
+                        application
+                            .withPropertyValues(
+                                "quorate.node=d",
+                                "quorate.directory=" + directory.resolve("d"),
+                                "quorate.initial-members=local",
+                                "quorate.members.local=127.0.0.1:" + ports[0],
+                                "quorate.members.b=127.0.0.1:" + ports[1],
+                                successor)
+                            .run(d -> awaitVoters(prices(d), "b", "d", "local"));
+                      });
+              member("b", ports)
+                  .run(
+                      b -> {
+                        assertThat(prices(b).get("tea").get(1, TimeUnit.MINUTES)).isPresent();
+                        assertThat(shared.nodes().current().join()).doesNotContain(NodeId.of("c"));
+                        assertThat(b.getBean(QuorateEndpoint.class).nodes().toString())
+                            .contains("node=local, state=up", "node=d, state=silent")
+                            .doesNotContain("9.50");
+                      });
+            });
+  }
+
+  private static void awaitVoters(ConsistentStore<?, ?> store, String... names) throws Exception {
+    List<NodeId> wanted = Arrays.stream(names).map(NodeId::of).toList();
+    CompletableFuture<Void> changed = new CompletableFuture<>();
+    store
+        .node()
+        .listen(
+            status -> {
+              if (List.copyOf(status.configuration().voters()).equals(wanted)
+                  && !status.configuration().isJoint()) {
+                changed.complete(null);
+              }
+            });
+    changed.get(2, TimeUnit.MINUTES);
+    store.ready().get(1, TimeUnit.MINUTES);
+  }
+
+  @Test
   void topics_use_the_options_of_the_application() {
     application
         .withBean(TopicsOptions.class, () -> TopicsOptions.defaults().withMaxCommandBytes(1_024))
