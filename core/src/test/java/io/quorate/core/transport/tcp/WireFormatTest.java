@@ -52,13 +52,14 @@ class WireFormatTest {
 
         assertThat(hex(sent))
             .isEqualTo(
-                "e7efd889"
+                "3aaa7231"
                     + "00000006"
-                    + "060000"
+                    // The sender numbers its services; 0 is the one for operators.
+                    + "060001"
                     + "737663"
-                    + "4aaa9499"
+                    + "efeb06e7"
                     + "00000005"
-                    + "070000"
+                    + "070001"
                     + "6869");
       }
     }
