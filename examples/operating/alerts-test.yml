@@ -112,3 +112,41 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, instance: n2, service: quorum-repair }
             exp_annotations: { summary: n2 cannot compare its keys with others (quorum-repair) }
+  - interval: 1m
+    input_series:
+      - { series: 'raft_silent_members{group="a", instance="n1"}', values: '1x60' }
+      - { series: 'raft_silent_members{group="b", instance="n2"}', values: '0x60' }
+      - { series: 'raft_member_lag{group="a", instance="n1"}', values: '200000x60' }
+      - { series: 'raft_member_lag{group="b", instance="n2"}', values: '200000x60' }
+      - { series: 'transport_certificate_expiry_seconds{instance="n1"}', values: '86400x60' }
+      - { series: 'transport_certificate_expiry_seconds{instance="n2"}', values: '8640000x60' }
+      - { series: 'topic_group_lag{topic="orders", group="growing", instance="n1"}', values: '2000+100x60' }
+      - { series: 'topic_group_lag{topic="orders", group="shrinking", instance="n1"}', values: '9000-100x60' }
+      - { series: 'daily_job_runs_total{result="failed", instance="n1"}', values: '0x30 1x30' }
+      - { series: 'daily_job_runs_total{result="completed", instance="n2"}', values: '0x30 1x30' }
+    alert_rule_test:
+      - eval_time: 50m
+        alertname: QuorateMemberSilent
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: n1 }
+            exp_annotations: { summary: a member does not answer the leader on n1 }
+      - eval_time: 50m
+        alertname: QuorateMemberLags
+        exp_alerts:
+          - exp_labels: { severity: ticket, group: b, instance: n2 }
+            exp_annotations: { summary: a member of group b lacks many entries }
+      - eval_time: 50m
+        alertname: QuorateCertificateExpires
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: n1 }
+            exp_annotations: { summary: the certificate of n1 expires within 14 days }
+      - eval_time: 50m
+        alertname: QuorateConsumerLags
+        exp_alerts:
+          - exp_labels: { severity: ticket, topic: orders, group: growing }
+            exp_annotations: { summary: group growing falls behind in topic orders }
+      - eval_time: 50m
+        alertname: QuorateDailyJobFailed
+        exp_alerts:
+          - exp_labels: { severity: ticket, result: failed, instance: n1 }
+            exp_annotations: { summary: a daily job has failed on n1 }

@@ -56,3 +56,27 @@ groups:
         expr: increase(event_loop_stalls_total[10m]) > 5
         labels: { severity: ticket }
         annotations: { summary: "an event loop of {{ $labels.instance }} was busy for seconds: too little processor, or heap" }
+      - alert: QuorateMemberSilent
+        expr: max by (instance) (raft_silent_members) > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations: { summary: "a member does not answer the leader on {{ $labels.instance }}" }
+      - alert: QuorateMemberLags
+        expr: raft_member_lag > 100000 and raft_silent_members == 0
+        for: 10m
+        labels: { severity: ticket }
+        annotations: { summary: "a member of group {{ $labels.group }} lacks many entries" }
+      - alert: QuorateCertificateExpires
+        expr: transport_certificate_expiry_seconds - time() < 14 * 86400
+        labels: { severity: ticket }
+        annotations: { summary: "the certificate of {{ $labels.instance }} expires within 14 days" }
+      - alert: QuorateConsumerLags
+        expr: max by (topic, group) (topic_group_lag > 1000 and topic_group_lag > topic_group_lag offset 30m)
+        for: 10m
+        labels: { severity: ticket }
+        annotations: { summary: "group {{ $labels.group }} falls behind in topic {{ $labels.topic }}" }
+      - alert: QuorateDailyJobFailed
+        # Prometheus renames the label "job" to "exported_job".
+        expr: increase(daily_job_runs_total{result="failed"}[1h]) > 0
+        labels: { severity: ticket }
+        annotations: { summary: "a daily job has failed on {{ $labels.instance }}" }

@@ -37,6 +37,19 @@
       <artifactId>quorate-replication</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <!-- The operating guide also runs against a Spring service. -->
+      <groupId>io.quorate</groupId>
+      <artifactId>quorate-spring-boot-starter</artifactId>
+      <version>${project.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-autoconfigure</artifactId>
+      <version>3.5.16</version>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests the commands of the operating guide, on ports that are free here. */
+/** Tests the commands of the example node's page, on ports that are free here. */
 class OperatingGuideTest {
   private static final Pattern PORT = Pattern.compile(":([78]1[01]\\d)\\b");
   private static final String JAR = "-jar examples/target/examples.jar";
@@ -36,27 +36,13 @@ class OperatingGuideTest {
             + Main.class.getName();
 
     OperatingPages.run(
-        "examples/operating/README.md",
+        "examples/operating/EXAMPLE-NODE.md",
         directory,
         text ->
             PORT.matcher(text.replace(JAR, main))
                 .replaceAll(
                     found ->
-                        ":" + ports.computeIfAbsent(found.group(1), port -> free[ports.size()]))
-                .replace("127.0.0.1:810$id", "127.0.0.1:$(http $id)")
-                .replace("for id in", http(ports) + "for id in"));
-  }
-
-  /** The loop over nodes derives the ports from their numbers. */
-  private static String http(Map<String, Integer> ports) {
-    StringBuilder cases = new StringBuilder("http() { case $1 in ");
-    ports.forEach(
-        (port, free) -> {
-          if (port.startsWith("810")) {
-            cases.append(port.charAt(3)).append(") echo ").append(free).append(" ;; ");
-          }
-        });
-    return cases.append("esac; }\n").toString();
+                        ":" + ports.computeIfAbsent(found.group(1), port -> free[ports.size()])));
   }
 
   @Test

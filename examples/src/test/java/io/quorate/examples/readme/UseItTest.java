@@ -2,6 +2,7 @@ package io.quorate.examples.readme;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.examples.Ports;
 import io.quorate.examples.readme.Readme.Block;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
@@ -18,7 +19,7 @@ class UseItTest {
 
   @Test
   void the_program_of_the_readme_prints_what_the_readme_says() throws Exception {
-    Snippet snippet = new Snippet(program());
+    Snippet snippet = new Snippet(inPrivate(program()));
     assertThat(snippet.compile(directory)).isEmpty();
     ByteArrayOutputStream printed = new ByteArrayOutputStream();
     PrintStream before = System.out;
@@ -40,6 +41,21 @@ class UseItTest {
         program().text().lines().filter(line -> line.startsWith("    ")).count();
 
     assertThat(lines).isBetween(5L, 15L);
+  }
+
+  /** The program on free ports, with its files in the directory of this test. */
+  private Block inPrivate(Block program) {
+    int[] ports = Ports.free(3);
+    String text =
+        program
+            .text()
+            .replace(
+                "of(name, founders)",
+                "of(name, founders).withDirectory(java.nio.file.Path.of(\"" + directory + "\", name))");
+    for (int i = 0; i < ports.length; i++) {
+      text = text.replace(":740" + (i + 1) + (i < 2 ? "," : "\""), ":" + ports[i] + (i < 2 ? "," : "\""));
+    }
+    return new Block(program.readme(), program.line(), program.language(), program.mark(), text);
   }
 
   /** The program: run by this test alone. */

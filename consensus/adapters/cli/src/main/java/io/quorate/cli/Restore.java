@@ -54,8 +54,13 @@ final class Restore extends Operation.Planned {
       throw new IllegalArgumentException(
           "--only must name some of " + contents.titles() + ", was " + only);
     }
-    List<String> titles = contents.titles().stream().filter(this::isChosen).toList();
-    Map<String, Part> targets = targets(session().survey(), titles);
+    Survey survey = session().survey();
+    List<String> titles =
+        contents.titles().stream()
+            .filter(this::isChosen)
+            .filter(title -> !contents.isEmpty(title) || has(survey, title))
+            .toList();
+    Map<String, Part> targets = targets(survey, titles);
     contents.print(titles);
     if (confirm(
         "Restore the backup of "
@@ -66,6 +71,10 @@ final class Restore extends Operation.Planned {
       out.say("Done.");
     }
     return Main.DONE;
+  }
+
+  private static boolean has(Survey survey, String title) {
+    return !survey.components(part -> part.title().equals(title)).isEmpty();
   }
 
   private boolean isChosen(String title) {

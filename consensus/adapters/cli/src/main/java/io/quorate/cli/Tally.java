@@ -32,6 +32,10 @@ final class Tally {
     return true;
   }
 
+  boolean isEmpty(String title) {
+    return rows.get(title).number("items") == 0;
+  }
+
   List<String> titles() {
     return List.copyOf(rows.keySet());
   }

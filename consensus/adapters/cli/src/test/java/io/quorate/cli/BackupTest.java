@@ -173,6 +173,7 @@ class BackupTest {
   void truncated_damaged_and_foreign_archives_change_nothing() throws Exception {
     try (Running cluster = cluster("only", 1, 2)) {
       cluster.quorate("put", "prices", "mug", "250", "--execute").text();
+      cluster.first().flags().put("dark", "on").join();
       cluster.quorate("backup", file("good")).text();
       cluster.quorate("put", "prices", "mug", "300", "--execute").text();
       byte[] good = Files.readAllBytes(Path.of(file("good")));

@@ -1,0 +1,119 @@
+package io.quorate.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs the operating guide against processes with TLS, which contain no code for operations. */
+@Timeout(900)
+class GuideTest {
+  private static final Path GUIDE = Path.of("../../../examples/operating/README.md");
+  private static final Pattern BLOCK = Pattern.compile("(?s)```sh\n(.*?)```");
+
+  /** The deployment that the guide leaves open; {@code launch NAME} starts one process. */
+  private static final String DEPLOYMENT =
+      """
+      set -euo pipefail
+      trap 'kill -9 $(jobs -p) 2>/dev/null || true; wait' EXIT
+      new='-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes'
+      openssl req -x509 $new -days 99 -subj /CN=ca -keyout ca.key -out ca.crt
+      for id in n1 n2 n3 n4 n5 n6 ada; do
+        openssl req $new -subj /CN=$id -addext subjectAltName=DNS:$id -keyout $id.key -out $id.csr
+        openssl x509 -req -in $id.csr -CA ca.crt -CAkey ca.key -days 90 -copy_extensions copy \\
+          -out $id.crt
+      done
+      address=(none 127.0.0.1:7401 127.0.0.1:7402 127.0.0.1:7403 127.0.0.1:7404 127.0.0.1:7405
+        127.0.0.1:7406)
+      start() { for id; do launch $id >> $id.log 2>&1 & echo $! > $id.pid; done; }
+      end() { for id in "${@:2}"; do kill $1 $(cat $id.pid); wait $(cat $id.pid) || true; done; }
+      stop() { end -TERM "$@"; }
+      crash() { end -KILL "$@"; }
+      wipe() { for id; do rm -r quorate-data/$id; done; }
+      """;
+
+  @TempDir private Path directory;
+
+  @Test
+  void the_guide_works_with_a_plain_java_service() throws Exception {
+    follow(
+        """
+        launch() {
+          exec JAVA io.quorate.cli.Shop $1=${address[${1#n}]} \\
+            n1=${address[1]},n2=${address[2]},n3=${address[3]}
+        }
+        """);
+  }
+
+  @Test
+  void the_guide_works_with_a_spring_service() throws Exception {
+    follow(
+        """
+        launch() {
+          members=
+          for i in 1 2 3 $(seq 4 ${1#n}); do members+=" --quorate.members.n$i=${address[i]}"; done
+          exec JAVA io.quorate.cli.SpringShop --quorate.node=$1 $members \\
+            --quorate.initial-members=n1,n2,n3 --quorate.directory=quorate-data/$1 \\
+            --quorate.tls.certificates=$PWD/$1.crt --quorate.tls.private-key=$PWD/$1.key \\
+            --quorate.tls.authorities=$PWD/ca.crt
+        }
+        """);
+  }
+
+  private void follow(String launch) throws IOException, InterruptedException {
+    Files.writeString(directory.resolve("guide.sh"), script(launch));
+    Path log = directory.resolve("guide.log");
+    Process shell =
+        new ProcessBuilder("bash", "guide.sh")
+            .directory(directory.toFile())
+            .redirectErrorStream(true)
+            .redirectOutput(log.toFile())
+            .start();
+    try {
+      shell.waitFor();
+    } finally {
+      shell.descendants().forEach(ProcessHandle::destroyForcibly);
+      shell.destroyForcibly();
+      System.out.println(Files.readString(log));
+    }
+
+    assertThat(shell.exitValue()).isZero();
+    assertThat(Files.readString(log).replaceAll("\\s+", " "))
+        .contains(
+            "No problems on 5 nodes.",
+            "Take lock/billing from",
+            "It receives 2 messages again",
+            "letters to orders.",
+            "quorate recover " + directory.toRealPath().resolve("quorate-data/n1") + " --execute");
+    assertThat(Files.readString(directory.resolve("n1.log"))).contains("action operator=ada");
+  }
+
+  private static String script(String launch) throws IOException {
+    String steps =
+        BLOCK
+            .matcher(Files.readString(GUIDE))
+            .results()
+            .map(block -> block.group(1))
+            .collect(Collectors.joining())
+            .replaceAll("(?m)^(.*\\S) +# prints (.*)$", "[ \"\\$($1)\" = '$2' ]")
+            .replace("java -jar consensus/adapters/cli/target/quorate-cli.jar", "JAVA MAIN")
+            .replace("MAIN", Main.class.getName() + " --silence=10s");
+    String java =
+        Path.of(System.getProperty("java.home"), "bin", "java")
+            + " -Xmx128m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dquorate.operators=ada -cp '"
+            + System.getProperty("java.class.path")
+            + "'";
+    String script = (DEPLOYMENT + launch + steps).replace("JAVA", java);
+    List<Integer> ports = Running.freePorts(6);
+    return Pattern.compile(":740([1-6])\\b")
+        .matcher(script)
+        .replaceAll(port -> ":" + ports.get(Integer.parseInt(port.group(1)) - 1));
+  }
+}
