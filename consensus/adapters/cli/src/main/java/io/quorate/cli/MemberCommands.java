@@ -114,7 +114,10 @@ final class MemberCommands {
         if (!list.flag("changing")) {
           return "waiting until the new node runs, and has found the others";
         }
-        return list.text("problem").isEmpty() ? "moving data" : list.text("problem");
+        String problem = list.text("problem");
+        return problem.isEmpty()
+            ? "moving data"
+            : problem.replaceFirst("^component (.*): has not finished$", "moving the data of $1");
       } catch (RefusedException e) {
         return "the progress is unknown: " + e.getMessage();
       }
