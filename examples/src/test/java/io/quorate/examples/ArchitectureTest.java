@@ -475,7 +475,8 @@ class ArchitectureTest {
             .map(user -> topLevel(user).replaceAll(".*\\.", ""))
             .distinct();
 
-    assertThat(users).containsOnly("ClientRequests", "LeaderZone", "NodeHost");
+    // GroupInspection takes several parts from a driver, and keeps only those.
+    assertThat(users).containsOnly("ClientRequests", "GroupInspection", "LeaderZone", "NodeHost");
   }
 
   @Test
