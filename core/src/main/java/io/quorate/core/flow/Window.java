@@ -12,6 +12,9 @@ import io.quorate.core.MemoryBudget;
  * TCP, because a connection hides losses. The queue also stays below the transport's high-water
  * mark, at which the messages of other components would be refused.
  *
+ * <p>On a busy machine, threads and disks delay answers by more than a short link does. Such delays
+ * jump from one answer to the next, unlike those of a queue, and the window grows to cover them.
+ *
  * <pre>{@code
  * while (window.hasRoom() && source.hasMore()) {
  *   byte[] bytes = source.next(window.pieceBytes());
@@ -44,6 +47,9 @@ public final class Window {
   /** Delays below this come from threads and disks, and say nothing about the link. */
   private static final long NOISE_NANOS = 500_000;
 
+  /** Larger jumps count as this much, so that jitter excuses a queue of less than 100 ms. */
+  private static final long MAX_JUMP_NANOS = 20_000_000;
+
   private final long maxBytes;
   private final long maxQueueBytes;
 
@@ -54,6 +60,19 @@ public final class Window {
 
   /** The round trip without a queue of this transfer. */
   private long baseNanos = Long.MAX_VALUE;
+
+  /** The smoothed value of the largest jump between two round trips in each window of pieces. */
+  private long jitterNanos;
+
+  private long jumpNanos;
+
+  /** The round trip of the last answered piece, and the bytes that were in flight with it. */
+  private long lastNanos;
+
+  private long lastFlyingBytes;
+
+  /** The piece whose answer ends the present search for the largest jump. */
+  private long lastOfRound;
 
   private long sentPieces;
 
@@ -125,16 +144,33 @@ public final class Window {
     boolean current = piece.number >= firstAfterDecrease;
     // The smallest window builds no queue, so a longer round trip is then the path's own.
     baseNanos = current && limitBytes == MIN_BYTES ? nanos : Math.min(baseNanos, nanos);
-    double stretch = (double) (nanos + NOISE_NANOS) / (baseNanos + NOISE_NANOS);
+    measureJitter(piece, nanos);
     if (!current) {
       return;
     }
+    long quietNanos = baseNanos + NOISE_NANOS;
+    double stretch = (double) (nanos + NOISE_NANOS) / (quietNanos + 2 * jitterNanos);
     double factor = stretch < EMPTY_STRETCH ? 2 : TARGET_STRETCH / stretch;
-    factor = Math.min(factor, 1 / stretch + (double) maxQueueBytes / piece.flyingBytes);
+    double partOnTheWay = (double) quietNanos / (nanos + NOISE_NANOS);
+    factor = Math.min(factor, partOnTheWay + (double) maxQueueBytes / piece.flyingBytes);
     if (factor >= 1) {
       limitBytes = Math.min(maxBytes, Math.max(limitBytes, (long) (piece.flyingBytes * factor)));
     } else {
       decrease((long) (limitBytes * Math.max(0.5, factor)));
+    }
+  }
+
+  private void measureJitter(Piece piece, long nanos) {
+    // Only drops count, and only beyond the share that a shorter queue of this transfer explains.
+    double fewer = Math.max(0, lastFlyingBytes - piece.flyingBytes + piece.bytes);
+    long explainedNanos = NOISE_NANOS + (long) (lastNanos * fewer / Math.max(1, lastFlyingBytes));
+    jumpNanos = Math.max(jumpNanos, Math.min(MAX_JUMP_NANOS, lastNanos - nanos - explainedNanos));
+    lastNanos = nanos;
+    lastFlyingBytes = piece.flyingBytes;
+    if (piece.number >= lastOfRound) {
+      jitterNanos += (jumpNanos - jitterNanos) / 8;
+      jumpNanos = 0;
+      lastOfRound = sentPieces;
     }
   }
 

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -22,6 +23,21 @@ class WindowTest {
     long freeNanos;
     long longestQueueNanos;
 
+    /** The mean length of the receiver's runs and of its stalls; 0 if it never stalls. */
+    long stallNanos;
+
+    private final SplittableRandom random = new SplittableRandom(1);
+    private long stallFromNanos;
+    private long stallToNanos;
+
+    private long afterStall(long nanos) {
+      while (stallNanos > 0 && stallToNanos <= nanos) {
+        stallFromNanos = stallToNanos + 1 + random.nextLong(2 * stallNanos);
+        stallToNanos = stallFromNanos + random.nextLong(2 * stallNanos);
+      }
+      return nanos >= stallFromNanos ? Math.max(nanos, stallToNanos) : nanos;
+    }
+
     /** Returns the share of the link that the transfer has used. */
     double run(int megabit, Duration roundTrip, Duration duration) {
       long endNanos = nowNanos + duration.toNanos();
@@ -31,7 +47,7 @@ class WindowTest {
         while (window.hasRoom()) {
           Window.Piece piece = window.sent(window.pieceBytes(), nowNanos);
           freeNanos = Math.max(freeNanos, nowNanos) + piece.bytes() * 8_000L / megabit;
-          flights.add(new Flight(piece, freeNanos + roundTrip.toNanos()));
+          flights.add(new Flight(piece, afterStall(freeNanos + roundTrip.toNanos())));
         }
         longestQueueNanos = Math.max(longestQueueNanos, freeNanos - nowNanos);
         Flight next = flights.remove();
@@ -51,6 +67,17 @@ class WindowTest {
 
     assertThat(path.run(megabit, ofMillis(millis), ofSeconds(20))).isGreaterThan(0.9);
     assertThat(path.longestQueueNanos).isLessThan(ofMillis(Math.max(5, millis)).toNanos());
+  }
+
+  @ParameterizedTest
+  @CsvSource({"100,1,2", "100,1,10", "1000,1,2", "1000,1,10", "100,150,30"})
+  void a_transfer_fills_the_link_to_a_receiver_that_stalls_half_the_time(
+      int megabit, int millis, int stallMillis) {
+    Path path = new Path();
+    path.stallNanos = ofMillis(stallMillis).toNanos();
+    path.run(megabit, ofMillis(millis), ofSeconds(5));
+
+    assertThat(path.run(megabit, ofMillis(millis), ofSeconds(20))).isGreaterThan(0.7);
   }
 
   @Test

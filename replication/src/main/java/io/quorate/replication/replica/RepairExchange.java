@@ -54,6 +54,7 @@ final class RepairExchange {
   private final Deque<Integer> leaves = new ArrayDeque<>();
   private final Deque<RepairMessage.Version> wanted = new ArrayDeque<>();
   private final Deque<Key> offered = new ArrayDeque<>();
+  private final ReadAhead reads;
   private RepairMessage.Standing standing;
   private int leavesPerRequest = LEAVES_PER_REQUEST;
 
@@ -105,6 +106,7 @@ final class RepairExchange {
     this.tools = all.tools;
     this.table = tools.table;
     this.set = set;
+    this.reads = new ReadAhead(table::read);
     this.isOldCopy = isOldCopy;
     this.scope = new RepairMessage.Scope(table.topology().epoch(), set);
   }
@@ -384,8 +386,8 @@ final class RepairExchange {
       return;
     }
     Key key = offered.poll();
-    table
-        .read(key)
+    reads
+        .read(key, offered)
         .whenCompleteAsync(
             (cell, failure) -> {
               if (failure != null || cell.isEmpty()) {
@@ -433,6 +435,7 @@ final class RepairExchange {
     if (wasHeld && !held) {
       offered.stream().map(key -> MerkleTree.leafOf(key.hash())).distinct().forEach(leaves::add);
       offered.clear();
+      reads.clear();
     }
   }
 

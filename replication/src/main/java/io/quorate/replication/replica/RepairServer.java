@@ -187,6 +187,7 @@ final class RepairServer implements Handler {
   /** Cells for a peer, as many as one message carries. */
   private final class Answer {
     final List<RepairMessage.Held> cells = new ArrayList<>();
+    final ReadAhead reads = new ReadAhead(table::read);
     private int bytes;
 
     /** Adds a cell; false if that has to wait for the next answer. */
@@ -208,11 +209,12 @@ final class RepairServer implements Handler {
     }
   }
 
-  /** Reads cells one after the other until the answer is full; what is damaged is left out. */
+  /** Reads cells in order until the answer is full; what is damaged is left out. */
   private CompletableFuture<Void> fill(Answer answer, List<Key> keys, int from) {
     for (int i = from; i < keys.size(); i++) {
       Key key = keys.get(i);
-      CompletableFuture<Optional<Cell>> cell = table.read(key);
+      CompletableFuture<Optional<Cell>> cell =
+          answer.reads.read(key, keys.subList(i + 1, keys.size()));
       if (!cell.isDone()) {
         int next = i + 1;
         return cell.handleAsync((value, e) -> value == null ? Optional.<Cell>empty() : value, loop)

@@ -7,6 +7,7 @@ import io.quorate.replication.calls.Values;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.quorum.core.QuorumMessage;
+import io.quorate.replication.replica.ReadAhead;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -41,6 +42,7 @@ final class Hints {
   private static final class Target {
     final NodeId id;
     final HintWindow window;
+    final ReadAhead hints;
 
     /** The remaining keys of the present pass. */
     final Deque<Key> pass = new ArrayDeque<>();
@@ -51,7 +53,8 @@ final class Hints {
     /** True from a refusal until the next tick. */
     boolean refusing;
 
-    Target(NodeId id, HintWindow window) {
+    Target(NodeId id, HintWindow window, HintLog log) {
+      this.hints = new ReadAhead(key -> log.read(id, key));
       this.id = id;
       this.window = window;
     }
@@ -103,10 +106,12 @@ final class Hints {
     for (NodeId id : ids) {
       Target target =
           targets.computeIfAbsent(
-              id, its -> new Target(its, new HintWindow(windows.get(), this::nextOperation)));
+              id,
+              its -> new Target(its, new HintWindow(windows.get(), this::nextOperation), hintLog));
       target.refusing = false;
       target.window.expire(scope.nowNanos());
       if (target.pass.isEmpty()) {
+        target.hints.clear();
         target.pass.addAll(hintLog.keys(id));
       }
       fillWindow(target);
@@ -134,7 +139,7 @@ final class Hints {
         continue;
       }
       // A damaged hint reads as absent, so the future does not fail.
-      CompletableFuture<Optional<Cell>> hint = hintLog.read(target.id, key);
+      CompletableFuture<Optional<Cell>> hint = target.hints.read(key, target.pass);
       if (!hint.isDone()) {
         hint.thenAccept(
             its -> {
