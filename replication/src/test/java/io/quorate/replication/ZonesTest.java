@@ -145,6 +145,23 @@ class ZonesTest {
   }
 
   @Test
+  void a_new_disk_syncs_with_its_distant_peers_at_the_same_time() {
+    stateZones();
+    var nodes =
+        quorum(IDS.stream().map(id -> Member.of(id, id.value()).withZone(zoneOf(id))).toList());
+    QuorumStore<String, String> store = await(nodes.get(5).service());
+    for (int i = 0; i < KEYS; i++) {
+      await(store.put("key-" + i, "value"));
+    }
+
+    nodes.get(0).wipe();
+    nodes.get(0).restart();
+    sim.run(Duration.ofSeconds(4));
+
+    assertThat(await(await(nodes.get(0).service()).status()).caughtUp()).isTrue();
+  }
+
+  @Test
   void racks_in_a_placement_are_not_replaced_by_stated_regions() {
     stateZones();
     var nodes =

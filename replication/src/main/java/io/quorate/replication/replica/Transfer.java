@@ -18,12 +18,17 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
- * Brings here what the peers hold for this replica, one peer after the other, until enough were
+ * Brings here what the peers hold for this replica, until enough were
  * compared with: when a disk is new, and when keys move. Begun again after a crash it costs only
  * what is still missing. Belongs to the table's event loop.
  */
 final class Transfer {
   private static final Duration MIN_TIMEOUT = Duration.ofSeconds(2);
+
+  /** Near peers are compared one after the other. A distant one takes a dozen round trips. */
+  private static final long DISTANT_NANOS = 20_000_000;
+
+  private static final int MAX_DISTANT_PEERS = 4;
 
   private final Exchanges.Tools tools;
   private final CellTable table;
@@ -37,8 +42,10 @@ final class Transfer {
   private final Map<String, RepairMessage.Group> expected = new TreeMap<>();
   private long lastSequence;
   private int turn;
-  private boolean running;
   private String problem = "";
+
+  /** Peers whose comparison is in progress. */
+  private final Set<NodeId> running = new TreeSet<>();
 
   /** Peers that have not told what they are like, and why. */
   private final Map<NodeId, String> silent = new TreeMap<>();
@@ -97,21 +104,32 @@ final class Transfer {
     bringNext();
   }
 
-  /** Begins the comparison with the next peer, unless one is in progress. */
+  /** Begins the comparison with the next peer, unless enough are in progress. */
   void bringNext() {
-    List<NodeId> left = catchUp.peers().stream().filter(catchUp::isToBeCompared).toList();
-    if (running || left.isEmpty() || !table.isSummarized()) {
+    List<NodeId> left =
+        catchUp.peers().stream()
+            .filter(peer -> catchUp.isToBeCompared(peer) && !running.contains(peer))
+            .toList();
+    if (left.isEmpty() || !table.isSummarized() || !hasRoom()) {
       return;
     }
-    running = true;
-    bring(left.get(turn++ % left.size()))
+    NodeId peer = left.get(turn++ % left.size());
+    running.add(peer);
+    bring(peer)
         .whenComplete(
             (v, failure) -> {
-              running = false;
+              running.remove(peer);
               if (failure == null) {
                 onCompared.run();
               }
             });
+  }
+
+  private boolean hasRoom() {
+    return running.isEmpty()
+        || running.size() < MAX_DISTANT_PEERS
+            && !catchUp.isOldCopy()
+            && running.stream().allMatch(peer -> requests.shortestNanos(peer) >= DISTANT_NANOS);
   }
 
   /** Returns whether {@code peer} answers, and under which topology; on the loop. */
