@@ -8,7 +8,7 @@ import java.time.Duration;
  */
 public final class Line {
   /** A sender is no longer read while the line needs this long for the bytes that wait. */
-  private static final long MAX_BACKLOG_NANOS = 10_000_000;
+  private static final long MAX_BACKLOG_NANOS = 50_000_000;
 
   private final long delayNanos;
   private final double nanosPerByte;

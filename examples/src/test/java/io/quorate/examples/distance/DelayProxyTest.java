@@ -19,7 +19,7 @@ class DelayProxyTest {
     long nowNanos = System.nanoTime();
 
     assertThat(line.pass(nowNanos, 1_000) - nowNanos).isEqualTo(51_000_000);
-    assertThat(line.pass(nowNanos, 20_000) - nowNanos).isEqualTo(71_000_000);
+    assertThat(line.pass(nowNanos, 60_000) - nowNanos).isEqualTo(111_000_000);
     assertThat(line.busyNanos(nowNanos)).isPositive();
   }
 

@@ -23,6 +23,10 @@ final class SimulatedWorld implements World {
 
   SimulatedWorld(Subject subject, Layout layout) {
     this.subject = subject;
+    arrange(sim, layout);
+  }
+
+  static void arrange(Simulation sim, Layout layout) {
     layout.zones().forEach((node, zone) -> sim.network().zone(zone, node));
     layout
         .roundTrips()

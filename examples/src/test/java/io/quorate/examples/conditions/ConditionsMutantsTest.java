@@ -1,0 +1,137 @@
+package io.quorate.examples.conditions;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.core.mutation.InjectedBugs;
+import io.quorate.core.mutation.Mutant;
+import io.quorate.core.mutation.MutantLab;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestFactory;
+
+/** Tests the table of conditions itself: with a repaired fault put back, its cell must fail. */
+class ConditionsMutantsTest {
+  /** Passes the cell to the copy of this class that is loaded with the fault. */
+  private static final String CELL = "conditions.mutant.cell";
+
+  private static final Mutant FIXED_WINDOW =
+      bug(
+          "the window does not grow",
+          "core.flow.Window",
+          "limitBytes = Math.min(maxBytes, Math.max(",
+          "limitBytes = Math.min(FIRST_BYTES, Math.max(");
+
+  private static final Mutant ALL_SOURCES =
+      bug(
+          "all sources send the same cells",
+          "replication.replica.Intake",
+          "if (mustYield(feed) &&",
+          "if (false &&");
+
+  private static final List<Fault> FAULTS =
+      List.of(
+          new Fault("store far+narrow", FIXED_WINDOW),
+          new Fault("quorum far+narrow", FIXED_WINDOW),
+          new Fault("checkpoints far+narrow", FIXED_WINDOW),
+          new Fault("quorum narrow", ALL_SOURCES),
+          new Fault("eventual narrow", ALL_SOURCES),
+          new Fault(
+              "training far",
+              bug(
+                  "a fixed time decides that a request is lost",
+                  "core.flow.RoundTrip",
+                  "return timeoutNanos;",
+                  "return 200_000_000;")),
+          new Fault(
+              "quorum full-disk",
+              bug(
+                  "a small store keeps no reserve",
+                  "replication.local.SegmentFiles",
+                  "Math.min(maxSegmentBytes, shareBytes)",
+                  "maxSegmentBytes")),
+          new Fault(
+              "membership far",
+              bug(
+                  "probes ignore the distance",
+                  "core.membership.Prober",
+                  "roundTripNanos < stepNanos / 2 ? 0 : roundTripNanos",
+                  "0")),
+          new Fault(
+              "training far",
+              bug(
+                  "a worker polls only after the answer to its result",
+                  "replication.training.node.WorkerLane",
+                  "early = link.pollAfter(work)",
+                  "early = Optional.empty()")),
+          new Fault(
+              "training far",
+              bug(
+                  "a small model takes a round trip of its own",
+                  "replication.training.core.MasterCore",
+                  "supply(place.worker(), task.get())",
+                  "task.get()")),
+          new Fault(
+              "parameters order",
+              bug(
+                  "gradients of a former term reach the rows",
+                  "replication.parameters.node.RowClient",
+                  "term = term < 0 ? plan.term() : term;",
+                  "term = plan.term();")));
+
+  private record Fault(String cell, Mutant bug) {}
+
+  private static Mutant bug(String name, String type, String original, String replacement) {
+    return new Mutant(name, "io.quorate." + type, original, replacement);
+  }
+
+  @Test
+  void the_text_of_every_injected_bug_occurs_exactly_once() {
+    assertThat(InjectedBugs.stale(mutants())).isEmpty();
+  }
+
+  @TestFactory
+  @Tag("campaign")
+  Stream<DynamicTest> a_cell_fails_with_its_fault() {
+    return FAULTS.stream()
+        .map(
+            fault ->
+                DynamicTest.dynamicTest(
+                    fault.cell + ": " + fault.bug.name(),
+                    () -> assertThat(failureOf(fault)).as(fault.toString()).isPresent()));
+  }
+
+  @Test
+  @Tag("campaign")
+  void a_cell_passes_with_an_edit_that_changes_nothing() {
+    Mutant none = bug("none", "core.flow.Window", "final class Window {", "final class Window {");
+
+    assertThat(failureOf(new Fault("training far", none))).isEmpty();
+  }
+
+  private static Optional<String> failureOf(Fault fault) {
+    Path sources = Path.of("..", fault.bug.type().split("\\.", -1)[2], "src/main/java");
+    System.setProperty(CELL, fault.cell);
+    Optional<String> failure =
+        new MutantLab(fault.bug, sources, "io.quorate.")
+            .firstFailureOf(ConditionsMutantsTest.class, "runCell", 1);
+    System.out.println(fault.cell + ", " + fault.bug.name() + ": " + failure.orElse("passes"));
+    return failure;
+  }
+
+  static void runCell(long seed) {
+    String[] selection = (System.getProperty(CELL) + " seed=" + seed).split(" ");
+    Findings findings = ConditionsTable.select(selection).get(0).run();
+    if (!findings.failures().isEmpty()) {
+      throw new AssertionError(findings.failures());
+    }
+  }
+
+  static List<Mutant> mutants() {
+    return FAULTS.stream().map(Fault::bug).toList();
+  }
+}
