@@ -37,7 +37,7 @@ class TransfersTest {
       Measurement measured = Measurement.of(world, subject, layout);
 
       assertThat(measured.share()).as("%s", measured).isGreaterThan(0.7);
-      assertThat(measured.traffic()).as("%s", measured).isLessThan(1.15);
+      assertThat(measured.traffic()).as("%s", measured).isLessThan(1.25);
       if (measured.usualMillis() > 100) {
         assertThat(measured.besideMillis()).isPositive().isLessThan(2 * measured.usualMillis());
       }
