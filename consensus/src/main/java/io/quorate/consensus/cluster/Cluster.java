@@ -20,6 +20,7 @@ import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.transport.Address;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Deque;
@@ -31,6 +32,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * One node of a cluster, with stores, locks and topics that follow one list of members.
@@ -63,13 +65,14 @@ public final class Cluster implements AutoCloseable {
   /** Null until the topics are open. Guarded by this. */
   private ReplicatedTopics topics;
 
-  private Cluster(Raft raft, Coordination coordination, SortedSet<NodeId> founders, int expected) {
+  private Cluster(Raft raft, Coordination coordination, Founding.Start start) {
+    SortedSet<NodeId> founders = start.founders();
     Environment environment = raft.environment();
     this.raft = raft;
     this.coordination = coordination;
     this.scope = new Scope(environment.eventLoop("cluster"), environment.clock(), "the cluster");
     this.founding = new Founding(environment, scope, coordination);
-    CompletableFuture<Void> begun = founding.begin(founders, expected);
+    CompletableFuture<Void> begun = founding.begin(start);
     conditions.add(() -> begun.thenCompose(done -> coordination.ready()));
     // A cluster that has not begun has no other record of its nodes.
     parts.push(
@@ -107,8 +110,11 @@ public final class Cluster implements AutoCloseable {
   public static Cluster open(Environment environment, ClusterOptions options) {
     Raft raft = Raft.open(environment, options.raft());
     Coordination coordination = Coordination.open(raft, List.of());
-    Cluster cluster =
-        new Cluster(raft, coordination, options.founders(), options.founders().size());
+    List<Address> peers = options.environment().transport().peers().orElse(List.of());
+    SortedSet<NodeId> founders = options.founders();
+    Founding.Start start =
+        new Founding.Start(founders, founders.size(), () -> nodesAt(peers, environment));
+    Cluster cluster = new Cluster(raft, coordination, start);
     cluster.parts.addLast(coordination::close);
     cluster.parts.addLast(environment::close);
     cluster.parts.push(cluster.topics(options.topics())::close);
@@ -121,19 +127,34 @@ public final class Cluster implements AutoCloseable {
     return cluster;
   }
 
+  private static CompletableFuture<List<NodeId>> nodesAt(List<Address> peers, Environment node) {
+    CompletableFuture<List<NodeId>> all = CompletableFuture.completedFuture(List.of());
+    for (Address peer : peers) {
+      all =
+          all.thenCombine(
+              node.transport().meet(peer),
+              (some, more) -> Stream.concat(some.stream(), more.stream()).toList());
+    }
+    return all;
+  }
+
   /**
    * Builds a cluster on the parts of an application, which also closes them and the topics. Only
    * the components that this cluster opens or {@linkplain #follow follows} change with its list.
    *
    * @param coordination opened on {@code raft}, best without members
-   * @param founders a new cluster begins once a majority of them runs, and none has its data
+   * @param founders a new cluster begins once a majority of them runs, and no node has its data
+   * @param nodes the known nodes besides the founders, which are asked for that data too
    */
-  public static Cluster on(Raft raft, Coordination coordination, Collection<NodeId> founders) {
+  public static Cluster on(
+      Raft raft, Coordination coordination, Collection<NodeId> founders, Collection<NodeId> nodes) {
     if (founders.isEmpty()) {
       throw new IllegalArgumentException("founders must not be empty");
     }
     SortedSet<NodeId> first = new TreeSet<>(founders);
-    return new Cluster(raft, coordination, first, first.size() / 2 + 1);
+    CompletableFuture<List<NodeId>> others = CompletableFuture.completedFuture(List.copyOf(nodes));
+    return new Cluster(
+        raft, coordination, new Founding.Start(first, first.size() / 2 + 1, () -> others));
   }
 
   /**

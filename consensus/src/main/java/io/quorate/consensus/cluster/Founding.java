@@ -2,6 +2,7 @@ package io.quorate.consensus.cluster;
 
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.Ends;
 import io.quorate.consensus.store.ConsistentStore;
@@ -15,16 +16,19 @@ import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
+import java.util.SortedMap;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -34,7 +38,8 @@ import org.slf4j.LoggerFactory;
  * reported that they have no log either, and no node has reported one.
  *
  * <p>The first voters of a later group are agreed in the coordination, under {@code first/GROUP},
- * as names separated by commas. Thread-safe.
+ * as names separated by commas. The key {@code begun/GROUP} exists once the group has committed an
+ * entry; from then on, only all members together can found it again. Thread-safe.
  */
 final class Founding {
   private static final Logger log = LoggerFactory.getLogger(Cluster.class);
@@ -46,6 +51,7 @@ final class Founding {
   private final Scope scope;
   private final Coordination coordination;
   private final ConsistentStore<String, String> firstVoters;
+  private final ConsistentStore<String, String> begunGroups;
 
   Founding(Environment environment, Scope scope, Coordination coordination) {
     this.environment = environment;
@@ -53,6 +59,8 @@ final class Founding {
     this.coordination = coordination;
     this.firstVoters =
         coordination.all().view(Codec.STRING.encode("first/"), Codec.STRING, Codec.STRING);
+    this.begunGroups =
+        coordination.all().view(Codec.STRING.encode("begun/"), Codec.STRING, Codec.STRING);
   }
 
   /** Returns whether the cluster has begun, and this node has heard of it. */
@@ -69,31 +77,39 @@ final class Founding {
   }
 
   /**
-   * Completes when this node is in the cluster, which begins once {@code expected} founders run.
+   * The conditions on which a new cluster begins.
+   *
+   * @param expected the number of founders that must run
+   * @param witnesses finds further nodes that may have the data of an existing cluster
    */
-  CompletableFuture<Void> begin(SortedSet<NodeId> founders, int expected) {
+  record Start(
+      SortedSet<NodeId> founders,
+      int expected,
+      Supplier<CompletableFuture<List<NodeId>>> witnesses) {}
+
+  /** Completes when this node is in the cluster. */
+  CompletableFuture<Void> begin(Start start) {
     RaftNode<?, ?, ?> group = coordination.node();
     CompletableFuture<Void> begun =
-        insist(
-            "the cluster",
-            () ->
-                group
-                    .ready()
-                    .thenCompose(
-                        started -> {
-                          if (hasLog(group)) {
-                            return CompletableFuture.completedFuture(null);
-                          } else if (!founders.contains(environment.self())) {
-                            throw new RefusedException("this node waits until it is added");
-                          }
-                          return requireNew(group, founders, expected)
-                              .thenCompose(fresh -> found(group, founders));
-                        }));
+        insist("the cluster", () -> group.ready().thenCompose(started -> enter(group, start)));
     // The leader repairs the voters only once there is a list.
     scope.then(
         begun.thenCompose(done -> insist("the list of nodes", coordination.nodes()::current)),
         (listed, closed) -> {});
     return begun;
+  }
+
+  private CompletableFuture<Void> enter(RaftNode<?, ?, ?> group, Start start) {
+    if (hasLog(group)) {
+      return CompletableFuture.completedFuture(null);
+    } else if (!start.founders().contains(environment.self())) {
+      throw new RefusedException("this node waits until it is added");
+    }
+    return start
+        .witnesses()
+        .get()
+        .thenCompose(others -> requireNew(group, start.founders(), start.expected(), others))
+        .thenCompose(fresh -> found(group, start.founders()));
   }
 
   /** Completes when {@code group} has its first members, and follows the list. */
@@ -115,9 +131,29 @@ final class Founding {
                 int odd = voters.size() - 1 + voters.size() % 2;
                 coordination.nodes().followGrowing(group.group(), odd, group);
               }
-              return hasLog(group) || !voters.contains(environment.self())
-                  ? CompletableFuture.completedFuture(null)
-                  : requireNew(group).thenCompose(fresh -> found(group, voters));
+              return begunGroups
+                  .get(group.group())
+                  .thenCompose(begun -> advance(group, voters, begun.isPresent()));
+            });
+  }
+
+  /** Takes the next step towards a group that has begun; fails unless that is the last one. */
+  private CompletableFuture<Void> advance(
+      RaftNode<?, ?, ?> group, List<NodeId> voters, boolean begun) {
+    RaftStatus status = group.status();
+    if (begun && (hasLog(group) || !voters.contains(environment.self()))) {
+      return CompletableFuture.completedFuture(null);
+    } else if (status.commitIndex() > 0) {
+      return begunGroups.put(group.group(), "").thenRun(() -> {});
+    } else if (!status.configuration().voters().isEmpty() || !voters.contains(environment.self())) {
+      throw new RefusedException("it has no leader yet");
+    }
+    SortedSet<NodeId> all = members();
+    return requireNew(group, all, begun ? all.size() : all.size() / 2 + 1, List.of())
+        .thenCompose(fresh -> found(group, voters))
+        .thenRun(
+            () -> {
+              throw new RefusedException("it has no leader yet");
             });
   }
 
@@ -167,50 +203,70 @@ final class Founding {
 
   private CompletableFuture<Void> requireNew(RaftNode<?, ?, ?> group) {
     SortedSet<NodeId> all = members();
-    return requireNew(group, all, all.size() / 2 + 1);
+    return requireNew(group, all, all.size() / 2 + 1, List.of());
   }
 
-  /** Fails unless {@code expected} of {@code nodes} have no log of the group, and none has one. */
+  /** The state of a group on another node. */
+  private enum Replica {
+    SILENT,
+    NOT_OPEN,
+    /** The node is still reading its files, or cannot read them. */
+    UNKNOWN,
+    EMPTY,
+    HAS_LOG
+  }
+
+  /**
+   * Fails unless {@code expected} of {@code nodes} have an empty log of the group, and no other
+   * node that answers may have entries.
+   */
   private CompletableFuture<Void> requireNew(
-      RaftNode<?, ?, ?> group, SortedSet<NodeId> nodes, int expected) {
-    SortedSet<NodeId> unknown = new ConcurrentSkipListSet<>(nodes);
-    SortedSet<NodeId> holders = new ConcurrentSkipListSet<>();
-    return CompletableFuture.allOf(
-            nodes.stream()
-                .map(
-                    node ->
-                        replicaOn(node, group.group())
-                            .thenAccept(
-                                replica -> {
-                                  if (replica.number("lastIndex") > 0) {
-                                    holders.add(node);
-                                  } else if (replica.flag("running")) {
-                                    unknown.remove(node);
-                                  }
-                                }))
-                .toArray(CompletableFuture<?>[]::new))
+      RaftNode<?, ?, ?> group, SortedSet<NodeId> nodes, int expected, List<NodeId> others) {
+    SortedMap<NodeId, CompletableFuture<Replica>> answers = new TreeMap<>();
+    Stream.concat(nodes.stream(), others.stream())
+        .forEach(node -> answers.computeIfAbsent(node, asked -> replicaOn(asked, group.group())));
+    return CompletableFuture.allOf(answers.values().toArray(CompletableFuture<?>[]::new))
         .thenRun(
             () -> {
+              List<NodeId> holders = having(Replica.HAS_LOG, answers);
+              SortedSet<NodeId> missing = new TreeSet<>(nodes);
+              having(Replica.EMPTY, answers).forEach(missing::remove);
+              boolean enough = nodes.size() - missing.size() >= expected;
+              List<NodeId> unknown = new ArrayList<>(having(Replica.UNKNOWN, answers));
+              if (group.equals(coordination.node())) {
+                // Each node opens this group soon, while others may be new in its next version.
+                unknown.addAll(having(Replica.NOT_OPEN, answers));
+              }
               if (!holders.isEmpty()) {
                 throw new RefusedException("this node waits for the data that " + holders + " has");
-              } else if (nodes.size() - unknown.size() < expected) {
-                throw new RefusedException("it begins once " + unknown + " have opened it");
+              } else if (!enough || !unknown.isEmpty()) {
+                throw new RefusedException(
+                    "it begins once " + (enough ? unknown : missing) + " have opened it");
               }
             });
   }
 
-  /** The report of a group on {@code node}; empty if the node is silent or has not opened it. */
-  private CompletableFuture<Report> replicaOn(NodeId node, String group) {
+  private static List<NodeId> having(
+      Replica state, SortedMap<NodeId, CompletableFuture<Replica>> answers) {
+    return answers.keySet().stream().filter(node -> answers.get(node).join() == state).toList();
+  }
+
+  private CompletableFuture<Replica> replicaOn(NodeId node, String group) {
     return Admin.of(environment)
         .ask(node, "report", Report.EMPTY, TIMEOUT)
-        .exceptionally(silent -> Report.EMPTY)
-        .thenApply(
-            report ->
-                report.reports("components").stream()
-                    .filter(part -> part.text("kind").equals("group"))
-                    .filter(part -> part.text("name").equals(group))
-                    .findFirst()
-                    .orElse(Report.EMPTY));
+        .handle((report, failure) -> failure == null ? stateOf(group, report) : Replica.SILENT);
+  }
+
+  private static Replica stateOf(String group, Report node) {
+    for (Report part : node.reports("components")) {
+      if (part.text("kind").equals("group") && part.text("name").equals(group)) {
+        if (part.number("lastIndex") > 0) {
+          return Replica.HAS_LOG;
+        }
+        return part.flag("running") ? Replica.EMPTY : Replica.UNKNOWN;
+      }
+    }
+    return Replica.NOT_OPEN;
   }
 
   private CompletableFuture<Void> found(RaftNode<?, ?, ?> group, Collection<NodeId> voters) {

@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.SortedSet;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -68,10 +69,19 @@ final class SilentNodes {
         && !removing
         && !scope.isClosed()
         && members().size() > MIN_NODES) {
-      log.warn("removing a silent node node={} silence={}", node, limit);
       removing = true;
-      scope.then(coordination.nodes().remove(node, PATIENCE), this::removed);
+      scope.then(
+          coordination.nodes().current().thenCompose(now -> remove(node, now)), this::removed);
     }
+  }
+
+  /** The members of the group lag behind the list while an earlier removal is incomplete. */
+  private CompletableFuture<Void> remove(NodeId node, SortedSet<NodeId> listed) {
+    if (!listed.equals(members())) {
+      return CompletableFuture.completedFuture(null);
+    }
+    log.warn("removing a silent node node={} silence={}", node, limit);
+    return coordination.nodes().remove(node, PATIENCE);
   }
 
   private void removed(Void result, Throwable failure) {

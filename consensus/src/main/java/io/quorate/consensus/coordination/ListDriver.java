@@ -190,6 +190,16 @@ final class ListDriver {
   }
 
   private void look(Stored stored) {
+    // Also during a change, whose next attempt then replaces the voters that are down.
+    boolean probed = ++roundsSinceVoters >= VOTER_ROUNDS;
+    if (probed) {
+      roundsSinceVoters = 0;
+      for (Component each : components().values()) {
+        if (each instanceof GroupMembers some) {
+          some.probeVoters(stored.get(LIST).nodes());
+        }
+      }
+    }
     if (change != null && !change.isObsolete(stored)) {
       change.reportDelay(stored);
       return;
@@ -231,13 +241,7 @@ final class ListDriver {
     Map<String, Component> all = components();
     if (!followed.covers(wanted.number(), all.keySet())) {
       begin(new Change(stored, all));
-    } else if (++roundsSinceVoters >= VOTER_ROUNDS) {
-      roundsSinceVoters = 0;
-      for (Component each : all.values()) {
-        if (each instanceof GroupMembers some) {
-          some.probeVoters(wanted.nodes());
-        }
-      }
+    } else if (probed) {
       all.values()
           .removeIf(
               each -> !(each instanceof GroupMembers some && some.lacksVoters(wanted.nodes())));

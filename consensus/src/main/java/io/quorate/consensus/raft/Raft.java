@@ -4,7 +4,6 @@ import io.quorate.consensus.raft.apply.Group;
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.core.CoreOptions;
 import io.quorate.consensus.raft.core.Electorate;
-import io.quorate.consensus.raft.node.GroupInspection;
 import io.quorate.consensus.raft.node.NodeHost;
 import io.quorate.consensus.raft.node.RaftDriver;
 import io.quorate.core.Environment;
@@ -187,7 +186,7 @@ public final class Raft implements AutoCloseable {
               Objects.requireNonNull(results, "results"));
       RaftDriver<C, R> driver = host.start(group);
       RaftNode<C, R, M> node = new RaftNode<>(host, driver, machine);
-      GroupOperations.register(node, new GroupInspection(driver), host.environment());
+      GroupOperations.register(node, driver.inspection(), host.environment());
       return node;
     }
 

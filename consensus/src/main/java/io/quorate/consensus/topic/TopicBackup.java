@@ -35,13 +35,12 @@ final class TopicBackup {
   /** Returns the number of messages. */
   static long write(TopicPages pages, OutputStream out) throws IOException {
     TopicBackup backup = new TopicBackup(pages, out);
-    // Messages for later come first: one that becomes due meanwhile is then saved twice, not lost.
-    for (TopicStatus topic : deadLettersFirst(pages.status("**"))) {
+    List<TopicStatus> topics = deadLettersFirst(pages.status("**"));
+    for (TopicStatus topic : topics) {
       backup.add(new BrokerCommand.Create(topic.topic(), topic.options()));
-      backup.addScheduled(topic.topic());
     }
-    for (TopicStatus topic : deadLettersFirst(pages.status("**"))) {
-      backup.addStored(topic);
+    for (TopicStatus topic : topics) {
+      backup.add(topic);
     }
     backup.blocks.write(new ByteWriter());
     return backup.messages;
@@ -63,18 +62,29 @@ final class TopicBackup {
     }
   }
 
-  private void addStored(TopicStatus topic) throws IOException {
-    add(new BrokerCommand.Create(topic.topic(), topic.options()));
+  /**
+   * A group skips settled messages only if they come first, so the messages for later follow them.
+   * Those that became due meanwhile are found by reading the partitions further.
+   */
+  private void add(TopicStatus topic) throws IOException {
     add(new BrokerCommand.Load(topic.topic(), 0, List.copyOf(topic.groups().keySet()), List.of()));
-    for (int partition = 0; partition < topic.partitions().size(); partition++) {
-      // A compacted topic drops a value when its key is written again, so it is read to the end.
-      long end =
-          topic.options().retention().compacted()
-              ? Long.MAX_VALUE
-              : topic.partitions().get(partition).toSequence();
-      long next = 0;
-      while (next < end) {
-        next = addPage(topic, partition, next, end);
+    long[] next = new long[topic.partitions().size()];
+    addStored(topic, topic, next);
+    addScheduled(topic.topic());
+    for (TopicStatus later : pages.status(topic.topic())) {
+      addStored(topic, later, next);
+    }
+  }
+
+  /** Adds the messages from {@code next} up to the ends in {@code extent}. */
+  private void addStored(TopicStatus topic, TopicStatus extent, long[] next) throws IOException {
+    // A compacted topic drops a value when its key is written again, so it is read to the end.
+    boolean compacted = topic.options().retention().compacted();
+    for (int partition = 0; partition < next.length; partition++) {
+      long end = compacted ? Long.MAX_VALUE : extent.partitions().get(partition).toSequence();
+      for (long before = -1; before < next[partition] && next[partition] < end; ) {
+        before = next[partition];
+        next[partition] = addPage(topic, partition, before, end);
       }
     }
   }
@@ -83,7 +93,7 @@ final class TopicBackup {
   private long addPage(TopicStatus topic, int partition, long from, long end) throws IOException {
     List<BrokerCore.Item> page = pages.page(topic.topic(), OptionalInt.of(partition), from);
     if (page.isEmpty() || page.get(0).sequence() >= end) {
-      return end;
+      return from;
     }
     List<String> settledBy =
         topic.groups().keySet().stream()

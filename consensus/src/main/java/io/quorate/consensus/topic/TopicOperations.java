@@ -2,6 +2,7 @@ package io.quorate.consensus.topic;
 
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Operable;
@@ -185,19 +186,33 @@ final class TopicOperations implements Operable {
       positions.add(resent == null ? 0 : resent.positions().get(partition).sequence());
     }
     Map<String, Long> counts = new TreeMap<>();
+    Runnable record =
+        () -> pages.submit(new BrokerCommand.Seek(letters.topic(), RESENT, positions));
     for (int partition = 0; partition < positions.size(); partition++) {
+      // A letter that fails again comes after the end, and is left for the next call.
       long end = letters.partitions().get(partition).toSequence();
       while (positions.get(partition) < end) {
         List<BrokerCore.Item> page =
             pages.page(letters.topic(), OptionalInt.of(partition), positions.get(partition));
-        // A letter that fails again comes after the end, and is left for the next call.
-        page.stream()
-            .filter(item -> item.sequence() < end)
-            .forEach(item -> resend(item.message(), execute, counts));
-        long next = page.isEmpty() ? end : page.get(page.size() - 1).sequence() + 1;
-        positions.set(partition, Math.min(end, next));
-        if (execute && !counts.isEmpty()) {
-          pages.submit(new BrokerCommand.Seek(letters.topic(), RESENT, positions));
+        if (execute) {
+          // No letter is sent unless its position can be recorded.
+          record.run();
+        }
+        try {
+          for (BrokerCore.Item item : page.stream().filter(it -> it.sequence() < end).toList()) {
+            resend(item.message(), execute, counts);
+            positions.set(partition, item.sequence() + 1);
+          }
+          if (page.isEmpty() || page.get(page.size() - 1).sequence() >= end) {
+            positions.set(partition, end);
+          }
+        } catch (RefusedException e) {
+          throw new IndeterminateException(
+              "only the earlier letters were sent: " + e.getMessage(), e);
+        } finally {
+          if (execute) {
+            record.run();
+          }
         }
       }
     }

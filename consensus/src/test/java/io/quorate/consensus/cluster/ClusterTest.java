@@ -3,6 +3,8 @@ package io.quorate.consensus.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.consensus.coordination.Coordination;
+import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardedStore;
@@ -24,6 +26,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -147,6 +150,43 @@ class ClusterTest {
 
     assertThat(on("n2").cluster().coordination().node().status().leader()).isEmpty();
     assertThat(on("n2").cluster().topics().node().status().leader()).isEmpty();
+  }
+
+  @Test
+  void a_group_that_has_begun_is_not_founded_again_while_its_last_replica_is_closed() {
+    startAndWrite();
+    on("n1").cluster().topics().close();
+    for (String name : List.of("n2", "n3")) {
+      nodes.get(name).kill();
+      nodes.get(name).wipe();
+      nodes.get(name).restart();
+      simulation.run(MINUTE);
+    }
+
+    assertThat(await(on("n2").prices().get("mug"))).isPresent();
+    assertThat(on("n2").cluster().topics().node().status().leader()).isEmpty();
+  }
+
+  @Test
+  void a_single_founder_with_a_new_disk_asks_the_nodes_that_it_knows() {
+    List<NodeId> all = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
+    Function<Environment, Cluster> boot =
+        environment -> {
+          Raft raft = Raft.open(environment);
+          return Cluster.on(raft, Coordination.open(raft, List.of()), all.subList(0, 1), all);
+        };
+    List<SimNode<Cluster>> grown = all.stream().map(id -> simulation.node(id, boot)).toList();
+    simulation.run(Duration.ofSeconds(10));
+    await(grown.get(0).service().coordination().counter("orders").add(7));
+    await(grown.get(0).service().nodes().set(all, MINUTE));
+
+    grown.get(0).kill();
+    grown.get(0).wipe();
+    simulation.run(MINUTE);
+    grown.get(0).restart();
+    simulation.run(MINUTE);
+
+    assertThat(await(grown.get(0).service().coordination().counter("orders").get())).isEqualTo(7);
   }
 
   @Test

@@ -32,6 +32,11 @@ final class EventualOperations {
     public CompletableFuture<?> use(SortedSet<NodeId> nodes) {
       return store.changeMembersEverywhere(nodes);
     }
+
+    @Override
+    public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
+      return store.backupAfterRepair(out);
+    }
   }
 
   /** The operations of a store that merges values, which therefore cannot be overwritten. */
@@ -48,7 +53,7 @@ final class EventualOperations {
 
     @Override
     public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
-      return store.backup(out);
+      return store.backupAfterRepair(out);
     }
 
     @Override

@@ -77,6 +77,11 @@ abstract class MemberStore {
     return scan().backup(required("out", out));
   }
 
+  /** A member that is new, or was cut off, lacks writes until it has synced with the others. */
+  final CompletableFuture<Long> backupAfterRepair(OutputStream out) {
+    return ready().thenCompose(synced -> repair()).thenCompose(cells -> backup(out));
+  }
+
   public CompletableFuture<Void> changeMembers(Collection<NodeId> members) {
     return node.changeMembers(members);
   }

@@ -166,6 +166,11 @@ final class Backup extends Operation {
             .filter(group -> survey.storeOf(group).isEmpty() && !covered.contains(group.name()))
             .map(Group::name)
             .toList();
+    List<String> silent = survey.nodesThatAre("silent");
+    if (!silent.isEmpty()
+        && survey.ofKind("eventual").size() + survey.ofKind("merging").size() > 0) {
+      out.say("Eventual stores lack the writes that only " + Units.names(silent) + " have.");
+    }
     if (!omitted.isEmpty()) {
       out.say("Not saved, for lack of a backup function: groups " + Units.names(omitted) + ".");
     }

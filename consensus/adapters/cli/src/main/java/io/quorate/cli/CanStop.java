@@ -23,6 +23,7 @@ final class CanStop extends Operation {
     survey.require(node);
     List<String> reasons = new ArrayList<>(groupsAtRisk(survey));
     survey.ofKind("quorum").forEach(parts -> addKeysAtRisk(survey, parts, reasons));
+    addUnknown(survey, reasons);
     out.field("canStop", reasons.isEmpty());
     if (!survey.isUp(node) && !survey.isOlder(node) && !reasons.isEmpty()) {
       reasons.add(node + " does not answer, but may be running behind a broken link.");
@@ -30,6 +31,26 @@ final class CanStop extends Operation {
     out.say(reasons.isEmpty() ? "Yes: all data keeps its quorum without " + node + "." : "No.");
     reasons.forEach(out::say);
     return reasons.isEmpty() ? Main.DONE : Main.NO;
+  }
+
+  /** Data that cannot be examined may be at risk. */
+  private void addUnknown(Survey survey, List<String> reasons) {
+    List<String> late =
+        survey.components(part -> List.of("group", "quorum").contains(part.kind())).stream()
+            .flatMap(List::stream)
+            .filter(part -> part.report().has("unreported"))
+            .map(Part::node)
+            .distinct()
+            .toList();
+    if (!late.isEmpty()) {
+      reasons.add("The reports of " + Units.names(late) + " are incomplete; try again.");
+    }
+    List<String> silent =
+        survey.nodesThatAre("silent").stream().filter(other -> !other.equals(node)).toList();
+    if (survey.isOlder(node) && !silent.isEmpty()) {
+      reasons.add(
+          node + " runs an older release, and may share data with " + Units.names(silent) + ".");
+    }
   }
 
   private List<String> groupsAtRisk(Survey survey) {

@@ -56,6 +56,7 @@ final class MemberCommands {
         out.say("With fewer than three nodes, the cluster survives no failure.");
       }
       noteOthers(survey, part, leaving);
+      requireMovable(survey, leaving);
       if (confirm("Change the nodes from " + present + " to " + next + ", and move their data.")) {
         Report arguments =
             Report.of("node", leaving.isEmpty() ? joining.get(0) : leaving.get(0))
@@ -65,9 +66,55 @@ final class MemberCommands {
                 .with("millis", patience.toMillis());
         String name = group.isEmpty() ? action : "change-members";
         follow(session().begin(part, name, arguments, patience.plus(Session.TIMEOUT)));
-        out.say(leaving.isEmpty() ? "Done." : "Done. Stop " + leaving.get(0) + " if it runs.");
+        return leaving.isEmpty() || !group.isEmpty() ? done("") : checkGone(leaving.get(0));
       }
       return Main.DONE;
+    }
+
+    private int done(String advice) {
+      out.say("Done." + advice);
+      return Main.DONE;
+    }
+
+    private void requireMovable(Survey survey, List<String> leaving) {
+      for (List<Part> parts : survey.ofKind("quorum")) {
+        Report store = parts.get(0).report();
+        if (group.isEmpty()
+            && store.flag("fixed")
+            && leaving.stream().anyMatch(store.texts("members")::contains)) {
+          throw new RefusedException(
+              "the keys of "
+                  + parts.get(0).title()
+                  + " cannot move. Open it with a PlacementRegister; in Spring, set"
+                  + " quorate.initial-members");
+        }
+      }
+    }
+
+    /** A component that does not follow the list still has data on the node. */
+    private int checkGone(String node) {
+      Survey survey;
+      try {
+        survey = session().survey();
+      } catch (RefusedException e) {
+        return done(" Run quorate status before you stop " + node + ".");
+      }
+      List<String> users =
+          survey.components(part -> !List.of("list", "cluster").contains(part.kind())).stream()
+              .filter(parts -> parts.stream().allMatch(part -> names(part, node)))
+              .filter(parts -> parts.stream().anyMatch(part -> !part.node().equals(node)))
+              .map(parts -> parts.get(0).title())
+              .toList();
+      if (users.isEmpty()) {
+        return done(" Stop " + node + " if it runs.");
+      }
+      out.say(
+          "The list has changed, but these still use " + node + ": " + Units.names(users) + ".");
+      return Main.NO;
+    }
+
+    private static boolean names(Part part, String node) {
+      return part.report().texts("members").contains(node);
     }
 
     private static Part list(Survey survey) {

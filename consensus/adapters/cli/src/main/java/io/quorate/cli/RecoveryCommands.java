@@ -155,7 +155,8 @@ final class RecoveryCommands {
         out.say(
             "Done. Start "
                 + name
-                + ". Then start the lost nodes with empty directories, or remove them.");
+                + ", and wait until it answers. Then start the lost nodes with empty directories,"
+                + " or remove them.");
       }
       return Main.DONE;
     }

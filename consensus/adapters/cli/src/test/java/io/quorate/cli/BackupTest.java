@@ -122,7 +122,10 @@ class BackupTest {
     try (Running source = cluster("source", 3, 2);
         Running target = cluster("target", 1, 2)) {
       fill(source.first());
+      source.nodes.get(2).flags().put("late", "yes").join();
       source.quorate("backup", file("all")).text();
+      source.nodes.get(2).cluster().close();
+      Running.await(() -> source.quorate("backup", file("without-n3")).code() == Main.DONE);
       Cluster restored = target.first().cluster();
       List<String> shipped = new CopyOnWriteArrayList<>();
       restored.topics().create("orders", ORDERS).join();
@@ -140,10 +143,13 @@ class BackupTest {
           .containsPattern("orders 35 \\S+ B 1 audit \\(lag 35, 0 subscribers\\), shipping");
       assertThat(target.quorate("get", "prices", "mug").text()).isEqualTo("250");
       assertThat(target.quorate("get", "flags", "dark").text()).isEqualTo("on");
+      assertThat(target.quorate("get", "flags", "late").text()).isEqualTo("yes");
       assertThat(target.first().profiles().count().join()).isEqualTo(300);
       assertThat(restored.coordination().counter("visits").get().join()).isEqualTo(3);
       assertThat(restored.store("prices", Codec.STRING, Codec.LONG).timeLeft("sale").join())
           .hasValueSatisfying(left -> assertThat(left).isLessThanOrEqualTo(Duration.ofDays(1)));
+      assertThat(source.quorate("remove", "n3", "--execute").text(Main.FAILED))
+          .contains("the keys of quorum/profiles cannot move");
       assertThat(target.quorate("locks").text()).isEqualTo("There are no locks.");
       assertThat(restored.nodes().current().join()).hasSize(1);
     }

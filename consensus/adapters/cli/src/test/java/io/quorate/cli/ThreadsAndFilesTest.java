@@ -2,6 +2,7 @@ package io.quorate.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.pubsub.DeadLetterReason;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.Redelivery;
@@ -60,6 +61,12 @@ class ThreadsAndFilesTest {
       Running.await(() -> handled.size() == 3);
       assertThat(handled).containsExactly(first, first, second);
       assertThat(cluster.quorate("resend", "failed", "--execute").text()).contains("has no dead");
+
+      bus.publish("failed", new DeadLetterReason("orders", 0, 0, "", 1, "").onto(first)).join();
+      bus.publish("failed", new DeadLetterReason("gone", 0, 0, "", 1, "").onto(first)).join();
+      assertThat(cluster.quorate("resend", "failed", "--execute").text(Main.UNKNOWN))
+          .contains("there is no topic gone");
+      assertThat(cluster.quorate("resend", "failed").text()).startsWith("Publish 1 letter to gone");
       assertThat(cluster.quorate("rewind", "orders", "other", "1h").text(Main.FAILED))
           .contains("there is no group \"other\"; the topic has [shipping]");
     }

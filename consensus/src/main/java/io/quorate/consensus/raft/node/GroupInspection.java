@@ -31,11 +31,12 @@ public final class GroupInspection {
   private final CompletableFuture<Void> started;
   private final Scope scope;
 
-  public GroupInspection(RaftDriver<?, ?> driver) {
-    this.state = driver.state();
+  GroupInspection(
+      GroupState<?, ?> state, Eligibility eligibility, CompletableFuture<Void> started) {
+    this.state = state;
     this.node = state.node();
-    this.eligibility = driver.eligibility();
-    this.started = driver.started;
+    this.eligibility = eligibility;
+    this.started = started;
     // A group that has stopped still reports, which its own scope would refuse.
     this.scope = new Scope(node.loop(), node.environment().clock(), "raft");
   }

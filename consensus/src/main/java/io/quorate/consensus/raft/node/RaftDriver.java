@@ -134,6 +134,11 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     return calls;
   }
 
+  /** The access of operators to this group. */
+  public GroupInspection inspection() {
+    return new GroupInspection(state, eligibility, started);
+  }
+
   public StatusBoard<C, R> board() {
     return board;
   }

@@ -7,7 +7,6 @@ import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
-import io.quorate.core.admin.Report;
 import io.quorate.core.codec.Codec;
 import java.time.Duration;
 import java.util.Arrays;
@@ -30,12 +29,13 @@ import org.slf4j.LoggerFactory;
  * Applies changes of {@code quorate.members} to the list of nodes. The cluster remembers the last
  * settings of each node under {@code settings/NODE}, and only the difference to them counts. So a
  * node that restarts with old settings undoes nothing. A new node adds itself, and removes the
- * silent nodes that it does not name.
+ * nodes that it does not name if they stay silent for half a minute.
  */
 final class MemberSettings implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(MemberSettings.class);
   private static final Duration PATIENCE = Duration.ofMinutes(10);
-  private static final Duration SILENCE = Duration.ofSeconds(5);
+  private static final Duration PROBE = Duration.ofSeconds(5);
+  private static final int PROBES = 6;
   private static final int FAILURES_BEFORE_WARNING = 15;
   private static final Executor SOON =
       CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS, Runnable::run);
@@ -114,18 +114,27 @@ final class MemberSettings implements AutoCloseable {
     if (listed.contains(self)) {
       return CompletableFuture.completedFuture(null);
     }
-    SortedSet<NodeId> silent = new ConcurrentSkipListSet<>(without(listed, members));
-    Admin admin = Admin.of(cluster.environment());
-    return CompletableFuture.allOf(
-            List.copyOf(silent).stream()
-                .map(
-                    node ->
-                        admin
-                            .ask(node, "report", Report.EMPTY, SILENCE)
-                            .thenRun(() -> silent.remove(node)))
-                .toArray(CompletableFuture<?>[]::new))
-        .exceptionally(someAreSilent -> null)
-        .thenCompose(asked -> change(List.of(self), List.copyOf(silent)));
+    return change(List.of(self), List.of())
+        .thenCompose(added -> silentAmong(without(listed, members), PROBES))
+        .thenCompose(silent -> change(List.of(), silent));
+  }
+
+  /** Those of {@code nodes} that answer none of the next {@code probes}. */
+  private CompletableFuture<List<NodeId>> silentAmong(List<NodeId> nodes, int probes) {
+    if (nodes.isEmpty() || probes == 0) {
+      return CompletableFuture.completedFuture(nodes);
+    }
+    SortedSet<NodeId> silent = new ConcurrentSkipListSet<>(nodes);
+    return Admin.of(cluster.environment())
+        .gather(PROBE)
+        .thenAccept(
+            all ->
+                all.reports("nodes").stream()
+                    .filter(node -> !node.text("state").equals("silent"))
+                    .forEach(node -> silent.remove(NodeId.of(node.text("node")))))
+        .thenComposeAsync(
+            asked -> silentAmong(List.copyOf(silent), probes - 1),
+            CompletableFuture.delayedExecutor(PROBE.toSeconds(), TimeUnit.SECONDS, Runnable::run));
   }
 
   private CompletableFuture<Void> change(String last) {

@@ -133,7 +133,8 @@ public class QuorateAutoConfiguration {
     List<NodeId> initial = growth.initialMembers().stream().map(NodeId::of).toList();
     Optional<Coordination> given = applicationsCoordination(raft, beans);
     Coordination coordination = given.orElseGet(() -> Coordination.open(raft, List.of()));
-    Cluster cluster = Cluster.on(raft, coordination, initial.isEmpty() ? members : initial);
+    Cluster cluster =
+        Cluster.on(raft, coordination, initial.isEmpty() ? members : initial, members);
     return new MemberSettings(cluster, members, initial, given.isEmpty());
   }
 

@@ -51,6 +51,7 @@ class QuorumOperations<K, V> extends KeyValueActions<K, V> {
     }
     partners.remove(self);
     return Report.of("backup", true)
+        .with("fixed", !(this instanceof Operable.Movable))
         .with("members", state.nodes())
         .with("partners", partners)
         .with("spare", spare)
