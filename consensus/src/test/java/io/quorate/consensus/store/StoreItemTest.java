@@ -93,6 +93,7 @@ class StoreItemTest {
                 switch (method.getName()) {
                   case "environment" -> environment;
                   case "appliedIndex" -> 7L;
+                  case "markAgreed" -> null;
                   case "get" -> read(newest, (Function<?, ?>) arguments[2], failing);
                   case "watch" -> {
                     ((Access.PageReader) arguments[2]).gap(7);

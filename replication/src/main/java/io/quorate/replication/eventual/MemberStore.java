@@ -20,6 +20,8 @@ import java.util.concurrent.CompletableFuture;
 
 /** The common part of a member's stores, whichever way they resolve conflicts. */
 abstract class MemberStore {
+  private static final long RECENT_NANOS = 60_000_000_000L;
+
   final EventualNode node;
   private volatile Registration operations = () -> {};
 
@@ -77,9 +79,26 @@ abstract class MemberStore {
     return scan().backup(required("out", out));
   }
 
-  /** A member that is new, or was cut off, lacks writes until it has synced with the others. */
+  /**
+   * Refuses the backup of a member that is new or cut off, and so lacks the writes of others. A dead
+   * member fails the repair, but must not prevent a backup.
+   */
   final CompletableFuture<Long> backupAfterRepair(OutputStream out) {
-    return ready().thenCompose(synced -> repair()).thenCompose(cells -> backup(out));
+    return ready()
+        .thenCompose(synced -> repair())
+        .thenApply(cells -> true)
+        .exceptionallyCompose(unreachable -> staleness().thenApply(MemberStore::hasRecentPeer))
+        .thenCompose(
+            current -> {
+              if (!current) {
+                throw new RefusedException("this node has not synced with any other member lately");
+              }
+              return backup(out);
+            });
+  }
+
+  private static boolean hasRecentPeer(Staleness staleness) {
+    return staleness.boundNanos().values().stream().anyMatch(nanos -> nanos < RECENT_NANOS);
   }
 
   public CompletableFuture<Void> changeMembers(Collection<NodeId> members) {
