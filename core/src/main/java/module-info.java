@@ -11,6 +11,9 @@ module io.quorate.core {
 
   exports io.quorate.core;
   exports io.quorate.core.admin;
+  exports io.quorate.core.admin.keys to
+      io.quorate.consensus,
+      io.quorate.replication;
   exports io.quorate.core.callback to
       io.quorate.consensus,
       io.quorate.kafka,

@@ -252,6 +252,7 @@ class ArchitectureTest {
           Map.entry("io.quorate.core.runtime.ElasticThreads", "threads that may block"),
           Map.entry("io.quorate.core.runtime.LoopWatchdog", "notices stuck event loops"),
           Map.entry("io.quorate.core.callback.Uninterrupted", "waits on whichever thread closes"),
+          Map.entry("io.quorate.core.admin.Pipe", "passes on an interrupt"),
           Map.entry("io.quorate.core.pubsub.bus.BusSubscription", "notices an interrupt"),
           Map.entry("io.quorate.core.pubsub.bus.Closing", "passes on an interrupt"),
           Map.entry("io.quorate.core.pubsub.bus.SubscriberCalls", "tells who calls from within"),
@@ -475,8 +476,7 @@ class ArchitectureTest {
             .map(user -> topLevel(user).replaceAll(".*\\.", ""))
             .distinct();
 
-    // GroupInspection takes several parts from a driver, and keeps only those.
-    assertThat(users).containsOnly("ClientRequests", "GroupInspection", "LeaderZone", "NodeHost");
+    assertThat(users).containsOnly("ClientRequests", "LeaderZone", "NodeHost");
   }
 
   @Test

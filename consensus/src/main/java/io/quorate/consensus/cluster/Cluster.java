@@ -120,7 +120,7 @@ public final class Cluster implements AutoCloseable {
     cluster.parts.push(cluster.topics(options.topics())::close);
     cluster.parts.push(
         Admin.of(environment)
-            .onMovable((name, component) -> coordination.nodes().follow(name, component::use)));
+            .listen((name, component) -> coordination.nodes().follow(name, component::use)));
     options
         .removalAfter()
         .ifPresent(silence -> SilentNodes.removeAfter(silence, coordination, cluster.scope));
@@ -146,7 +146,7 @@ public final class Cluster implements AutoCloseable {
    * @param founders a new cluster begins once a majority of them runs, and no node has its data
    * @param nodes the known nodes besides the founders, which are asked for that data too
    */
-  public static Cluster on(
+  public static Cluster open(
       Raft raft, Coordination coordination, Collection<NodeId> founders, Collection<NodeId> nodes) {
     if (founders.isEmpty()) {
       throw new IllegalArgumentException("founders must not be empty");

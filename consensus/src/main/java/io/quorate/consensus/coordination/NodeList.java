@@ -6,8 +6,8 @@ import static io.quorate.consensus.coordination.Listing.PROBLEM;
 import static io.quorate.consensus.coordination.Listing.REQUEST;
 
 import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.raft.admin.GroupOwners;
 import io.quorate.consensus.replica.Ends;
-import io.quorate.consensus.replica.GroupOwners;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.consensus.time.Spans;

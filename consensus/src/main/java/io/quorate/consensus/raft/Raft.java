@@ -1,5 +1,6 @@
 package io.quorate.consensus.raft;
 
+import io.quorate.consensus.raft.admin.GroupOperations;
 import io.quorate.consensus.raft.apply.Group;
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.core.CoreOptions;

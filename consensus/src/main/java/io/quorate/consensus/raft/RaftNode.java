@@ -1,12 +1,12 @@
 package io.quorate.consensus.raft;
 
+import io.quorate.consensus.raft.admin.GroupOwners;
 import io.quorate.consensus.raft.apply.Reader;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.Refusal;
 import io.quorate.consensus.raft.node.LateRegistration;
 import io.quorate.consensus.raft.node.NodeHost;
 import io.quorate.consensus.raft.node.RaftDriver;
-import io.quorate.consensus.replica.GroupOwners;
 import io.quorate.consensus.time.Spans;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;

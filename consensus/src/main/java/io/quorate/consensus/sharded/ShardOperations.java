@@ -4,7 +4,7 @@ import io.quorate.consensus.store.Versioned;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.KeyActions;
+import io.quorate.core.admin.keys.KeyActions;
 import io.quorate.core.codec.Codec;
 import java.io.InputStream;
 import java.io.OutputStream;

@@ -173,7 +173,7 @@ class ClusterTest {
     Function<Environment, Cluster> boot =
         environment -> {
           Raft raft = Raft.open(environment);
-          return Cluster.on(raft, Coordination.open(raft, List.of()), all.subList(0, 1), all);
+          return Cluster.open(raft, Coordination.open(raft, List.of()), all.subList(0, 1), all);
         };
     List<SimNode<Cluster>> grown = all.stream().map(id -> simulation.node(id, boot)).toList();
     simulation.run(Duration.ofSeconds(10));

@@ -101,8 +101,8 @@ public final class Admin {
    * Calls {@code listener} with {@code KIND/NAME} and the component, for each present and later
    * component whose nodes can change. The listener runs on the registering thread.
    */
-  public Registration onMovable(BiConsumer<String, Operable.Movable> listener) {
-    return components.onMovable(Objects.requireNonNull(listener, "listener"));
+  public Registration listen(BiConsumer<String, Operable.Movable> listener) {
+    return components.listen(Objects.requireNonNull(listener, "listener"));
   }
 
   /** The report of this node and its {@code components}. */

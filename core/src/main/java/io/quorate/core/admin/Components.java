@@ -56,7 +56,7 @@ final class Components {
     return () -> entries.remove(key, entry);
   }
 
-  Registration onMovable(BiConsumer<String, Operable.Movable> listener) {
+  Registration listen(BiConsumer<String, Operable.Movable> listener) {
     listeners.add(listener);
     entries.forEach((key, entry) -> announce(listener, key, entry));
     return () -> listeners.remove(listener);

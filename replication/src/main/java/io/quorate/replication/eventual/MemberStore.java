@@ -80,8 +80,8 @@ abstract class MemberStore {
   }
 
   /**
-   * Refuses the backup of a member that is new or cut off, and so lacks the writes of others. A dead
-   * member fails the repair, but must not prevent a backup.
+   * Refuses the backup of a member that is new or cut off, and so lacks the writes of others. A
+   * dead member fails the repair, but must not prevent a backup.
    */
   final CompletableFuture<Long> backupAfterRepair(OutputStream out) {
     return ready()

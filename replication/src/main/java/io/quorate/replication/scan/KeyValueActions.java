@@ -1,7 +1,7 @@
 package io.quorate.replication.scan;
 
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.KeyActions;
+import io.quorate.core.admin.keys.KeyActions;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.quorum.KeyValue;
 import java.io.InputStream;

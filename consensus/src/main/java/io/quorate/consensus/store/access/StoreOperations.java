@@ -6,7 +6,7 @@ import io.quorate.consensus.store.state.Found;
 import io.quorate.consensus.store.state.Range;
 import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.core.admin.Report;
-import io.quorate.core.callback.KeyActions;
+import io.quorate.core.admin.keys.KeyActions;
 import io.quorate.core.codec.Codec;
 import java.io.InputStream;
 import java.io.OutputStream;

@@ -134,7 +134,7 @@ public class QuorateAutoConfiguration {
     Optional<Coordination> given = applicationsCoordination(raft, beans);
     Coordination coordination = given.orElseGet(() -> Coordination.open(raft, List.of()));
     Cluster cluster =
-        Cluster.on(raft, coordination, initial.isEmpty() ? members : initial, members);
+        Cluster.open(raft, coordination, initial.isEmpty() ? members : initial, members);
     return new MemberSettings(cluster, members, initial, given.isEmpty());
   }
 

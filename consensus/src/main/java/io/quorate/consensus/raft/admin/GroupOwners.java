@@ -1,4 +1,4 @@
-package io.quorate.consensus.replica;
+package io.quorate.consensus.raft.admin;
 
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.core.Environment;

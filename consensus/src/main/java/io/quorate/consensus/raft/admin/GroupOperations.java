@@ -1,7 +1,9 @@
-package io.quorate.consensus.raft;
+package io.quorate.consensus.raft.admin;
 
+import io.quorate.consensus.raft.Configuration;
+import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.node.GroupInspection;
-import io.quorate.consensus.replica.GroupOwners;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
@@ -18,7 +20,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** The report and the actions of a Raft group on this node. Thread-safe. */
-final class GroupOperations implements Operable {
+public final class GroupOperations implements Operable {
   private static final Logger log = LoggerFactory.getLogger(RaftNode.class);
 
   private final RaftNode<?, ?, ?> node;
@@ -37,7 +39,7 @@ final class GroupOperations implements Operable {
   }
 
   /** Serves operators until the group closes, and carries out a recovery that they have ordered. */
-  static void register(
+  public static void register(
       RaftNode<?, ?, ?> node, GroupInspection inspection, Environment environment) {
     GroupOperations operations = new GroupOperations(node, inspection, environment);
     Registration registration = Admin.of(environment).register("group", node.group(), operations);

@@ -1,5 +1,7 @@
-package io.quorate.consensus.raft;
+package io.quorate.consensus.raft.admin;
 
+import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.client.NodeQueries;
 import io.quorate.consensus.raft.node.GroupInspection;

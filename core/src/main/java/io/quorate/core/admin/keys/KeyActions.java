@@ -1,9 +1,10 @@
-package io.quorate.core.callback;
+package io.quorate.core.admin.keys;
 
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.Failures;
 import io.quorate.core.codec.Codec;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
