@@ -30,6 +30,9 @@ final class GroupClock {
   /** An entry that takes longer is repeated soon. */
   private static final long SLOW_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
+  /** A member's clock and the log time are both rounded, and no message may be early. */
+  private static final long ROUNDING_MILLIS = 2;
+
   private final RaftBroker broker;
   private final Releases releases;
   private long toldTerm = -1;
@@ -73,7 +76,7 @@ final class GroupClock {
   }
 
   private CompletableFuture<?> log(List<Long> clocks) {
-    return broker.submitNow(new BrokerCommand.Clock(median(clocks)));
+    return broker.submitNow(new BrokerCommand.Clock(median(clocks) - ROUNDING_MILLIS));
   }
 
   /**

@@ -127,9 +127,14 @@ class FullDisksTest {
     await(store.put("kept", new byte[10]));
     simulation.run(Duration.ofSeconds(1));
     nodes.forEach(node -> node.disk().freeBytes(21 << 20));
-    assertThat(fill(store, 500_000)).hasMessageContaining("or delete data");
-    simulation.run(Duration.ofSeconds(5));
-    assertThat(failureOf(store.put("new", new byte[10]))).isInstanceOf(RefusedException.class);
+    // A snapshot that replaces the log can make room after the first refusal.
+    Throwable refusal = null;
+    for (int round = 0; round < 5 && refusal == null; round++) {
+      assertThat(fill(store, 500_000)).hasMessageContaining("or delete data");
+      simulation.run(Duration.ofSeconds(5));
+      refusal = failureOf(store.put("new", new byte[10]));
+    }
+    assertThat(refusal).isInstanceOf(RefusedException.class);
 
     for (int i = 2; i < 50; i++) {
       await(store.delete("k" + i));
@@ -238,7 +243,8 @@ class FullDisksTest {
         .hasMessageContaining("state of Raft groups");
 
     assertThat(await(store.get("k0"))).isPresent();
-    for (int i = 0; i < 10; i++) {
+    // Memory is counted once per tick, so the state can exceed the budget by some values.
+    for (int i = 0; i < 20; i++) {
       assertThat(await(store.delete("k" + i))).isPresent();
     }
     simulation.run(Duration.ofSeconds(10));
