@@ -8,11 +8,13 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the operating guide against processes with TLS, which contain no code for operations. */
+@Tag("campaign")
 @Timeout(900)
 class GuideTest {
   private static final Path GUIDE = Path.of("../../../examples/operating/README.md");
