@@ -33,7 +33,7 @@ import java.util.function.Consumer;
  * 8      id of the group
  * 4      only in version 2: the digest of the client's {@link Roster}
  * rest   1: as in {@link Forwarding}; 2: see {@link Questions}; 3: see {@link MemberRequest};
- *        4: nothing, answered with a {@link Roster}; 5: see {@code Download};
+ *        4: nothing, answered with a {@link Roster}; 5: see {@code SnapshotDownload};
  *        6: nothing, see {@code FullDisks}; 7: as 4; 8: nothing, answered with the
  *        zone as a text, which is empty if the node has none
  * </pre>

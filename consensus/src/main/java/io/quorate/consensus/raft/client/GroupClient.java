@@ -47,7 +47,7 @@ public final class GroupClient<C, R> {
   private final Executor decoder;
   private final long tickNanos;
   private final int maxQuestionBytes;
-  private final Client<C, R> commands;
+  private final CommandRetries<C, R> commands;
   private final InFlight<Query> queries;
   private final Registration ending;
 
@@ -74,7 +74,7 @@ public final class GroupClient<C, R> {
     this.maxQuestionBytes =
         ClientService.of(environment).endpoint().maxPayloadBytes() - HEADER_BYTES;
     this.commands =
-        new Client<>(
+        new CommandRetries<>(
             new Routes(), loop, Objects.requireNonNull(commands, "commands"), own, options);
     this.queries =
         new InFlight<Query>(loop, arrived -> arrived.forEach(Query::send), this::failPending)
@@ -92,7 +92,7 @@ public final class GroupClient<C, R> {
     return router;
   }
 
-  /** As {@link Client#submit}. */
+  /** As {@link CommandRetries#submit}. */
   public void submit(C command, Operation.Answer<? super R> answer) {
     commands.submit(command, false, answer);
   }
@@ -216,7 +216,7 @@ public final class GroupClient<C, R> {
   }
 
   /** Sends commands through the router. Owned by the loop. */
-  private final class Routes implements Client.Routes<R> {
+  private final class Routes implements CommandRetries.Routes<R> {
     private boolean ticking;
 
     @Override

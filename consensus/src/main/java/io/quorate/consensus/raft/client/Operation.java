@@ -15,7 +15,7 @@ public final class Operation<R> extends InFlight.Operation implements Completion
   private static final long STEP_NANOS = 100_000_000;
 
   public final byte[] command;
-  private final Client<?, R> client;
+  private final CommandRetries<?, R> client;
   private final Answer<? super R> answer;
 
   /** The time by which the deadline may still be extended, see {@link Awaited}. */
@@ -39,7 +39,8 @@ public final class Operation<R> extends InFlight.Operation implements Completion
     void settle(R result, Throwable failure);
   }
 
-  Operation(Client<?, R> client, byte[] command, long deadlineNanos, Answer<? super R> answer) {
+  Operation(
+      CommandRetries<?, R> client, byte[] command, long deadlineNanos, Answer<? super R> answer) {
     this.client = client;
     this.command = command;
     this.answer = answer;

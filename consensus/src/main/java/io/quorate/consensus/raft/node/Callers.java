@@ -7,7 +7,7 @@ import io.quorate.consensus.raft.apply.Applier;
 import io.quorate.consensus.raft.apply.Completion;
 import io.quorate.consensus.raft.apply.Group;
 import io.quorate.consensus.raft.apply.Reader;
-import io.quorate.consensus.raft.client.Client;
+import io.quorate.consensus.raft.client.CommandRetries;
 import io.quorate.consensus.raft.client.Operation;
 import io.quorate.consensus.raft.client.SessionNumbers;
 import io.quorate.consensus.raft.core.Input;
@@ -24,13 +24,13 @@ import java.util.Optional;
  * local replica, and repeats them when the leader changes. Owned by the group's loop, unless stated
  * otherwise.
  */
-public final class Callers<C, R> implements Client.Routes<R>, ReadQueue.Asker {
+public final class Callers<C, R> implements CommandRetries.Routes<R>, ReadQueue.Asker {
   private final GroupState<C, R> state;
   private final StatusBoard<C, R> board;
   private final Relay<C, R> relay;
   private final Diagnosis diagnosis;
   private final Group<C, R> group;
-  private final Client<C, R> client;
+  private final CommandRetries<C, R> client;
   private final ReadQueue reads;
   private final Freshness freshness;
   private final GroupMemory memory;
@@ -48,12 +48,12 @@ public final class Callers<C, R> implements Client.Routes<R>, ReadQueue.Asker {
     this.group = state.group();
     this.memory = node.memory();
     RaftOptions options = node.options();
-    this.client = new Client<>(this, node.loop(), group.commands(), group.isOwn(), options);
+    this.client = new CommandRetries<>(this, node.loop(), group.commands(), group.isOwn(), options);
     this.reads = new ReadQueue(node.loop(), this, options.operationTimeout());
     this.freshness = new Freshness(node);
   }
 
-  /** Submits a command of this node, see {@link Client#submit}. Any thread. */
+  /** Submits a command of this node, see {@link CommandRetries#submit}. Any thread. */
   public void submit(C command, Operation.Answer<? super R> answer) {
     client.submit(command, group.frees(command), answer);
   }

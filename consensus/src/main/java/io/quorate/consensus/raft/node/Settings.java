@@ -1,7 +1,7 @@
 package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftOptions;
-import io.quorate.consensus.raft.client.Client;
+import io.quorate.consensus.raft.client.CommandRetries;
 import io.quorate.consensus.raft.core.CoreOptions;
 import io.quorate.core.wal.WalOptions;
 
@@ -15,7 +15,7 @@ final class Settings {
   /** Small files for small commands, so that a log with few entries needs little room. */
   static WalOptions wal(RaftOptions options, String identity) {
     int maxUnitBytes =
-        Math.max(Client.MAX_BATCH_BYTES, options.maxCommandBytes()) + UNIT_RESERVE_BYTES;
+        Math.max(CommandRetries.MAX_BATCH_BYTES, options.maxCommandBytes()) + UNIT_RESERVE_BYTES;
     int segmentBytes = (int) Math.min(16L * MIB, Math.max(options.snapshotLogBytes(), 1));
     segmentBytes = Math.max(segmentBytes, 2 * maxUnitBytes + UNIT_RESERVE_BYTES);
     // Units are only read at the start, so data on the disk need not be in memory too.
@@ -30,7 +30,7 @@ final class Settings {
     return new CoreOptions(
         timeoutNanos,
         timeoutNanos / 6,
-        Client.MAX_BATCH_BYTES / 2,
+        CommandRetries.MAX_BATCH_BYTES / 2,
         4L * MIB,
         options.maxQueuedBytes() * 2,
         priority);

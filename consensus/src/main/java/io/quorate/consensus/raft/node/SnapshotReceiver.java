@@ -18,8 +18,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Stores the snapshot that a leader sends. The leader pushes the first chunk, and this node then
- * {@linkplain Download downloads} the rest and the files to which the snapshot refers. A leader of
- * an earlier release pushes the whole snapshot, one chunk at a time. Owned by the group's loop.
+ * {@linkplain SnapshotDownload downloads} the rest and the files to which the snapshot refers. A
+ * leader of an earlier release pushes the whole snapshot, one chunk at a time. Owned by the group's
+ * loop.
  */
 final class SnapshotReceiver {
   private static final Logger log = LoggerFactory.getLogger(SnapshotReceiver.class);
@@ -93,8 +94,8 @@ final class SnapshotReceiver {
   }
 
   private void downloadRest(SnapshotId id, long from) {
-    Download.Part rest =
-        new Download.Part(SnapshotFiles.publicName(id), from, id.bytes(), this::write);
+    SnapshotDownload.Part rest =
+        new SnapshotDownload.Part(SnapshotFiles.publicName(id), from, id.bytes(), this::write);
     scope.then(
         download(List.of(rest)),
         (done, failure) -> {
@@ -113,8 +114,8 @@ final class SnapshotReceiver {
         });
   }
 
-  private CompletableFuture<Void> download(List<Download.Part> missing) {
-    return new Download(state, missing).run();
+  private CompletableFuture<Void> download(List<SnapshotDownload.Part> missing) {
+    return new SnapshotDownload(state, missing).run();
   }
 
   private void check(SnapshotId id) {
@@ -151,7 +152,7 @@ final class SnapshotReceiver {
   }
 
   /** Blocks. */
-  private List<Download.Part> missingParts(SnapshotFiles.Stored snapshot) {
+  private List<SnapshotDownload.Part> missingParts(SnapshotFiles.Stored snapshot) {
     if (!snapshot.parts().isEmpty() && state.group().machine() instanceof OwnMachine<?, ?> own) {
       // This node's own snapshots may delete files meanwhile.
       own.received(snapshot.parts());
@@ -159,7 +160,7 @@ final class SnapshotReceiver {
     return parts.missing(snapshot.parts()).stream()
         .map(
             file ->
-                new Download.Part(
+                new SnapshotDownload.Part(
                     file.name(),
                     parts.copied(file),
                     file.bytes(),
@@ -189,7 +190,7 @@ final class SnapshotReceiver {
     if (state.isStopped()) {
       return;
     }
-    if (cause instanceof Download.GoneException) {
+    if (cause instanceof SnapshotDownload.GoneException) {
       log.info("snapshot replaced during its transfer, will fetch the newer one group={}", group);
     } else {
       log.warn("snapshot not stored, will retry group={}", group, cause);

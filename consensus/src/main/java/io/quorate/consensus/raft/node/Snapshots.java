@@ -53,7 +53,7 @@ public final class Snapshots<C, R> {
   private boolean taking;
   private SnapshotFiles.Stored latest;
 
-  private final ChunkSender sending;
+  private final SnapshotSender sending;
   private EventLoop.Timer nextDeletion = () -> {};
 
   private final JournalKeeper journal;
@@ -70,7 +70,7 @@ public final class Snapshots<C, R> {
     this.blocking = node.blocking();
     this.scope = state.scope();
     this.applier = state.applier();
-    this.sending = new ChunkSender(scope, sender, this::readChunk);
+    this.sending = new SnapshotSender(scope, sender, this::readChunk);
     this.parts = new SnapshotParts(node.storage(), group);
     this.receiver = new SnapshotReceiver(state, this::received);
     this.audit = new SnapshotAudit(scope, group, node.storage(), blocking);
@@ -232,11 +232,11 @@ public final class Snapshots<C, R> {
         cause -> scope.execute(() -> notTaken(cause, done)));
   }
 
-  /** Answers a request of a {@link Download}. */
+  /** Answers a request of a {@link SnapshotDownload}. */
   void sendPart(Request request, ByteReader in) {
-    String name = in.text(Download.MAX_NAME_BYTES, "name");
+    String name = in.text(SnapshotDownload.MAX_NAME_BYTES, "name");
     long offset = in.varint();
-    int maxBytes = in.varint(Download.MAX_PIECE_BYTES, "bytes");
+    int maxBytes = in.varint(SnapshotDownload.MAX_PIECE_BYTES, "bytes");
     if (state.leads()) {
       sending.pulled(request.from());
       state.step(new Input.SnapshotPulled(request.from(), state.nowNanos()));
@@ -372,7 +372,7 @@ public final class Snapshots<C, R> {
     if (!kept.isEmpty()) {
       nextDeletion =
           scope.schedule(
-              ChunkSender.SILENCE_NANOS,
+              SnapshotSender.SILENCE_NANOS,
               () -> {
                 if (state.isRunning()) {
                   deleteOlder();

@@ -12,10 +12,10 @@ import java.util.function.Consumer;
 
 /**
  * Pushes snapshots, one chunk at a time to each node, and reads the next chunk while one is being
- * sent. Only nodes of earlier releases need more than the first chunk, see {@link Download}. Owned
- * by the group's loop.
+ * sent. Only nodes of earlier releases need more than the first chunk, see {@link
+ * SnapshotDownload}. Owned by the group's loop.
  */
-final class ChunkSender {
+final class SnapshotSender {
   /** The time without a request after which a transfer has ended. */
   static final long SILENCE_NANOS = 10_000_000_000L;
 
@@ -60,7 +60,7 @@ final class ChunkSender {
   /** The last snapshot that each node was sent up to its end, or has begun to download. */
   private final Map<NodeId, SnapshotId> sent = new TreeMap<>();
 
-  ChunkSender(Scope scope, Sender sender, Source source) {
+  SnapshotSender(Scope scope, Sender sender, Source source) {
     this.scope = scope;
     this.sender = sender;
     this.source = source;

@@ -28,7 +28,7 @@ import java.util.Optional;
  *
  * <p>Commands that come while others are being worked on share the next batch.
  */
-public final class Client<C, R> {
+public final class CommandRetries<C, R> {
   private static final int OVERHEAD_BYTES = 64;
 
   /** Heap that a waiting command takes besides its bytes: measured, including its future. */
@@ -117,7 +117,10 @@ public final class Client<C, R> {
       return "";
     }
 
-    /** Commands wait: {@link Client#retry} and {@link Client#expire} are to be called at times. */
+    /**
+     * Commands wait: {@link CommandRetries#retry} and {@link CommandRetries#expire} are to be
+     * called at times.
+     */
     void awake();
 
     /** Gives {@code batch} to the leader {@code leader}; each completion is told how it went. */
@@ -128,7 +131,7 @@ public final class Client<C, R> {
    * A client whose codec is {@code own} to this library, or else has to show for each command that
    * it can read what it wrote: a command in the log that nobody can read would stop all replicas.
    */
-  public Client(
+  public CommandRetries(
       Routes<R> routes, EventLoop loop, Codec<C> codec, boolean own, RaftOptions options) {
     this.routes = routes;
     this.loop = loop;

@@ -24,7 +24,7 @@ import java.util.function.Supplier;
  * 1 and the bytes, or 0 if the file is gone because a newer snapshot has replaced it. The release
  * e35e56a9 sends only the files to which a snapshot refers, and answers 0 for the snapshot itself.
  */
-final class Download {
+final class SnapshotDownload {
   static final int MAX_PIECE_BYTES = 1 << 20;
   static final int MAX_NAME_BYTES = 64;
 
@@ -90,7 +90,7 @@ final class Download {
   /** The first failure of a sink, after which nothing is written. Written where sinks run. */
   private volatile Throwable notWritten;
 
-  Download(GroupState<?, ?> state, List<Part> parts) {
+  SnapshotDownload(GroupState<?, ?> state, List<Part> parts) {
     this.node = state.node();
     this.scope = state.scope();
     this.groupId = state.group().id();
