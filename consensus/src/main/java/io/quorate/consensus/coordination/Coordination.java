@@ -22,6 +22,7 @@ import java.time.LocalTime;
 import java.time.ZoneId;
 import java.util.Collection;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -97,6 +98,18 @@ public final class Coordination implements AutoCloseable {
    *     will be added later
    */
   public static Coordination open(Raft raft, Collection<NodeId> members) {
+    return OpenCoordination.of(raft.environment()).take(() -> start(raft, members));
+  }
+
+  /**
+   * For frameworks: returns this node's open instance. If there is none, opens one without initial
+   * voters, which the next call of {@link #open} returns instead of failing.
+   */
+  public static Coordination openOrShare(Raft raft) {
+    return OpenCoordination.of(raft.environment()).share(() -> start(raft, List.of()));
+  }
+
+  private static Coordination start(Raft raft, Collection<NodeId> members) {
     ConsistentStore<byte[], byte[]> all =
         ConsistentStore.open(raft, GROUP, members, KEYS, Codec.BYTES);
     return new Coordination(all, Optional.of(all.node()));
@@ -253,6 +266,7 @@ public final class Coordination implements AutoCloseable {
    */
   @Override
   public void close() {
+    OpenCoordination.of(all.environment()).closed(this);
     nodes.close();
     // Running jobs may still need their limits.
     if (Waits.areAllowed(all.environment()) && jobs.mayWait()) {

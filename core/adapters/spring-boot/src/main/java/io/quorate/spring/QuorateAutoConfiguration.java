@@ -132,7 +132,7 @@ public class QuorateAutoConfiguration {
     }
     List<NodeId> initial = growth.initialMembers().stream().map(NodeId::of).toList();
     Optional<Coordination> given = applicationsCoordination(raft, beans);
-    Coordination coordination = given.orElseGet(() -> Coordination.open(raft, List.of()));
+    Coordination coordination = given.orElseGet(() -> Coordination.openOrShare(raft));
     Cluster cluster =
         Cluster.open(raft, coordination, initial.isEmpty() ? members : initial, members);
     return new MemberSettings(cluster, members, initial, given.isEmpty());

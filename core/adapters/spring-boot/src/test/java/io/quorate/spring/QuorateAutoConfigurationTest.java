@@ -7,6 +7,7 @@ import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.coordination.NodeList;
 import io.quorate.consensus.coordination.SharedLimit;
+import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.SharedCounter;
 import io.quorate.consensus.topic.TopicsOptions;
@@ -46,6 +47,8 @@ import java.util.function.Supplier;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.LazyInitializationBeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.availability.ApplicationAvailabilityBean;
@@ -196,6 +199,24 @@ class QuorateAutoConfigurationTest {
                   .containsExactly(NodeId.of("local"));
               assertThat(context.getBean(WatchedGroups.class).byName()).containsKey("coordination");
             });
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void the_application_may_open_the_coordination_outside_a_bean(boolean storeFirst) {
+    application.run(
+        context -> {
+          if (storeFirst) {
+            prices(context);
+          }
+          Raft raft = context.getBean(Raft.class);
+          Coordination own = Coordination.open(raft, List.of(raft.self()));
+
+          prices(context).put("tea", "9.50").get(1, TimeUnit.MINUTES);
+          assertThat(own.lock("stock").acquire(Duration.ofMinutes(1)).join()).isPresent();
+          assertThatThrownBy(() -> Coordination.open(raft, List.of(raft.self())))
+              .hasMessageContaining("already open");
+        });
   }
 
   @Test
