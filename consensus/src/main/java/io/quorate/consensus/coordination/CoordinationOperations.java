@@ -81,6 +81,13 @@ final class CoordinationOperations implements Operable {
   public CompletableFuture<Report> act(String action, Report arguments) {
     return switch (action) {
       case "locks" -> rows(owners, items -> items.stream().map(this::lock).toList());
+      case "holder" ->
+          owners
+              .get(arguments.text("lock"))
+              .thenApply(
+                  found ->
+                      Report.of("lock", arguments.text("lock"))
+                          .with("holder", found.map(Versioned::value)));
       case "release" -> release(arguments, RELEASE_ATTEMPTS);
       case "jobs" -> rows(view("daily/", Codec.STRING), CoordinationOperations::lastRuns);
       case "limits" -> rows(view("limit/", Codec.LONG), CoordinationOperations::limits);

@@ -26,8 +26,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListSet;
 
 /** The report and the actions of replicated topics. Actions block their callback thread. */
 final class TopicOperations implements Operable {
@@ -38,6 +40,9 @@ final class TopicOperations implements Operable {
   private static final int MAX_PEEK_BYTES = 1 << 20;
 
   private final TopicPages pages;
+
+  /** The topics whose letters are being sent; the work goes on if its operator leaves. */
+  private final Set<String> resending = new ConcurrentSkipListSet<>();
 
   TopicOperations(RaftNode<TopicCommand, TopicResult, TopicMachine> node, Broker broker) {
     this.pages = new TopicPages(node, broker);
@@ -61,7 +66,7 @@ final class TopicOperations implements Operable {
         switch (action) {
           case "peek" -> peek(topic(arguments), arguments);
           case "rewind" -> rewind(topic(arguments), arguments);
-          case "resend" -> resend(topic(arguments), arguments.flag("execute"));
+          case "resend" -> resendAlone(arguments);
           default -> throw new RefusedException("topics have no action " + Text.quote(action));
         });
   }
@@ -178,6 +183,19 @@ final class TopicOperations implements Operable {
         : core.startingAt(wish, OptionalLong.of(core.nowMillis() - age.toMillis()));
   }
 
+  private Report resendAlone(Report arguments) {
+    String name = topic(arguments).topic();
+    if (!resending.add(name)) {
+      throw new RefusedException("the letters of " + name + " are still being sent");
+    }
+    try {
+      // An earlier run may have moved the position since the first look.
+      return resend(topic(arguments), arguments.flag("execute"));
+    } finally {
+      resending.remove(name);
+    }
+  }
+
   /** Publishes the new letters of a dead-letter topic to their topics again. */
   private Report resend(TopicStatus letters, boolean execute) {
     List<Long> positions = new ArrayList<>();
@@ -186,6 +204,21 @@ final class TopicOperations implements Operable {
       positions.add(resent == null ? 0 : resent.positions().get(partition).sequence());
     }
     Map<String, Long> counts = new TreeMap<>();
+    try {
+      resend(letters, execute, positions, counts);
+    } catch (RefusedException e) {
+      if (!execute || counts.isEmpty()) {
+        throw e;
+      }
+      throw new IndeterminateException("only the earlier letters were sent: " + e.getMessage(), e);
+    }
+    List<Report> targets = new ArrayList<>();
+    counts.forEach((topic, count) -> targets.add(Report.of("topic", topic).with("letters", count)));
+    return Report.of("targets", targets);
+  }
+
+  private void resend(
+      TopicStatus letters, boolean execute, List<Long> positions, Map<String, Long> counts) {
     Runnable record =
         () -> pages.submit(new BrokerCommand.Seek(letters.topic(), RESENT, positions));
     for (int partition = 0; partition < positions.size(); partition++) {
@@ -206,9 +239,6 @@ final class TopicOperations implements Operable {
           if (page.isEmpty() || page.get(page.size() - 1).sequence() >= end) {
             positions.set(partition, end);
           }
-        } catch (RefusedException e) {
-          throw new IndeterminateException(
-              "only the earlier letters were sent: " + e.getMessage(), e);
         } finally {
           if (execute) {
             record.run();
@@ -216,9 +246,6 @@ final class TopicOperations implements Operable {
         }
       }
     }
-    List<Report> targets = new ArrayList<>();
-    counts.forEach((topic, count) -> targets.add(Report.of("topic", topic).with("letters", count)));
-    return Report.of("targets", targets);
   }
 
   private void resend(Message letter, boolean execute, Map<String, Long> counts) {

@@ -41,6 +41,7 @@ public final class Admin {
   private static final String SERVICE = "quorate.admin";
   private static final String OPERATORS = "quorate.operators";
   private static final String EXPIRY = "transport_certificate_expiry_seconds";
+  private static final String INVALID = "quorate.invalid";
   private static final Duration PATIENCE = Duration.ofMillis(1_500);
 
   private final Environment environment;
@@ -150,7 +151,15 @@ public final class Admin {
         ? scope.call(() -> answer(node, request))
         : endpoint
             .request(node, ReportFormat.encode(request), timeout)
-            .thenApply(ReportFormat::decodeAnswer);
+            .thenApply(ReportFormat::decodeAnswer)
+            .thenApply(Admin::requireValid);
+  }
+
+  private static Report requireValid(Report answer) {
+    if (answer.has(INVALID)) {
+      throw new IllegalArgumentException(answer.text(INVALID));
+    }
+    return answer;
   }
 
   /**
@@ -248,10 +257,10 @@ public final class Admin {
     }
 
     private void reply(Request request, Report result, Throwable failure) {
-      if (failure instanceof RefusedException
-          || failure instanceof IllegalArgumentException
-          || failure instanceof MalformedException) {
+      if (failure instanceof RefusedException || failure instanceof MalformedException) {
         request.refuse(Failures.reason(failure));
+      } else if (failure instanceof IllegalArgumentException) {
+        reply(request, Report.of(INVALID, Failures.reason(failure)), null);
       } else if (failure != null) {
         request.fail(Failures.reason(failure));
       } else {

@@ -37,6 +37,9 @@ final class Transfers {
     final CompletableFuture<Long> items = new CompletableFuture<>();
     long usedNanos = scope.nowNanos();
 
+    /** Requests that wait for the component; meanwhile the operator is not idle. */
+    int waiting;
+
     Transfer(NodeId operator) {
       this.operator = operator;
     }
@@ -55,7 +58,7 @@ final class Transfers {
     }
 
     void expire() {
-      long leftNanos = IDLE_NANOS - (scope.nowNanos() - usedNanos);
+      long leftNanos = waiting > 0 ? IDLE_NANOS : IDLE_NANOS - (scope.nowNanos() - usedNanos);
       if (leftNanos <= 0) {
         cancel("the operator has stopped the transfer");
       } else if (open.containsKey(id)) {
@@ -128,7 +131,18 @@ final class Transfers {
     if (transfer == null || !transfer.operator.equals(operator)) {
       throw new RefusedException("the transfer has ended, or the node has restarted");
     }
-    transfer.usedNanos = scope.nowNanos();
+    CompletableFuture<Report> answer = step(transfer, action, request);
+    transfer.waiting++;
+    scope.then(
+        answer,
+        (result, failure) -> {
+          transfer.waiting--;
+          transfer.usedNanos = scope.nowNanos();
+        });
+    return answer;
+  }
+
+  private CompletableFuture<Report> step(Transfer transfer, String action, Report request) {
     switch (action) {
       case "read" -> {
         return transfer

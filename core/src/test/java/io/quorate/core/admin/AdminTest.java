@@ -7,6 +7,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.sim.Simulation;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Certificates;
 import java.io.IOException;
@@ -142,6 +143,36 @@ class AdminTest {
     node.close();
 
     assertThat(backupEnded.join()).hasMessage("the node closes");
+  }
+
+  @Test
+  void a_transfer_outlasts_a_component_that_takes_minutes_to_begin() {
+    try (Simulation simulation = Simulation.seeded(1)) {
+      CompletableFuture<Long> items = new CompletableFuture<>();
+      Admin admin = Admin.of(simulation.environment(NODE));
+      admin.register(
+          "vault",
+          "main",
+          new Operable() {
+            @Override
+            public CompletableFuture<Report> report() {
+              return CompletableFuture.completedFuture(Report.EMPTY);
+            }
+
+            @Override
+            public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
+              return items;
+            }
+          });
+      Duration hour = Duration.ofHours(1);
+      Report id = simulation.await(admin.ask(NODE, "backup", VAULT, hour), hour);
+      CompletableFuture<Report> read = admin.ask(NODE, "read", id, hour);
+
+      simulation.run(Duration.ofMinutes(5));
+      items.complete(0L);
+
+      assertThat(simulation.await(read, hour).has("items")).isTrue();
+    }
   }
 
   @Test

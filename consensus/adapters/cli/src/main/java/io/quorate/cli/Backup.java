@@ -10,6 +10,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -72,7 +73,7 @@ final class Backup extends Operation {
           saveShards(survey, parts, archive);
         } else if (parts.stream().anyMatch(each -> each.report().flag("backup"))) {
           Transfer transfer = opened(part, session().act(part, "backup", Report.EMPTY));
-          save(transfer, session().await(transfer.read()), archive);
+          save(transfer, awaitChunk(transfer, transfer.read()), archive);
         }
       }
       archive.end();
@@ -149,11 +150,19 @@ final class Backup extends Operation {
       if (tally.add(title, 0, chunk.length)) {
         open.stream().filter(other -> other != transfer).forEach(Transfer::touch);
       }
-      next = session().await(following);
+      next = awaitChunk(transfer, following);
     }
     transfer.markEnded();
     archive.endSection(next.number("items"));
     tally.add(title, next.number("items"), 0);
+  }
+
+  private Report awaitChunk(Transfer transfer, CompletableFuture<Report> chunk) {
+    while (!session().awaitFor(chunk, Duration.ofSeconds(10))) {
+      out.progress("waiting for " + transfer.part().title() + " on " + transfer.part().node());
+      open.forEach(Transfer::touch);
+    }
+    return session().await(chunk);
   }
 
   private void noteOmissions(Survey survey) {
@@ -166,10 +175,14 @@ final class Backup extends Operation {
             .filter(group -> survey.storeOf(group).isEmpty() && !covered.contains(group.name()))
             .map(Group::name)
             .toList();
-    List<String> silent = survey.nodesThatAre("silent");
-    if (!silent.isEmpty()
-        && survey.ofKind("eventual").size() + survey.ofKind("merging").size() > 0) {
-      out.say("Eventual stores lack the writes that only " + Units.names(silent) + " have.");
+    List<String> unheard = new ArrayList<>(survey.nodesThatAre("silent"));
+    unheard.addAll(survey.nodesThatAre("older"));
+    if (!unheard.isEmpty()) {
+      out.say(
+          "No report from "
+              + Units.names(unheard)
+              + ". The archive lacks stores, and writes to eventual stores, that no other node"
+              + " has.");
     }
     if (!omitted.isEmpty()) {
       out.say("Not saved, for lack of a backup function: groups " + Units.names(omitted) + ".");

@@ -6,6 +6,7 @@ import io.quorate.core.admin.Report;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -55,8 +56,9 @@ final class CoordinationCommands {
     public Integer call() {
       Part part = coordination(session());
       Report lock =
-          rows(session(), part, "locks", out).stream()
-              .filter(row -> List.of(name, "lock/" + name).contains(row.text("lock")))
+          Stream.of(name, "lock/" + name)
+              .map(key -> session().act(part, "holder", Report.of("lock", key)))
+              .filter(found -> found.has("holder"))
               .findFirst()
               .orElseThrow(() -> new RefusedException(Text.quote(name) + " has no holder"));
       if (confirm(

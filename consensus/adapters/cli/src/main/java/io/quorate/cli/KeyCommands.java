@@ -69,7 +69,7 @@ final class KeyCommands {
       }
       Report item = Terminal.data("value", found.bytes("value"));
       out.field("item", item);
-      out.line(Terminal.shown(item, "value"));
+      out.value(Terminal.shown(item, "value"));
       return Main.DONE;
     }
   }

@@ -4,6 +4,8 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.callback.Failures;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.NoSuchFileException;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -132,10 +134,22 @@ public final class Main {
     return CommandLine.ExitCode.USAGE;
   }
 
+  /** The message of these exceptions is nothing but the path. */
+  static String reason(Throwable failure) {
+    if (failure instanceof AccessDeniedException denied) {
+      return "permission denied: " + denied.getFile();
+    }
+    return failure instanceof NoSuchFileException missing
+        ? "no such file: " + missing.getFile()
+        : Failures.reason(failure);
+  }
+
   private static int failed(Terminal terminal, Exception failure) {
     Throwable cause = Failures.cause(failure);
-    terminal.error(Failures.reason(cause));
-    if (cause instanceof IllegalArgumentException) {
+    terminal.error(reason(cause));
+    if (terminal.hasChanged()) {
+      return UNKNOWN;
+    } else if (cause instanceof IllegalArgumentException) {
       return CommandLine.ExitCode.USAGE;
     }
     return cause instanceof IndeterminateException && terminal.isChanging() ? UNKNOWN : FAILED;

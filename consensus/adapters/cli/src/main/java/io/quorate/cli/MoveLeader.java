@@ -50,7 +50,7 @@ final class MoveLeader extends Operation.Planned {
             + ". Each group pauses its writes for a moment.")) {
       for (Part leader : leaders) {
         session().act(leader, "move-leader", away ? Report.EMPTY : Report.of("to", node));
-        out.progress("moved " + leader.name());
+        out.stepDone("moved " + leader.name());
       }
       out.say("Done.");
     }

@@ -186,7 +186,10 @@ final class RecoveryCommands {
               + Units.names(waiting.stream().map(Part::node).toList())
               + " serve with the keys that they get from the other nodes. Writes that only the lost"
               + " disks stored are lost.")) {
-        waiting.forEach(part -> session().act(part, "accept-loss", Report.EMPTY));
+        for (Part part : waiting) {
+          session().act(part, "accept-loss", Report.EMPTY);
+          out.stepDone("accepted on " + part.node());
+        }
         out.say("Done.");
       }
       return Main.DONE;

@@ -97,7 +97,7 @@ final class Restore extends Operation.Planned {
       }
       return Instant.ofEpochMilli(archive.millis());
     } catch (IOException e) {
-      throw new RefusedException(file + ": " + e.getMessage() + "; nothing was restored", e);
+      throw new RefusedException(file + ": " + Main.reason(e) + "; nothing was restored", e);
     }
   }
 

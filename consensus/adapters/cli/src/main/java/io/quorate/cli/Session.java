@@ -92,9 +92,12 @@ final class Session implements AutoCloseable {
     for (String contact : contacts) {
       try {
         Report arguments = Report.of("millis", silence.toMillis());
-        return learn(
-            new Survey(
-                await(send(contact, "gather", arguments, silence.multipliedBy(8))), contact));
+        Survey survey =
+            new Survey(await(send(contact, "gather", arguments, silence.multipliedBy(8))), contact);
+        if (!survey.isEmpty()) {
+          return learn(survey);
+        }
+        last = new RefusedException(contact + " has not opened any store or topic yet");
       } catch (NoServiceException e) {
         last = new RefusedException(contact + " runs an older release; name a newer node", e);
       } catch (OperationException e) {

@@ -44,6 +44,11 @@ final class Survey {
     return nodes.values().stream().filter(node -> isUp(node.text("node"))).toList();
   }
 
+  /** Returns whether no node has a component; a node answers before it has opened any. */
+  boolean isEmpty() {
+    return components(part -> !part.kind().equals("node")).isEmpty();
+  }
+
   boolean has(String node) {
     return nodes.containsKey(node);
   }

@@ -27,6 +27,7 @@ final class Terminal {
   private final List<String> messages = new ArrayList<>();
   private Report result = Report.EMPTY;
   private boolean changing;
+  private boolean changed;
 
   Terminal(PrintWriter out, PrintWriter err, BooleanSupplier json) {
     this.out = out;
@@ -51,6 +52,14 @@ final class Terminal {
   void line(String text) {
     if (!json.getAsBoolean()) {
       out.println(escaped(text));
+    }
+  }
+
+  /** Prints a stored value, for people only, and warns if it cannot be copied as it is. */
+  void value(String text) {
+    line(text);
+    if (!json.getAsBoolean() && !escaped(text).equals(text)) {
+      printWrapped(err, "note: ", "control characters are escaped; --json gives the exact value");
     }
   }
 
@@ -124,6 +133,16 @@ final class Terminal {
 
   boolean isChanging() {
     return changing;
+  }
+
+  /** Reports a finished step of a change; a later failure leaves that step behind. */
+  void stepDone(String text) {
+    changed = true;
+    progress(text);
+  }
+
+  boolean hasChanged() {
+    return changed;
   }
 
   void finish(int exitCode) {

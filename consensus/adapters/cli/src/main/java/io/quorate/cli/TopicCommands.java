@@ -154,7 +154,10 @@ final class TopicCommands {
     }
 
     private Report arguments(long sinceMillis) {
-      long ageMillis = Math.max(0, session().nowMillis() - sinceMillis);
+      long ageMillis = session().nowMillis() - sinceMillis;
+      if (ageMillis < 0) {
+        throw new IllegalArgumentException("TIME must not be in the future, was " + time);
+      }
       return Report.of("topic", topic).with("group", group).with("ageMillis", ageMillis);
     }
 

@@ -6,6 +6,9 @@ import java.util.concurrent.CompletableFuture;
 
 /** The stream of one backup or restore on a node. Closing it cancels what is left. */
 final class Transfer implements AutoCloseable {
+  /** A store may repair itself before its first chunk. The transport notices a dead node. */
+  private static final Duration PATIENCE = Duration.ofHours(6);
+
   private final Session session;
   private final Part part;
   private final Report id;
@@ -23,17 +26,16 @@ final class Transfer implements AutoCloseable {
 
   /** Completes with the next {@code chunk}, or with the number of {@code items} at the end. */
   CompletableFuture<Report> read() {
-    return session.begin(part, "read", id, Session.TIMEOUT);
+    return session.begin(part, "read", id, PATIENCE);
   }
 
   void write(byte[] chunk) {
-    session.await(session.begin(part, "write", id.with("chunk", chunk), Duration.ofMinutes(10)));
+    session.await(session.begin(part, "write", id.with("chunk", chunk), PATIENCE));
   }
 
   /** Ends a restore; returns the number of items. */
   long finish() {
-    long items =
-        session.await(session.begin(part, "finish", id, Duration.ofMinutes(10))).number("items");
+    long items = session.await(session.begin(part, "finish", id, PATIENCE)).number("items");
     ended = true;
     return items;
   }

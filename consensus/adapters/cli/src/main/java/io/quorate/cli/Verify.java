@@ -55,7 +55,10 @@ final class Verify extends Operation {
               + " directories.");
       return Main.NO;
     }
-    return rows.stream().allMatch(row -> row.has("differs")) ? Main.DONE : Main.FAILED;
+    if (!rows.stream().allMatch(row -> row.has("differs"))) {
+      return Main.FAILED;
+    }
+    return rows.stream().allMatch(row -> row.flag("complete")) ? Main.DONE : Main.NO;
   }
 
   private Report compare(Group group) {
@@ -76,6 +79,7 @@ final class Verify extends Operation {
       String sides = bySum.values().stream().map(Units::names).collect(Collectors.joining(" / "));
       return Report.of("index", index)
           .with("differs", bySum.size() > 1)
+          .with("complete", unseen.isEmpty())
           .with(
               "result",
               (bySum.size() > 1 ? "DIFFERENT: " : "equal on ")

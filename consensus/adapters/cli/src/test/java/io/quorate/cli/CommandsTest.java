@@ -12,9 +12,12 @@ import io.quorate.consensus.raft.StateMachine;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.admin.Admin;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.Simulation;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,6 +25,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the commands that need no streams, on simulated clusters. */
 class CommandsTest {
@@ -77,7 +81,7 @@ class CommandsTest {
       assertThat(cluster.quorate("put prices mug 300").text())
           .contains("It has \"250\"", "Nothing was changed");
       assertThat(cluster.quorate("get prices mug").text()).isEqualTo("250");
-      assertThat(cluster.quorate("put prices mug much --execute").text(Main.FAILED))
+      assertThat(cluster.quorate("put prices mug much --execute").text(2))
           .contains("value must be a whole number, was \"much\"");
       assertThat(cluster.quorate("get price mug").text(2)).contains("view/prices", "\"price\"");
 
@@ -98,6 +102,7 @@ class CommandsTest {
       cluster.await(cluster.await(cluster.on(1).profiles()).put("k", "é\u001b[2J\n\u202e\""));
 
       assertThat(cluster.quorate("get profiles k").out()).isEqualTo("é\\u001b[2J\\n\\u202e\"\n");
+      assertThat(cluster.quorate("get profiles k").err()).contains("are escaped");
       assertThat(cluster.quorate("get profiles 0x6b --hex --json").out())
           .startsWith("{\"item\":{\"value\":\"\\u00e9\\u001b[2J\\u000a\\u202e\\\"\"}");
     }
@@ -149,6 +154,9 @@ class CommandsTest {
 
     @Override
     public Long apply(Applied at, Long command) {
+      if (command < 0) {
+        throw new AssertionError("secret " + command);
+      }
       sum += command + (command == 13 ? error : 0);
       return sum;
     }
@@ -190,6 +198,53 @@ class CommandsTest {
 
       assertThat(cluster.quorate("verify --group sum").text(Main.NO))
           .containsPattern("DIFFERENT: (n2 / n1, n3|n1, n3 / n2)");
+    }
+  }
+
+  @Test
+  void verify_says_no_while_a_replica_is_left_out() {
+    try (Simulated cluster = new Simulated(9, 3)) {
+      cluster.node(3).kill();
+      cluster.run(10);
+
+      assertThat(cluster.quorate("verify --group coordination").text(Main.NO))
+          .contains("not compared: n3");
+    }
+  }
+
+  @Test
+  void reports_leave_out_the_text_of_an_exception_of_the_application() {
+    List<RaftNode<Long, Long, Sum>> sums = new ArrayList<>();
+    try (Simulated cluster = new Simulated(10, 3, node -> sums.add(sum(node)))) {
+      cluster.await(sums.get(0).submit(-1L).exceptionally(stopped -> 0L));
+      cluster.run(5);
+
+      assertThat(sums.get(0).failure().orElseThrow()).hasMessageContaining("secret");
+      assertThat(cluster.await(Admin.of(cluster.node(1).environment()).page("/cluster")).body())
+          .contains("AssertionError")
+          .doesNotContain("secret");
+    }
+  }
+
+  @Test
+  void a_node_that_is_still_starting_is_neither_healthy_nor_backed_up(@TempDir Path folder) {
+    try (Simulation simulation = Simulation.seeded(11)) {
+      NodeId starting = NodeId.of("n1");
+      Admin.of(simulation.environment(starting));
+      for (String command : List.of("doctor", "backup " + folder.resolve("empty"))) {
+        Environment operator = simulation.environment(NodeId.of("operator" + command.length()));
+        Session session =
+            new Session(
+                operator,
+                "quorate",
+                List.of(starting),
+                Duration.ofSeconds(1),
+                future -> simulation.runUntil(future::isDone, Duration.ofHours(1)));
+
+        assertThat(Output.of(options -> session, command.split(" ", 2)).text(Main.FAILED))
+            .contains("n1 has not opened any store or topic yet");
+      }
+      assertThat(folder).isEmptyDirectory();
     }
   }
 

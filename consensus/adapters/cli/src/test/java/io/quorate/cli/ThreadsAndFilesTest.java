@@ -2,6 +2,10 @@ package io.quorate.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.core.Environment;
+import io.quorate.core.admin.Admin;
+import io.quorate.core.admin.Report;
 import io.quorate.core.pubsub.DeadLetterReason;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
@@ -11,9 +15,12 @@ import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -62,6 +69,16 @@ class ThreadsAndFilesTest {
       assertThat(handled).containsExactly(first, first, second);
       assertThat(cluster.quorate("resend", "failed", "--execute").text()).contains("has no dead");
 
+      for (int i = 0; i < 50; i++) {
+        bus.publish("failed", new DeadLetterReason("orders", 0, 0, "", 1, "").onto(first)).join();
+      }
+      resendTwiceAtOnce(cluster.first().cluster());
+      bus.publish("orders", second).join();
+      Running.await(() -> Collections.frequency(handled, second) == 2);
+      assertThat(handled).hasSize(3 + 50 + 1);
+      assertThat(cluster.quorate("rewind", "orders", "shipping", "2999-01-01T00:00Z").text(2))
+          .contains("TIME must not be in the future");
+
       bus.publish("failed", new DeadLetterReason("orders", 0, 0, "", 1, "").onto(first)).join();
       bus.publish("failed", new DeadLetterReason("gone", 0, 0, "", 1, "").onto(first)).join();
       assertThat(cluster.quorate("resend", "failed", "--execute").text(Main.UNKNOWN))
@@ -69,6 +86,26 @@ class ThreadsAndFilesTest {
       assertThat(cluster.quorate("resend", "failed").text()).startsWith("Publish 1 letter to gone");
       assertThat(cluster.quorate("rewind", "orders", "other", "1h").text(Main.FAILED))
           .contains("there is no group \"other\"; the topic has [shipping]");
+    }
+  }
+
+  private static void resendTwiceAtOnce(Cluster cluster) {
+    Environment node = cluster.environment();
+    Report request =
+        Admin.of(node).report().join().reports("components").stream()
+            .filter(part -> part.text("kind").equals("topics"))
+            .map(part -> Report.of("kind", "topics").with("name", part.text("name")))
+            .findFirst()
+            .orElseThrow()
+            .with("topic", "failed")
+            .with("execute", true);
+    Supplier<CompletableFuture<Report>> resend =
+        () -> Admin.of(node).ask(node.self(), "resend", request, Session.TIMEOUT);
+    for (CompletableFuture<Report> run : List.of(resend.get(), resend.get())) {
+      Throwable failure = run.handle((done, why) -> why).join();
+      if (failure != null) {
+        assertThat(failure).hasMessageContaining("are still being sent");
+      }
     }
   }
 

@@ -67,13 +67,30 @@ public final class GroupOperations implements Operable {
 
   @Override
   public CompletableFuture<Report> report() {
-    return inspection.details().thenApply(details -> describe(node.status()).with(details));
+    return inspection
+        .details()
+        .thenApply(details -> describe(node.status()).with(withoutData(details)));
+  }
+
+  private Report withoutData(Report details) {
+    return details.has("obstacle")
+        ? details.with("obstacle", withoutData(details.text("obstacle")))
+        : details;
+  }
+
+  /** Every peer reads reports, and an exception of the application may quote a key or a value. */
+  private String withoutData(String text) {
+    return node.failure()
+        .map(Throwable::getCause)
+        .filter(cause -> !cause.getClass().getName().startsWith("io.quorate.core."))
+        .map(cause -> text.replace(cause.toString(), cause.getClass().getName() + " (see its log)"))
+        .orElse(text);
   }
 
   private Report describe(RaftStatus status) {
     Configuration members = status.configuration();
     return Report.of("ready", status.leader().isPresent())
-        .with("failure", node.failure().map(Throwable::getMessage))
+        .with("failure", node.failure().map(Throwable::getMessage).map(this::withoutData))
         .with("role", status.role())
         .with("leader", status.leader())
         .with("term", status.term())
