@@ -15,6 +15,7 @@ module io.quorate.core {
       io.quorate.consensus,
       io.quorate.replication;
   exports io.quorate.core.callback to
+      io.quorate.cli,
       io.quorate.consensus,
       io.quorate.kafka,
       io.quorate.replication;
