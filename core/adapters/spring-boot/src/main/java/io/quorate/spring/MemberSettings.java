@@ -43,6 +43,9 @@ final class MemberSettings implements AutoCloseable {
   /** The key that exists once the list has had all members of some settings. */
   private static final String COMPLETE = "";
 
+  /** Stands for the settings of a node that has not finished joining, so a restart continues. */
+  private static final String JOINING = "";
+
   private final Cluster cluster;
   private final NodeId self;
   private final SortedSet<NodeId> members;
@@ -105,16 +108,20 @@ final class MemberSettings implements AutoCloseable {
                   : remote
                       .nodes()
                       .current()
-                      .thenCompose(listed -> last.isEmpty() ? join(listed) : change(last.get()))
+                      .thenCompose(listed -> applyAfter(last, listed))
                       .thenCompose(changed -> settings.put(self.value(), now));
             });
   }
 
-  private CompletableFuture<Void> join(SortedSet<NodeId> listed) {
-    if (listed.contains(self)) {
+  private CompletableFuture<Void> applyAfter(Optional<String> last, SortedSet<NodeId> listed) {
+    if (last.isPresent() && !last.get().equals(JOINING)) {
+      return change(last.get());
+    } else if (last.isEmpty() && listed.contains(self)) {
       return CompletableFuture.completedFuture(null);
     }
-    return change(List.of(self), List.of())
+    return settings
+        .put(self.value(), JOINING)
+        .thenCompose(noted -> change(List.of(self), List.of()))
         .thenCompose(added -> silentAmong(without(listed, members), PROBES))
         .thenCompose(silent -> change(List.of(), silent));
   }

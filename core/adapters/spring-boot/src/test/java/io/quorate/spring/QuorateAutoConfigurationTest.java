@@ -207,7 +207,7 @@ class QuorateAutoConfigurationTest {
     application.run(
         context -> {
           if (storeFirst) {
-            prices(context);
+            context.getBean(QuorateStores.class);
           }
           Raft raft = context.getBean(Raft.class);
           Coordination own = Coordination.open(raft, List.of(raft.self()));
@@ -275,15 +275,22 @@ class QuorateAutoConfigurationTest {
                       b -> {
                         prices(b);
                         member("c", ports).run(c -> awaitVoters(prices(c), "b", "c", "local"));
-                        application
-                            .withPropertyValues(
+                        ApplicationContextRunner newcomer =
+                            application.withPropertyValues(
                                 "quorate.node=d",
                                 "quorate.directory=" + directory.resolve("d"),
                                 "quorate.initial-members=local",
                                 "quorate.members.local=127.0.0.1:" + ports[0],
                                 "quorate.members.b=127.0.0.1:" + ports[1],
-                                successor)
-                            .run(d -> awaitVoters(prices(d), "b", "d", "local"));
+                                successor);
+                        // It restarts while it still waits for an answer from c.
+                        newcomer.run(d -> prices(d).ready().get(1, TimeUnit.MINUTES));
+                        newcomer.run(
+                            d -> {
+                              ConsistentStore<String, String> moved = prices(d);
+                              awaitRemoval(shared.nodes(), NodeId.of("c"));
+                              awaitVoters(moved, "b", "d", "local");
+                            });
                       });
               member("b", ports)
                   .run(
@@ -295,6 +302,21 @@ class QuorateAutoConfigurationTest {
                             .doesNotContain("9.50");
                       });
             });
+  }
+
+  private static void awaitRemoval(NodeList nodes, NodeId node) throws Exception {
+    CompletableFuture<Void> removed = new CompletableFuture<>();
+    nodes.listen(
+        perhapsOld ->
+            nodes
+                .current()
+                .whenComplete(
+                    (listed, failure) -> {
+                      if (failure == null && !listed.contains(node)) {
+                        removed.complete(null);
+                      }
+                    }));
+    removed.get(2, TimeUnit.MINUTES);
   }
 
   private static void awaitVoters(ConsistentStore<?, ?> store, String... names) throws Exception {
