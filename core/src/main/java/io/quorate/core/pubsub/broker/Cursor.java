@@ -425,7 +425,6 @@ final class Cursor extends Timed {
     turn.markDirty(this);
   }
 
-  /** Changes where {@code message} is. */
   /** Continues at {@code sequence}, and forgets all open deliveries. */
   void seek(long sequence) {
     held.clear();
@@ -435,6 +434,7 @@ final class Cursor extends Timed {
     turn.markDirty(this);
   }
 
+  /** Changes where {@code message} is. */
   private void move(Unsettled message, State state, long atMillis) {
     if (message.later != null) {
       deadlines.remove(message);

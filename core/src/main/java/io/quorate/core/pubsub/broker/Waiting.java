@@ -145,7 +145,6 @@ final class Waiting extends Timed {
     }
   }
 
-  /** {@code block of bits for the delivered entries | } {@link Chunk#describe}. */
   /** The first waiting message from the number {@code from} on; null if there is none. */
   Entry atOrAfter(long from) {
     for (Shelf shelf :
@@ -160,6 +159,7 @@ final class Waiting extends Timed {
     return null;
   }
 
+  /** {@code block of bits for the delivered entries | } {@link Chunk#describe}. */
   private static byte[] describe(Shelf shelf) {
     return new ByteWriter()
         .block(shelf.gone.toByteArray())
