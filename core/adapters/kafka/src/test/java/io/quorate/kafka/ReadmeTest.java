@@ -48,7 +48,7 @@ class ReadmeTest {
 
       MessageBus bus = KafkaBus.open(environment, clients, KafkaBusOptions.of("shop"));
       bus.create("model.updated", KafkaBus.topicOptions()).join();
-      bus.publish("model.updated", Message.of("v124").withKey("ranker"));
+      bus.publish("model.updated", Message.of("v124").withKey("ranker")).join();
 
       List<TopicStatus> topics = bus.topics("model.*").join();
       assertThat(topics).singleElement().extracting(TopicStatus::topic).isEqualTo("model.updated");

@@ -19,8 +19,10 @@ public abstract class Log extends Setting {
   protected final byte[] entry = {1, 2, 3};
   protected final byte[] termAndVote = {4};
 
-  protected void acknowledge() {
-    acknowledged++;
+  protected void answer(Throwable failure) {
+    if (failure == null) {
+      acknowledged++;
+    }
   }
 
   @Override

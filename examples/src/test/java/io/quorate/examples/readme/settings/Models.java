@@ -16,6 +16,7 @@ import java.util.List;
 public abstract class Models extends Setting {
   private final Simulation simulation = Simulation.seeded(1);
   private final List<String> reloaded = new ArrayList<>();
+  private final List<Throwable> failures = new ArrayList<>();
 
   protected final Environment environment = simulation.environment(NodeId.of("host"));
   protected final Environment other = simulation.environment(NodeId.of("other"));
@@ -31,10 +32,17 @@ public abstract class Models extends Setting {
     reloaded.add(message.key().orElseThrow());
   }
 
+  protected void report(Throwable failure) {
+    if (failure != null) {
+      failures.add(failure);
+    }
+  }
+
   @Override
   public void after() {
     simulation.run(Duration.ofSeconds(1));
     simulation.close();
+    assertThat(failures).isEmpty();
     assertThat(reloaded).containsExactly("ranker");
   }
 }
