@@ -8,8 +8,8 @@ import java.util.concurrent.CompletableFuture;
  * {@link #reject}. Settling gives back the credit that the delivery took. Safe for use by many
  * threads.
  *
- * <p>Futures of settling complete on the bus's event loop once the broker has taken it (on the
- * disk, where it has one): or fail with {@link FencedException}, with {@link
+ * <p>Futures of settling complete once the broker has stored the settlement, and their callbacks
+ * run outside the event loops. They fail with {@link FencedException}, with {@link
  * io.quorate.core.RefusedException}, both without effect, or with {@link
  * io.quorate.core.IndeterminateException}. In all three the message may be delivered again.
  */

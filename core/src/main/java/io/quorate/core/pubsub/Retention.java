@@ -8,8 +8,8 @@ import java.util.Objects;
  *
  * @param maxMessages the most messages of a partition; at least 1
  * @param maxBytes the most bytes of keys, headers and payloads of a partition; at least 1
- * @param maxAge how long a message is kept at most, by the broker's time, in which a pause of the
- *     broker takes at most an hour; on a compacted topic only tombstones age. More than 0
+ * @param maxAge how long a message is kept at most, by the broker's time, in which a downtime of
+ *     over an hour does not count; on a compacted topic only tombstones age. More than 0
  * @param compacted whether a message replaces the former one of the same key, so that the topic
  *     holds the newest value of each key; messages must then have a key, and one without a payload
  *     is a tombstone that deletes it

@@ -25,9 +25,9 @@ import java.util.function.Consumer;
  * io.quorate.core.IndeterminateException} that a write may have taken effect, or may at any later
  * time, at most once.
  *
- * <p>Safe for use by many threads. Futures complete on the store's event loop, each exactly once;
- * cancelling one does not undo the operation. At most {@link QuorumOptions.Limits#maxOperations}
- * are in flight; more are refused at once.
+ * <p>Safe for use by many threads. The future of an operation completes exactly once, and its
+ * callbacks run outside the event loops. Cancelling it does not undo the operation. At most {@link
+ * QuorumOptions.Limits#maxOperations} are in flight; more are refused at once.
  */
 public interface QuorumStore<K, V> extends KeyValue<K, V> {
   /**

@@ -21,7 +21,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  *     each restart
  * @param listen HOST:PORT for connections from other nodes; by default all addresses, with the port
  *     from the list of members
- * @param members HOST:PORT of each initial node of the cluster, by name
+ * @param members HOST:PORT of each node of the cluster, by name
  * @param insecure whether to allow connections to other machines without TLS
  * @param tls PEM files for mutual TLS between the nodes
  * @param balancers the replicas of each service, by the name of the service
