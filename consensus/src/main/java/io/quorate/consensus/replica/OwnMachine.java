@@ -117,7 +117,8 @@ public interface OwnMachine<C, R> extends ShrinkableStateMachine<C, R> {
 
   /**
    * Announces encoded commands that will probably be applied next, so that their data can be loaded
-   * together. May change the list, but not the state. Must not throw if a command is malformed.
+   * together. Other kinds of entries are empty. Must not change the state, and must not throw if a
+   * command is malformed.
    */
   default void expect(List<ByteReader> commands) {}
 }

@@ -226,8 +226,13 @@ public final class InFlight<O extends InFlight.Operation> {
     if (submitted.get() == null && closed == null) {
       return;
     }
-    List<O> arrived = new ArrayList<>();
-    for (Operation next = submitted.getAndSet(null); next != null; next = next.older) {
+    Operation newest = submitted.getAndSet(null);
+    int count = 0;
+    for (Operation next = newest; next != null; next = next.older) {
+      count++;
+    }
+    List<O> arrived = new ArrayList<>(count);
+    for (Operation next = newest; next != null; next = next.older) {
       arrived.add(cast(next));
     }
     Collections.reverse(arrived);

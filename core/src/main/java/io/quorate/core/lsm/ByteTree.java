@@ -115,8 +115,23 @@ public final class ByteTree<V> {
   }
 
   public void put(byte[] key, V value) {
+    store(key, encoded, encode(value) ? null : value);
+  }
+
+  /** Returns whether a value that takes {@code heapBytes} as an object is stored encoded. */
+  public static boolean isSmall(long heapBytes) {
+    return heapBytes <= MAX_ENCODED_BYTES;
+  }
+
+  /** Puts a {@linkplain #isSmall small} value that the codec has written to {@code value}. */
+  public void putEncoded(byte[] key, ByteWriter value) {
+    store(key, value, null);
+  }
+
+  /** Puts {@code large}, or the bytes of {@code small} if {@code large} is null. */
+  private void store(byte[] key, ByteWriter small, V large) {
     ownRoot();
-    TreeNode right = put(root, key, value);
+    TreeNode right = put(root, key, small, large);
     if (right != null) {
       TreeNode top = new TreeNode(owner, false);
       top.add(bound(root), root);
@@ -148,7 +163,7 @@ public final class ByteTree<V> {
     /** Adds {@code key}, which is greater than all present keys. */
     public void append(byte[] key, V value) {
       if (last != null && last.count < TreeNode.MAX_ITEMS) {
-        insert(last, last.count, key, value);
+        insert(last, last.count, key, encoded, encode(value) ? null : value);
       } else {
         put(key, value);
         last = leafOf(key);
@@ -301,43 +316,38 @@ public final class ByteTree<V> {
   }
 
   /** Puts into an own node; returns the new node to its right if it was split, or null. */
-  private TreeNode put(TreeNode node, byte[] key, V value) {
+  private TreeNode put(TreeNode node, byte[] key, ByteWriter small, V large) {
     if (!node.leaf) {
       int at = node.floor(key);
-      TreeNode right = put(ownChild(node, at), key, value);
+      TreeNode right = put(ownChild(node, at), key, small, large);
       return right == null ? null : node.insert(at + 1, bound(right), right);
     }
     int at = node.search(key);
     if (at < 0) {
-      return insert(node, -1 - at, key, value);
+      return insert(node, -1 - at, key, small, large);
     }
-    replace(node, at, key, value);
+    if (large == null && copies.get() == 0 && Cells.fits(node.cells[at], small)) {
+      Cells.overwrite(node.cells[at], small);
+      return null;
+    }
+    bytes -= heapBytes(node, at);
+    node.cells[at] = large == null ? Cells.of(key, small) : Cells.of(key);
+    node.setItem(at, large);
+    bytes += heapBytes(node, at);
     return null;
   }
 
-  private TreeNode insert(TreeNode leaf, int at, byte[] key, V value) {
-    boolean small = encode(value);
-    byte[] cell = small ? Cells.of(key, encoded) : Cells.of(key);
+  private TreeNode insert(TreeNode leaf, int at, byte[] key, ByteWriter small, V large) {
+    byte[] cell = large == null ? Cells.of(key, small) : Cells.of(key);
     size++;
-    bytes += ENTRY_BYTES + cell.length + (small ? 0 : format.heapBytes().applyAsLong(value));
-    return leaf.insert(at, cell, small ? null : value);
-  }
-
-  private void replace(TreeNode leaf, int at, byte[] key, V value) {
-    boolean small = encode(value);
-    if (small && copies.get() == 0 && Cells.fits(leaf.cells[at], encoded)) {
-      Cells.overwrite(leaf.cells[at], encoded);
-      return;
-    }
-    bytes -= heapBytes(leaf, at);
-    leaf.cells[at] = small ? Cells.of(key, encoded) : Cells.of(key);
-    leaf.setItem(at, small ? null : value);
-    bytes += heapBytes(leaf, at);
+    bytes += ENTRY_BYTES + cell.length;
+    bytes += large == null ? 0 : format.heapBytes().applyAsLong(large);
+    return leaf.insert(at, cell, large);
   }
 
   /** Writes {@code value} to {@link #encoded}, or returns false if it has to remain an object. */
   private boolean encode(V value) {
-    if (value == format.deleted() || format.heapBytes().applyAsLong(value) > MAX_ENCODED_BYTES) {
+    if (value == format.deleted() || !isSmall(format.heapBytes().applyAsLong(value))) {
       return false;
     }
     encoded.clear();

@@ -5,6 +5,7 @@ import io.quorate.consensus.raft.CommandFailedException;
 import io.quorate.consensus.raft.Frozen;
 import io.quorate.consensus.raft.StateMachine;
 import io.quorate.consensus.raft.core.Entry;
+import io.quorate.consensus.replica.EncodedCommands;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.Metrics;
 import io.quorate.core.codec.ByteReader;
@@ -14,7 +15,7 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.storage.StorageException;
 import java.io.IOException;
 import java.io.InputStream;
-import java.util.ArrayList;
+import java.util.AbstractList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.OptionalLong;
@@ -44,8 +45,32 @@ public final class Commands<C, R> {
     }
   }
 
+  /** The commands of entries. Readers are made on demand, so the JIT compiler can remove them. */
+  private static final class Payloads extends AbstractList<ByteReader> {
+    private final List<Entry> entries;
+
+    Payloads(List<Entry> entries) {
+      this.entries = entries;
+    }
+
+    @Override
+    public ByteReader get(int i) {
+      Entry entry = entries.get(i);
+      return entry.kind == Entry.COMMAND ? entry.payloadReader() : new ByteReader(new byte[0]);
+    }
+
+    @Override
+    public int size() {
+      return entries.size();
+    }
+  }
+
   private final String group;
   private final StateMachine<C, R> machine;
+
+  /** The same machine if it needs no decoded commands, else null. */
+  private final EncodedCommands<?> encoded;
+
   private final Codec<C> commands;
   private final Codec<R> results;
   private final boolean own;
@@ -60,6 +85,7 @@ public final class Commands<C, R> {
   public Commands(Group<C, R> group, long sessionTimeoutMillis, Metrics metrics) {
     this.group = group.name();
     this.machine = group.machine();
+    this.encoded = machine instanceof EncodedCommands<?> same ? same : null;
     this.commands = group.commands();
     this.results = group.results();
     this.own = group.isOwn();
@@ -88,13 +114,7 @@ public final class Commands<C, R> {
   /** Announces the entries that will be applied next, see {@link OwnMachine#expect}. */
   void expect(List<Entry> entries) {
     if (machine instanceof OwnMachine<C, R> ownMachine) {
-      List<ByteReader> next = new ArrayList<>(entries.size());
-      for (Entry entry : entries) {
-        if (entry.kind == Entry.COMMAND) {
-          next.add(entry.payloadReader());
-        }
-      }
-      ownMachine.expect(next);
+      ownMachine.expect(new Payloads(entries));
     }
   }
 
@@ -157,27 +177,37 @@ public final class Commands<C, R> {
 
   /** Returns the result, or a {@link Sessions.Failure}. */
   private Object carryOut(long index, Entry entry) {
-    C command;
+    Applied at = new Applied(index, entry.term, timeMillis);
+    C command = encoded == null ? decode(entry) : null;
     try {
-      command = commands.read(entry.payloadReader());
-    } catch (RuntimeException e) {
-      throw new Accident(
-          new IllegalStateException(
-              "the codec cannot read it; does this node run an older application?", e));
-    }
-    try {
-      return machine.apply(new Applied(index, entry.term, timeMillis), command);
+      return encoded == null
+          ? machine.apply(at, command)
+          : encoded.applyEncoded(at, entry.payloadReader());
     } catch (StorageException e) {
       throw new Accident(e);
     } catch (MalformedException e) {
       if (own) {
         // A newer release has written the command.
-        throw new Accident(e);
+        throw encoded == null ? new Accident(e) : unreadable(e);
       }
       return failed(index, e);
     } catch (RuntimeException e) {
       return failed(index, e);
     }
+  }
+
+  private C decode(Entry entry) {
+    try {
+      return commands.read(entry.payloadReader());
+    } catch (RuntimeException e) {
+      throw unreadable(e);
+    }
+  }
+
+  private static Accident unreadable(RuntimeException cause) {
+    return new Accident(
+        new IllegalStateException(
+            "the codec cannot read it; does this node run an older application?", cause));
   }
 
   private Sessions.Failure failed(long index, RuntimeException cause) {

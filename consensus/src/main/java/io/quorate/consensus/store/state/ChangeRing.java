@@ -2,6 +2,7 @@ package io.quorate.consensus.store.state;
 
 import io.quorate.consensus.memory.BytePages;
 import io.quorate.consensus.memory.LongRows;
+import io.quorate.core.codec.ByteReader;
 import java.util.Arrays;
 
 /** A buffer of changes by position, which removes the oldest ones first. */
@@ -36,17 +37,19 @@ final class ChangeRing {
     return bytes;
   }
 
-  void add(long index, byte[] key, byte[] value, boolean expired) {
-    int length = key.length + (value == null ? 0 : value.length);
+  /** Adds a change to the remaining bytes of {@code value}, or a deletion if that is null. */
+  void add(long index, byte[] key, ByteReader value, boolean expired) {
+    int length = key.length + (value == null ? 0 : value.remaining());
     long place = pages.reserve(end(), length, bytes);
     byte[] array = pages.array(place);
     System.arraycopy(key, 0, array, BytePages.offset(place), key.length);
     if (value != null) {
-      System.arraycopy(value, 0, array, BytePages.offset(place) + key.length, value.length);
+      int to = BytePages.offset(place) + key.length;
+      System.arraycopy(value.array(), value.position(), array, to, value.remaining());
     }
     int row = rows.add(index, place);
     rows.set(row, KEY_LENGTH, key.length);
-    rows.set(row, VALUE_LENGTH, value != null ? value.length : expired ? EXPIRED : DELETED);
+    rows.set(row, VALUE_LENGTH, value != null ? value.remaining() : expired ? EXPIRED : DELETED);
     bytes += length;
   }
 

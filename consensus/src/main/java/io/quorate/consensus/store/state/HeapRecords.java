@@ -3,6 +3,7 @@ package io.quorate.consensus.store.state;
 import io.quorate.consensus.raft.Frozen;
 import io.quorate.consensus.replica.OwnFrozen;
 import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.lsm.ByteTree;
 import io.quorate.core.lsm.LsmTree;
 import io.quorate.core.lsm.RunFile;
@@ -28,6 +29,7 @@ final class HeapRecords implements Records {
 
   private ByteTree<Record> records = new ByteTree<>(Record.FORMAT);
   private final Expiries expiries = new Expiries();
+  private final ByteWriter encoded = new ByteWriter(0);
 
   HeapRecords(Optional<RunFolder> folder) {
     this.folder = folder;
@@ -49,6 +51,20 @@ final class HeapRecords implements Records {
       expiries.replace(key, records.get(key), record);
     }
     records.put(key, record);
+  }
+
+  @Override
+  public void put(byte[] key, ByteReader value, long version, long expiryMillis) {
+    if (expiryMillis != 0 || !ByteTree.isSmall(Record.heapBytes(value.remaining()))) {
+      put(key, Record.of(value, version, expiryMillis));
+      return;
+    }
+    if (expiries.size() > 0) {
+      expiries.replace(key, records.get(key), null);
+    }
+    encoded.clear();
+    Record.write(encoded, value, version);
+    records.putEncoded(key, encoded);
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.quorate.consensus.store.state;
 
+import io.quorate.core.codec.ByteReader;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -64,7 +65,7 @@ public final class RecentChanges {
   }
 
   /** Adds the fields of a {@link KeyChange}. */
-  public void add(long index, byte[] key, byte[] value, boolean expired) {
+  void add(long index, byte[] key, ByteReader value, boolean expired) {
     List<Watcher> woken;
     synchronized (this) {
       long position = ring.end();

@@ -4,6 +4,7 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.lsm.ValueFormat;
+import java.util.Arrays;
 
 /**
  * A value of a store with its properties.
@@ -29,9 +30,23 @@ public record Record(byte[] value, long version, long expiryMillis) {
       };
 
   static final ValueFormat<Record> FORMAT =
-      new ValueFormat<>(CODEC, new Record(new byte[0], 0, 0), Record::heapBytes);
+      new ValueFormat<>(
+          CODEC, new Record(new byte[0], 0, 0), record -> heapBytes(record.value.length));
 
-  long heapBytes() {
-    return OBJECT_BYTES + (long) value.length;
+  /** Returns a record with a copy of the remaining bytes of {@code value}. */
+  static Record of(ByteReader value, long version, long expiryMillis) {
+    int from = value.position();
+    return new Record(
+        Arrays.copyOfRange(value.array(), from, from + value.remaining()), version, expiryMillis);
+  }
+
+  /** As {@link #CODEC}, for a record with the remaining bytes of {@code value} and no expiry. */
+  static void write(ByteWriter out, ByteReader value, long version) {
+    out.varint(value.remaining()).bytes(value.array(), value.position(), value.remaining());
+    out.varint(version).varint(0);
+  }
+
+  static long heapBytes(int valueLength) {
+    return OBJECT_BYTES + (long) valueLength;
   }
 }

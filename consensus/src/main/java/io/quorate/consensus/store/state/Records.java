@@ -24,6 +24,11 @@ public interface Records {
 
   void put(byte[] key, Record record);
 
+  /** Puts a record with the remaining bytes of {@code value}, which stay unread. */
+  default void put(byte[] key, ByteReader value, long version, long expiryMillis) {
+    put(key, Record.of(value, version, expiryMillis));
+  }
+
   /** Removes {@code key}, if it is present. */
   void remove(byte[] key);
 

@@ -41,7 +41,8 @@ public record StoreCommand(
         @Override
         public void write(ByteWriter out, StoreCommand command) {
           out.int8(VERSION).varint(command.conditions.size());
-          for (Condition condition : command.conditions) {
+          for (int i = 0; i < command.conditions.size(); i++) {
+            Condition condition = command.conditions.get(i);
             out.int8(condition.kind().ordinal()).block(condition.key());
             if (condition.kind() == Condition.Kind.VERSION) {
               out.varint(condition.version());
@@ -84,6 +85,74 @@ public record StoreCommand(
     this(conditions, changes, otherwise, logId, false);
   }
 
+  /** The state to which {@link #apply} applies a command. */
+  interface Target {
+    /** Returns the record of {@code key}, or null. */
+    Record get(byte[] key);
+
+    /** Sets {@code key} to the remaining bytes of {@code value}, which are part of the command. */
+    void put(byte[] key, ByteReader value, long ttlMillis);
+
+    /** Returns false if {@code key} has no value. */
+    boolean delete(byte[] key);
+  }
+
+  /** Applies the encoded command {@code in} as the entry {@code index}. Copies no value. */
+  static StoreResult apply(ByteReader in, long index, Target target) {
+    in.expectVersion(VERSION, "store command");
+    List<Condition> conditions = readConditions(in);
+    boolean held = true;
+    for (int i = 0; i < conditions.size(); i++) {
+      held &= conditions.get(i).holds(target.get(conditions.get(i).key()));
+    }
+    // Both lists are checked first, since a command of a later release must change nothing.
+    int changes = in.position();
+    skipChanges(in);
+    int otherwise = in.position();
+    skipChanges(in);
+    int from = held ? changes : otherwise;
+    ByteReader branch = new ByteReader(in.array(), from, in.position() - from);
+    int effective = 0;
+    for (int count = branch.count(2, "changes"); count > 0; count--) {
+      int kind = branch.uint8();
+      byte[] key = branch.block();
+      if (kind != DELETE) {
+        target.put(key, window(branch, "value"), kind == PUT ? 0 : branch.varint());
+        effective++;
+      } else if (target.delete(key)) {
+        effective++;
+      }
+    }
+    return new StoreResult(held, index, effective);
+  }
+
+  private static void skipChanges(ByteReader in) {
+    for (int count = in.count(2, "changes"); count > 0; count--) {
+      int kind = readKind(in);
+      in.skip(in.varint(in.remaining(), "key"));
+      if (kind != DELETE) {
+        in.skip(in.varint(in.remaining(), "value"));
+      }
+      if (kind == PUT_FOR_A_TIME) {
+        in.varint();
+      }
+    }
+  }
+
+  private static int readKind(ByteReader in) {
+    int kind = in.uint8();
+    if (kind > DELETE) {
+      throw in.malformed("a change of kind " + kind);
+    }
+    return kind;
+  }
+
+  /** Reads a block without a copy. */
+  private static ByteReader window(ByteReader in, String what) {
+    int length = in.varint(in.remaining(), what);
+    return new ByteReader(in.array(), in.skip(length), length);
+  }
+
   /** Returns the key of the first condition or change of an encoded command, without a copy. */
   static ByteReader firstKey(ByteReader command) {
     command.expectVersion(VERSION, "store command");
@@ -92,8 +161,7 @@ public record StoreCommand(
       return new ByteReader(StoreMachine.lowest());
     }
     command.int8();
-    int length = command.varint(command.remaining(), "key");
-    return new ByteReader(command.array(), command.skip(length), length);
+    return window(command, "key");
   }
 
   /** Returns the encoded {@code command}, or one that does not hold if it is for another log. */
@@ -167,7 +235,9 @@ public record StoreCommand(
 
   private static void writeChanges(ByteWriter out, List<Change> changes) {
     out.varint(changes.size());
-    for (Change change : changes) {
+    // No iterator: it would be allocated for each command.
+    for (int i = 0; i < changes.size(); i++) {
+      Change change = changes.get(i);
       boolean delete = change.value() == null;
       out.int8(delete ? DELETE : change.ttlMillis() == 0 ? PUT : PUT_FOR_A_TIME);
       out.block(change.key());
@@ -182,10 +252,6 @@ public record StoreCommand(
 
   private static List<Change> readChanges(ByteReader in) {
     int count = in.count(2, "changes");
-    if (count <= 1) {
-      // By far the most common; a list without an array of its own.
-      return count == 0 ? List.of() : List.of(readChange(in));
-    }
     List<Change> changes = new ArrayList<>(count);
     for (int i = 0; i < count; i++) {
       changes.add(readChange(in));
@@ -194,13 +260,10 @@ public record StoreCommand(
   }
 
   private static Change readChange(ByteReader in) {
-    int kind = in.uint8();
+    int kind = readKind(in);
     byte[] key = in.block();
-    return switch (kind) {
-      case PUT -> new Change(key, in.block(), 0);
-      case PUT_FOR_A_TIME -> new Change(key, in.block(), in.varint());
-      case DELETE -> new Change(key, null, 0);
-      default -> throw in.malformed("a change of kind " + kind);
-    };
+    return kind == DELETE
+        ? new Change(key, null, 0)
+        : new Change(key, in.block(), kind == PUT ? 0 : in.varint());
   }
 }

@@ -2,6 +2,7 @@ package io.quorate.consensus.store.state;
 
 import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.raft.Frozen;
+import io.quorate.consensus.replica.EncodedCommands;
 import io.quorate.consensus.replica.OwnKeys;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.consensus.replica.Replica;
@@ -15,6 +16,7 @@ import io.quorate.core.lsm.RunFolder;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -24,7 +26,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.zip.CRC32C;
 
 /** The replica of a store. */
-public final class StoreMachine implements OwnMachine<StoreCommand, StoreResult> {
+public final class StoreMachine
+    implements OwnMachine<StoreCommand, StoreResult>, EncodedCommands<StoreResult> {
   private static final byte[] EMPTY = {};
   private static final OwnKeys USER_KEYS = new OwnKeys() {};
 
@@ -40,6 +43,7 @@ public final class StoreMachine implements OwnMachine<StoreCommand, StoreResult>
   private final Optional<Executor> executor;
 
   private final OwnKeys keys;
+  private final Target target = new Target();
   private Records records = new HeapRecords(Optional.empty());
 
   /** Kept by the leader, and no part of the replicated state. */
@@ -176,35 +180,34 @@ public final class StoreMachine implements OwnMachine<StoreCommand, StoreResult>
 
   @Override
   public void expect(List<ByteReader> commands) {
+    List<ByteReader> firstKeys = new ArrayList<>(commands.size());
     try {
-      commands.replaceAll(StoreCommand::firstKey);
+      for (int i = 0; i < commands.size(); i++) {
+        ByteReader command = commands.get(i);
+        if (command.remaining() > 0) {
+          firstKeys.add(StoreCommand.firstKey(command));
+        }
+      }
     } catch (MalformedException e) {
       // Applying that command reports it.
       return;
     }
-    records.prefetch(commands);
+    records.prefetch(firstKeys);
   }
 
   @Override
   public StoreResult apply(Applied at, StoreCommand command) {
+    return applyEncoded(at, new ByteReader(StoreCommand.CODEC.encode(command)));
+  }
+
+  @Override
+  public StoreResult applyEncoded(Applied at, ByteReader command) {
     index = at.index();
     logId = at.logId();
     timeMillis = at.timeMillis();
-    boolean held = true;
-    for (Condition condition : command.conditions()) {
-      held &= condition.holds(records.get(condition.key()));
-    }
-    int effective = 0;
-    for (Change change : held ? command.changes() : command.otherwise()) {
-      if (change.value() != null) {
-        put(at, change);
-        effective++;
-      } else if (delete(at.index(), change.key(), false)) {
-        effective++;
-      }
-    }
+    StoreResult result = StoreCommand.apply(command, index, target);
     settleLines();
-    return new StoreResult(held, at.index(), effective);
+    return result;
   }
 
   @Override
@@ -235,7 +238,7 @@ public final class StoreMachine implements OwnMachine<StoreCommand, StoreResult>
         key != null;
         key = records.firstExpired(timeMillis)) {
       index = at.index();
-      delete(at.index(), key, true);
+      remove(key, true);
       removedBytes.addAndGet(2L * (key.length + TOMBSTONE_BYTES));
     }
     settleLines();
@@ -326,18 +329,33 @@ public final class StoreMachine implements OwnMachine<StoreCommand, StoreResult>
     timeMillis = at.timeMillis();
   }
 
-  private void put(Applied at, Change change) {
-    long expiry = change.ttlMillis() == 0 ? 0 : at.timeMillis() + change.ttlMillis();
-    if (!lines.isEmpty() && records.get(change.key()) == null) {
-      lines.changed(change.key(), true);
+  /** Changes the state for the command at {@link #index}. */
+  private final class Target implements StoreCommand.Target {
+    @Override
+    public Record get(byte[] key) {
+      return records.get(key);
     }
-    records.put(change.key(), new Record(change.value(), at.index(), expiry));
-    recent.add(at.index(), change.key(), change.value(), false);
-    keys.written(change.key(), change.value(), at.index());
+
+    @Override
+    public void put(byte[] key, ByteReader value, long ttlMillis) {
+      if (!lines.isEmpty() && records.get(key) == null) {
+        lines.changed(key, true);
+      }
+      records.put(key, value, index, ttlMillis == 0 ? 0 : timeMillis + ttlMillis);
+      recent.add(index, key, value, false);
+      if (keys != USER_KEYS) {
+        keys.written(key, value.bytes(value.remaining()), index);
+      }
+    }
+
+    @Override
+    public boolean delete(byte[] key) {
+      return remove(key, false);
+    }
   }
 
   /** Returns false if {@code key} has no value. */
-  private boolean delete(long at, byte[] key, boolean expired) {
+  private boolean remove(byte[] key, boolean expired) {
     Record removed = records.get(key);
     if (removed == null) {
       return false;
@@ -347,7 +365,7 @@ public final class StoreMachine implements OwnMachine<StoreCommand, StoreResult>
     if (!lines.isEmpty()) {
       lines.changed(key, false);
     }
-    recent.add(at, key, null, expired);
+    recent.add(index, key, null, expired);
     keys.deleted(key);
     return true;
   }

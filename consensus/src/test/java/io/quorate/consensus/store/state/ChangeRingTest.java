@@ -2,6 +2,7 @@ package io.quorate.consensus.store.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.codec.ByteReader;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Deque;
@@ -20,7 +21,7 @@ class ChangeRingTest {
       boolean deleted = random.nextInt(4) == 0;
       byte[] value = deleted ? null : bytes(random, random.nextInt(500));
       KeyChange change = new KeyChange(step, key, value, deleted && random.nextBoolean());
-      ring.add(step, key, value, change.expired());
+      ring.add(step, key, value == null ? null : new ByteReader(value), change.expired());
       expected.addLast(change);
       if (step % 5_000 == 0) {
         ring.clear();

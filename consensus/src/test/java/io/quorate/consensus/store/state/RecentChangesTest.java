@@ -2,6 +2,7 @@ package io.quorate.consensus.store.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.codec.ByteReader;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -107,7 +108,7 @@ class RecentChangesTest {
   }
 
   private void put(String key) {
-    recent.add(++index, bytes(key), bytes("v"), false);
+    recent.add(++index, bytes(key), new ByteReader(bytes("v")), false);
   }
 
   private static byte[] bytes(String text) {

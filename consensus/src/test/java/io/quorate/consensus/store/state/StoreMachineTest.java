@@ -1,13 +1,23 @@
 package io.quorate.consensus.store.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.sun.management.ThreadMXBean;
 import io.quorate.consensus.raft.Applied;
 import io.quorate.consensus.replica.Replica;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.MalformedException;
+import java.lang.management.ManagementFactory;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 public class StoreMachineTest {
@@ -54,6 +64,95 @@ public class StoreMachineTest {
     put(10, "replaced", 0);
 
     assertThat(machine.nextDeadlineMillis()).isEmpty();
+  }
+
+  @Test
+  void random_commands_give_the_results_of_a_map() {
+    Random random = new Random(1);
+    Map<String, Record> model = new HashMap<>();
+    for (int step = 0; step < 3_000; step++) {
+      Condition condition =
+          new Condition(bytes("k" + random.nextInt(20)), Condition.Kind.PRESENT, 0);
+      StoreCommand command = new StoreCommand(List.of(condition), changes(random), changes(random));
+      boolean held = model.containsKey(text(condition.key()));
+      int effective = 0;
+      index++;
+      for (Change change : held ? command.changes() : command.otherwise()) {
+        if (change.value() != null) {
+          model.put(text(change.key()), new Record(change.value(), index, change.ttlMillis()));
+          effective++;
+        } else if (model.remove(text(change.key())) != null) {
+          effective++;
+        }
+      }
+
+      StoreResult result = machine.apply(new Applied(index, 1, 0), command);
+
+      assertThat(result).isEqualTo(new StoreResult(held, index, effective));
+      assertThat(machine.nextDeadlineMillis())
+          .isEqualTo(
+              model.values().stream().mapToLong(Record::expiryMillis).filter(at -> at > 0).min());
+      Record found = machine.records().get(condition.key());
+      assertThat(describe(found)).isEqualTo(describe(model.get(text(condition.key()))));
+    }
+  }
+
+  @Test
+  void a_command_that_is_cut_short_changes_nothing() {
+    List<Change> changes =
+        List.of(new Change(bytes("a"), bytes("1"), 0), new Change(bytes("b"), bytes("2"), 300));
+    byte[] command = StoreCommand.CODEC.encode(new StoreCommand(List.of(), changes, changes));
+
+    for (int length = 0; length < command.length; length++) {
+      ByteReader part = new ByteReader(command, 0, length);
+      assertThatThrownBy(() -> machine.applyEncoded(new Applied(1, 1, 0), part))
+          .isInstanceOf(MalformedException.class);
+      assertThat(machine.records().get(bytes("a"))).isNull();
+    }
+  }
+
+  @Test
+  void overwriting_a_value_allocates_less_than_its_size() {
+    int valueBytes = 2_000;
+    int puts = 2_000;
+    byte[] command =
+        StoreCommand.CODEC.encode(
+            new StoreCommand(
+                List.of(), List.of(new Change(bytes("k"), new byte[valueBytes], 0)), List.of()));
+    ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+    long before = 0;
+    // The first half fills the buffer of recent changes.
+    for (int i = -puts; i < puts; i++) {
+      before = i == 0 ? threads.getCurrentThreadAllocatedBytes() : before;
+      machine.applyEncoded(new Applied(++index, 1, 0), new ByteReader(command));
+    }
+
+    assertThat((threads.getCurrentThreadAllocatedBytes() - before) / puts)
+        .isLessThan(valueBytes / 4);
+  }
+
+  /** Puts and deletions; some values are too large to be stored encoded. */
+  private static List<Change> changes(Random random) {
+    List<Change> changes = new ArrayList<>();
+    for (int count = random.nextInt(3); count > 0; count--) {
+      byte[] key = bytes("k" + random.nextInt(20));
+      byte[] value = new byte[random.nextInt(random.nextBoolean() ? 10 : 6_000)];
+      random.nextBytes(value);
+      long ttlMillis = random.nextInt(4) == 0 ? 1 + random.nextInt(1_000) : 0;
+      changes.add(
+          random.nextInt(3) == 0 ? new Change(key, null, 0) : new Change(key, value, ttlMillis));
+    }
+    return changes;
+  }
+
+  private static List<Long> describe(Record record) {
+    return record == null
+        ? List.of()
+        : List.of((long) Arrays.hashCode(record.value()), record.version(), record.expiryMillis());
+  }
+
+  private static String text(byte[] key) {
+    return new String(key, StandardCharsets.UTF_8);
   }
 
   private void put(long timeMillis, String key, long ttlMillis) {
