@@ -32,6 +32,14 @@
         <artifactId>jgroups</artifactId>
         <version>5.5.7.Final</version>
       </dependency>
+      <!-- jetcd names another release of gRPC. -->
+      <dependency>
+        <groupId>io.grpc</groupId>
+        <artifactId>grpc-bom</artifactId>
+        <version>${grpc.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
     </dependencies>
   </dependencyManagement>
 
@@ -263,7 +271,12 @@
       <version>5.1.0</version>
     </dependency>
 
-    <!-- Peers of the stores. -->
+    <!-- Peers of the stores. The server of etcd is an installed program. -->
+    <dependency>
+      <groupId>io.etcd</groupId>
+      <artifactId>jetcd-core</artifactId>
+      <version>0.8.6</version>
+    </dependency>
     <dependency>
       <groupId>com.hazelcast</groupId>
       <artifactId>hazelcast</artifactId>

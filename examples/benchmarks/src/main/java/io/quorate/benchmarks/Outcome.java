@@ -4,49 +4,59 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
- * The result of one measurement. Times are in microseconds.
- *
- * @param cpu the CPU time of the process per operation
- * @param bytes the allocation of the process per operation
+ * The result of one measurement. Times are in microseconds; {@code cpu}, {@code bytes} and {@code
+ * switches} are the {@link Usage} per operation.
  */
-record Outcome(double perSecond, double p50, double p99, double cpu, double bytes, long failed) {
+record Outcome(
+    double perSecond,
+    double p50,
+    double p99,
+    double cpu,
+    double bytes,
+    double switches,
+    long failed) {
   /** Reads the result of {@link #encode}. */
   static Outcome decode(String text) {
-    double[] fields = Arrays.stream(text.split(" ")).mapToDouble(Double::parseDouble).toArray();
-    return new Outcome(fields[0], fields[1], fields[2], fields[3], fields[4], (long) fields[5]);
+    double[] at = Arrays.stream(text.split(" ")).mapToDouble(Double::parseDouble).toArray();
+    return new Outcome(at[0], at[1], at[2], at[3], at[4], at[5], (long) at[6]);
   }
 
   /** Returns the round with the median throughput, with the failures of all rounds. */
   static Outcome median(List<Outcome> rounds) {
-    Outcome middle =
+    Outcome mid =
         rounds.stream()
             .sorted(Comparator.comparingDouble(Outcome::perSecond))
             .toList()
             .get(rounds.size() / 2);
     long failed = rounds.stream().mapToLong(Outcome::failed).sum();
-    return new Outcome(middle.perSecond, middle.p50, middle.p99, middle.cpu, middle.bytes, failed);
+    return new Outcome(mid.perSecond, mid.p50, mid.p99, mid.cpu, mid.bytes, mid.switches, failed);
   }
 
-  Outcome withPerSecond(double other) {
-    return new Outcome(other, p50, p99, cpu, bytes, failed);
+  Outcome atMost(double limit) {
+    return new Outcome(Math.min(perSecond, limit), p50, p99, cpu, bytes, switches, failed);
   }
 
   String encode() {
-    return perSecond + " " + p50 + " " + p99 + " " + cpu + " " + bytes + " " + failed;
+    return Stream.of(perSecond, p50, p99, cpu, bytes, switches, (double) failed)
+        .map(String::valueOf)
+        .collect(Collectors.joining(" "));
   }
 
   @Override
   public String toString() {
     return String.format(
         Locale.ROOT,
-        "%,.0f; %.2f ms; %.1f ms; %.1f us; %,.0f B%s",
+        "%,.0f/s%s; %.2f/%.2f ms; %.1f µs; %,.0f B; %.2f",
         perSecond,
+        failed == 0 ? "" : " FAILED " + failed,
         p50 / 1e3,
         p99 / 1e3,
         cpu,
         bytes,
-        failed == 0 ? "" : "; FAILED " + failed);
+        switches);
   }
 }

@@ -8,36 +8,42 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A {@link SpeedTurn} in a JVM of its own, with the flags of this one. */
+/** A {@link ProductMain} in a JVM of its own. */
 final class ProductProcess implements AutoCloseable {
   private final Path log;
   private final Process process;
   private final Writer in;
   private final BufferedReader out;
 
-  ProductProcess(String classPath, Subject subject, String product, Path directory, String seconds)
-      throws IOException {
+  ProductProcess(Subject subject, String product, Path directory) throws IOException {
     log = Path.of(directory + ".log");
-    List<String> command = new ArrayList<>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(ManagementFactory.getRuntimeMXBean().getInputArguments());
-    command.addAll(List.of("-classpath", classPath, SpeedTurn.class.getName()));
-    command.addAll(List.of(subject.name(), product, directory.toString(), seconds));
+    List<String> command =
+        java(subject.heap(product), ProductMain.class, subject.name(), product, "" + directory);
     process = new ProcessBuilder(command).redirectError(log.toFile()).start();
+    Runtime.getRuntime().addShutdownHook(new Thread(this::close));
     in = process.outputWriter();
     out = process.inputReader();
   }
 
-  /** Runs one round and returns its lines. */
-  List<String> next() throws IOException {
-    in.write('\n');
+  /** Returns the command for a JVM with the flags of this one and a fixed heap. */
+  static List<String> java(String heap, Class<?> main, String... arguments) {
+    List<String> command = new ArrayList<>();
+    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    command.addAll(ManagementFactory.getRuntimeMXBean().getInputArguments());
+    command.addAll(List.of("-Xms" + heap, "-Xmx" + heap));
+    command.addAll(List.of("-classpath", System.getProperty("java.class.path"), main.getName()));
+    command.addAll(List.of(arguments));
+    return command;
+  }
+
+  /** Measures the row with this number; with {@code settle}, then waits for background work. */
+  Outcome measure(int row, double seconds, boolean settle) throws IOException {
+    in.write(row + " " + seconds + " " + settle + "\n");
     in.flush();
-    List<String> lines = new ArrayList<>();
     for (String line = out.readLine(); line != null; line = out.readLine()) {
-      if (line.equals(SpeedTurn.OVER)) {
-        return lines;
+      if (line.startsWith(ProductMain.RESULT)) {
+        return Outcome.decode(line.substring(ProductMain.RESULT.length()));
       }
-      lines.add(line);
     }
     throw new IOException("a product's process ended, see " + log);
   }
@@ -45,6 +51,6 @@ final class ProductProcess implements AutoCloseable {
   @Override
   public void close() {
     process.descendants().forEach(ProcessHandle::destroyForcibly);
-    process.destroy();
+    process.destroyForcibly().onExit().join();
   }
 }

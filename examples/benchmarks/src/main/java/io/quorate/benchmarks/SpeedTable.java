@@ -1,161 +1,147 @@
 package io.quorate.benchmarks;
 
-import java.io.File;
+import io.quorate.consensus.bench.Disk;
+import io.quorate.consensus.bench.Load;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.LocalDate;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
-import java.util.DoubleSummaryStatistics;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Optional;
+import java.util.function.Function;
 
 /**
- * Compares stores and topics with their best peers and with the latest release, in one run: {@code
- * SpeedTable DIRECTORY SECONDS ROUNDS [SUBJECT...]}. Each product has its own process. In each
- * round the products take turns; the others are closed meanwhile. Every figure is the median of the
- * rounds. The system property {@code released} names the folder with the jars of the release.
+ * Compares stores and topics with their peers: {@code SpeedTable DIRECTORY SECONDS ROUNDS
+ * [TABLE...]}. Each product has its own process, and the products take turns in each row of each
+ * round. Each table is printed and saved as {@code DIRECTORY/TABLE.md}; {@code
+ * DIRECTORY/ratios.svg} shows all tables in the directory.
  */
 public final class SpeedTable {
-  private static final String RELEASED = "released";
-
-  private record Cell(String row, String product) {}
+  private record Cell(SpeedRow row, String product) {}
 
   private final Subject subject;
-  private final Map<Cell, List<Outcome>> outcomes = new LinkedHashMap<>();
-
-  /** Operations per second, as the second driver has measured them. */
-  private final Map<Cell, List<Double>> crossChecks = new LinkedHashMap<>();
-
-  private final List<double[]> machine = new ArrayList<>();
+  private final Map<Cell, List<Outcome>> outcomes = new HashMap<>();
 
   private SpeedTable(Subject subject) {
     this.subject = subject;
   }
 
   public static void main(String[] arguments) throws Exception {
-    Path directory = Files.createDirectories(Path.of(arguments[0]));
+    Path directory = Files.createDirectories(Path.of(arguments[0]).toAbsolutePath());
+    double seconds = Double.parseDouble(arguments[1]);
     int rounds = Integer.parseInt(arguments[2]);
-    List<Subject> named =
-        Arrays.stream(arguments)
-            .skip(3)
-            .map(name -> Subject.valueOf(name.toUpperCase(Locale.ROOT)))
-            .toList();
+    List<Subject> named = Arrays.stream(arguments).skip(3).map(Subject::named).toList();
     for (Subject subject : named.isEmpty() ? List.of(Subject.values()) : named) {
+      String machine =
+          String.format(
+              Locale.ROOT,
+              "fsync %.0f µs, round trip %.0f µs, load %.1f before",
+              Disk.fsyncMicros(directory),
+              RoundTrip.medianMicros(),
+              Load.loadAverage());
       SpeedTable table = new SpeedTable(subject);
-      table.measure(directory, arguments[1], rounds);
-      table.print(rounds);
+      table.measure(directory.resolve(subject.word()), seconds, rounds);
+      String text =
+          String.format(
+              Locale.ROOT,
+              "`%s`, %s: %d rounds of %s s; %s.%n%n%s",
+              subject.word(),
+              LocalDate.now(),
+              rounds,
+              arguments[1],
+              machine,
+              table.markdown());
+      System.out.println(text);
+      Files.writeString(directory.resolve(subject.word() + ".md"), text);
+      RatioChart.draw(directory);
     }
   }
 
-  private void measure(Path directory, String seconds, int rounds) throws IOException {
-    String today = System.getProperty("java.class.path");
-    String release = Path.of(System.getProperty(RELEASED), "*") + File.pathSeparator + today;
-    List<String> names = new ArrayList<>(List.of(subject.ours, RELEASED));
-    names.addAll(subject.peers);
+  private void measure(Path directory, double seconds, int rounds) throws IOException {
     Map<String, ProductProcess> processes = new LinkedHashMap<>();
+    Map<String, Path> files = new HashMap<>();
+    Files.createDirectories(directory);
     try {
-      for (String name : names) {
-        boolean old = name.equals(RELEASED);
-        String product = old ? subject.ours : name;
-        Path files = directory.resolve(name);
-        processes.put(
-            name, new ProductProcess(old ? release : today, subject, product, files, seconds));
+      for (String product : subject.products) {
+        files.put(product, directory.resolve(product.replaceAll("\\W", "")));
+        discard(files.get(product));
+        processes.put(product, new ProductProcess(subject, product, files.get(product)));
+        warmUp(product, processes.get(product), seconds);
       }
       for (int round = 1; round <= rounds; round++) {
-        for (String name : names) {
-          System.err.printf("round %d of %d: %s%n", round, rounds, name);
-          processes.get(name).next().forEach(line -> add(name, line.split(";")));
+        System.err.printf("%s: round %d of %d%n", subject.word(), round, rounds);
+        for (SpeedRow row : subject.rows()) {
+          for (String product : subject.productsOf(row)) {
+            outcomes
+                .computeIfAbsent(new Cell(row, product), cell -> new ArrayList<>())
+                .add(processes.get(product).measure(subject.rows().indexOf(row), seconds, true));
+          }
         }
       }
     } finally {
       processes.values().forEach(ProductProcess::close);
     }
+    files.values().forEach(this::discard);
   }
 
-  private void add(String product, String[] fields) {
-    if (fields[0].equals("machine")) {
-      machine.add(Arrays.stream(fields).skip(1).mapToDouble(Double::parseDouble).toArray());
-    } else if (fields[0].equals("row")) {
-      Cell cell = new Cell(fields[1], product);
-      outcomes.computeIfAbsent(cell, key -> new ArrayList<>()).add(Outcome.decode(fields[2]));
-      if (fields.length > 3) {
-        crossChecks.computeIfAbsent(cell, key -> new ArrayList<>()).add(Double.valueOf(fields[3]));
-      }
+  /** Deletes a product's files, unless they are only read and later runs reuse them. */
+  private void discard(Path files) {
+    if (subject != Subject.DISK) {
+      Disk.delete(files);
     }
   }
 
-  private void print(int rounds) {
-    System.out.printf(
-        Locale.ROOT,
-        "%n%s: Java %s, %d processors; median of %d rounds in turns; load %s, fsync of 4 KiB %s us,"
-            + " round trip of 100 B %s us%n%n",
-        subject.name().toLowerCase(Locale.ROOT),
-        Runtime.version(),
-        Runtime.getRuntime().availableProcessors(),
-        rounds,
-        range(0),
-        range(1),
-        range(2));
-    System.out.println(
-        "| | in flight | Quorate: per s; p50; p99; CPU; allocation | best peer: the same | ratio"
-            + " | ratio with the second driver | ratio to the other peers"
-            + " | CPU; allocation, relative to the release |");
-    System.out.println("| --- | --- | --- | --- | --- | --- | --- | --- |");
-    subject.rows().forEach(row -> print(row.toString()));
+  /** Runs the rows twice, since a new row makes the compiler discard some code. */
+  private void warmUp(String product, ProductProcess process, double seconds) throws IOException {
+    List<SpeedRow> rows =
+        subject.rows().stream().filter(row -> subject.productsOf(row).contains(product)).toList();
+    int steps = 2 * rows.size();
+    for (int step = 0; step < steps; step++) {
+      int row = subject.rows().indexOf(rows.get(step % rows.size()));
+      process.measure(row, seconds * subject.warmUp() / steps, step == steps - 1);
+    }
   }
 
-  private void print(String row) {
-    Outcome ours = median(row, subject.ours);
-    Outcome released = median(row, RELEASED);
-    String best =
-        subject.peers.stream()
-            .filter(peer -> outcomes.containsKey(new Cell(row, peer)))
-            .max(Comparator.comparingDouble(peer -> median(row, peer).perSecond()))
-            .orElseThrow();
-    List<String> others =
-        subject.peers.stream()
-            .filter(peer -> !peer.equals(best) && outcomes.containsKey(new Cell(row, peer)))
-            .map(peer -> peer + " " + ratio(ours.perSecond(), median(row, peer).perSecond()))
+  private String markdown() {
+    StringBuilder text = new StringBuilder();
+    text.append("| | in flight | Quorate | best peer | ratio | ratio to the other peers |\n");
+    text.append("|---".repeat(6)).append("|\n");
+    subject.rows().forEach(row -> text.append(line(row)));
+    return text.toString();
+  }
+
+  /** The best peer has the lowest ratio. The bare program is a bound, and never the best peer. */
+  private String line(SpeedRow row) {
+    List<Outcome> ours = outcomes.get(new Cell(row, subject.products.get(0)));
+    Function<String, Ratio> ratio = peer -> Ratio.of(ours, outcomes.get(new Cell(row, peer)));
+    List<String> peers =
+        subject.productsOf(row).stream()
+            .skip(1)
+            .sorted(
+                Comparator.comparing((String peer) -> peer.equals("bare"))
+                    .thenComparingDouble(peer -> ratio.apply(peer).median()))
             .toList();
-    Optional<Double> bestCrossCheck =
-        subject.peers.stream().flatMap(peer -> crossCheck(row, peer).stream()).max(Double::compare);
-    System.out.printf(
+    List<String> others = new ArrayList<>();
+    for (String peer : peers.subList(1, peers.size())) {
+      long failed = Outcome.median(outcomes.get(new Cell(row, peer))).failed();
+      others.add(peer + " " + ratio.apply(peer) + (failed == 0 ? "" : " FAILED " + failed));
+    }
+    String best = peers.get(0);
+    return String.format(
         Locale.ROOT,
-        "| %s | %s | %s %s | %s | %s | %s | %s; %s |%n",
-        row,
-        ours,
+        "| %s | %d | %s | %s: %s | %s | %s |\n",
+        row.name(),
+        row.depth(),
+        Outcome.median(ours),
         best,
-        median(row, best),
-        ratio(ours.perSecond(), median(row, best).perSecond()),
-        bestCrossCheck
-            .map(peer -> ratio(crossCheck(row, subject.ours).orElseThrow(), peer))
-            .orElse("-"),
-        String.join(", ", others),
-        ratio(ours.cpu(), released.cpu()),
-        ratio(ours.bytes(), released.bytes()));
-  }
-
-  private Outcome median(String row, String product) {
-    return Outcome.median(outcomes.get(new Cell(row, product)));
-  }
-
-  private Optional<Double> crossCheck(String row, String product) {
-    List<Double> rounds = crossChecks.getOrDefault(new Cell(row, product), List.of());
-    return rounds.stream().sorted().skip(rounds.size() / 2).findFirst();
-  }
-
-  private static String ratio(double one, double other) {
-    return String.format(Locale.ROOT, "%.2f", one / other);
-  }
-
-  private String range(int figure) {
-    DoubleSummaryStatistics values =
-        machine.stream().mapToDouble(each -> each[figure]).summaryStatistics();
-    return String.format(Locale.ROOT, "%.0f to %.0f", values.getMin(), values.getMax());
+        Outcome.median(outcomes.get(new Cell(row, best))),
+        ratio.apply(best),
+        String.join(", ", others));
   }
 }

@@ -2,44 +2,83 @@ package io.quorate.benchmarks;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 
-/** A part of the library that {@link SpeedTable} compares, with its peers and rows. */
+/** A table of {@link SpeedTable}. The first product is compared with each of the others. */
 enum Subject {
-  RAFT("quorate", "jgroups-raft", "sofa-jraft", "microraft-netty"),
-  STORE("forced", "hazelcast"),
-  TOPICS("quorate", "kafka", "hazelcast");
+  RAFT("Raft", "quorate", "jgroups-raft", "sofa-jraft", "bare"),
+  READS("Raft", "quorate", "microraft-netty", "sofa-jraft"),
+  SHARDS("ShardedStore", "sharded", "one-group"),
+  LARGE_HEAP("5,000,000 keys in the heap", "5,000,000 keys", "20,000 keys"),
+  LARGE_DISK("5,000,000 keys on disk", "5,000,000 keys", "20,000 keys"),
+  DISK("10,000,000 keys on disk", "quorate", "rocksdb"),
+  YCSB_CONSISTENT("ConsistentStore", "consistent", "etcd"),
+  YCSB_QUORUM("QuorumStore", "quorum", "hazelcast"),
+  STORE("QuorumStore", "forced", "hazelcast"),
+  TOPICS("Topic", "quorate", "kafka", "hazelcast");
 
-  /** The name under which this library is started. */
-  final String ours;
+  final String title;
+  final List<String> products;
 
-  final List<String> peers;
+  Subject(String title, String... products) {
+    this.title = title;
+    this.products = List.of(products);
+  }
 
-  Subject(String ours, String... peers) {
-    this.ours = ours;
-    this.peers = List.of(peers);
+  static Subject named(String word) {
+    return valueOf(word.toUpperCase(Locale.ROOT).replace('-', '_'));
+  }
+
+  String word() {
+    return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
   List<SpeedRow> rows() {
     List<SpeedRow> rows = new ArrayList<>();
     switch (this) {
       case RAFT -> {
-        add(rows, SpeedRow.What.PUT, 100, 1, 64, 256, 1024);
-        add(rows, SpeedRow.What.PUT, 1024, 1, 64, 256, 1024);
-        add(rows, SpeedRow.What.READ, 100, 1, 64, 256);
-        add(rows, SpeedRow.What.LEASE_READ, 100, 64);
+        add(rows, SpeedRow.What.PUT, 100, 1, 64, 1024);
+        add(rows, SpeedRow.What.PUT, 1024, 64, 1024);
+      }
+      case READS -> add(rows, SpeedRow.What.READ, 100, 1, 256);
+      case SHARDS -> add(rows, SpeedRow.What.PUT, 100, 64, 1024);
+      case LARGE_HEAP, LARGE_DISK -> add(rows, SpeedRow.What.PUT, 200, 256);
+      case DISK -> add(rows, SpeedRow.What.READ, 100, 256);
+      case YCSB_CONSISTENT, YCSB_QUORUM -> {
+        add(rows, SpeedRow.What.YCSB_A, 1000, 64);
+        add(rows, SpeedRow.What.YCSB_B, 1000, 64);
+        add(rows, SpeedRow.What.YCSB_C, 1000, 64);
+        add(rows, SpeedRow.What.YCSB_F, 1000, 64);
       }
       case STORE -> {
-        add(rows, SpeedRow.What.WRITE, 100, 64, 256);
-        add(rows, SpeedRow.What.MIXED, 100, 64, 256);
+        add(rows, SpeedRow.What.WRITE, 100, 256);
+        add(rows, SpeedRow.What.MIXED, 100, 256);
       }
       case TOPICS -> {
         for (int bytes : new int[] {100, 1024, 16 << 10}) {
-          add(rows, SpeedRow.What.PUBLISH, bytes, 64, 4096);
-          add(rows, SpeedRow.What.DELIVER, bytes, 64, 4096);
+          add(rows, SpeedRow.What.PUBLISH, bytes, 4096);
         }
       }
     }
     return rows;
+  }
+
+  /** The bare program does not batch, so it is comparable only with one put in flight. */
+  List<String> productsOf(SpeedRow row) {
+    return products.stream().filter(name -> row.depth() == 1 || !name.equals("bare")).toList();
+  }
+
+  /** The fixed heap of a product's JVM. */
+  String heap(String product) {
+    if (this == LARGE_HEAP && product.equals(products.get(0))) {
+      return "10g";
+    }
+    return this == DISK ? "512m" : "1500m";
+  }
+
+  /** The length of the warm-up, in rounds of one row. Four JVMs need longer to compile. */
+  int warmUp() {
+    return this == YCSB_CONSISTENT || this == YCSB_QUORUM ? 10 : 5;
   }
 
   private static void add(List<SpeedRow> rows, SpeedRow.What what, int bytes, int... depths) {

@@ -20,6 +20,9 @@ public final class Products {
     products.put("quorate-2loops", at -> new QuoratePeer(at, true, 2));
     products.put("quorate-memory", at -> new QuoratePeer(at, false, 1));
     products.put("quorate-disk", at -> new QuoratePeer(at, true, 1, true));
+    products.put("one-group", products.get("quorate"));
+    products.put("sharded", ShardedPeer::new);
+    products.put("bare", BarePeer::new);
     products.put("jgroups-raft", at -> new JGroupsRaftPeer(at, true));
     products.put("sofa-jraft", at -> new SofaJRaftPeer(at, PeerState::inHeap));
     products.put("sofa-jraft-rocksdb", at -> new SofaJRaftPeer(at, PeerState::inRocksDb));

@@ -42,7 +42,6 @@ final class QuoratePeer implements Peer {
     for (Environment environment : environments) {
       Raft raft = Raft.open(environment, durable ? options : options.unsafeInMemory());
       rafts.add(raft);
-      // This class also runs with the jars of a release, which has no StoreOptions.
       stores.add(
           onDisk
               ? ConsistentStore.open(

@@ -10,7 +10,9 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 
 /** Hazelcast's IMap in memory with two synchronous backups. */
-final class HazelcastMap implements Candidate {
+public final class HazelcastMap implements Candidate {
+  public static final int FIRST_PORT = 25_701;
+
   private final List<HazelcastInstance> instances = new ArrayList<>();
   private final List<IMap<String, byte[]>> maps = new ArrayList<>();
 
@@ -22,11 +24,12 @@ final class HazelcastMap implements Candidate {
   }
 
   /** Starts one of three members, on the first of their ports that is free. */
-  static HazelcastInstance member() {
+  public static HazelcastInstance member() {
     Config config = new Config();
     config.setClusterName("peers");
     config.setProperty("hazelcast.phone.home.enabled", "false");
-    config.getNetworkConfig().setPort(25_701).setPortAutoIncrement(true);
+    config.setProperty("hazelcast.socket.bind.any", "false");
+    config.getNetworkConfig().setPort(FIRST_PORT).setPortAutoIncrement(true);
     config.getNetworkConfig().getInterfaces().setEnabled(true).addInterface("127.0.0.1");
     config.getNetworkConfig().getJoin().getMulticastConfig().setEnabled(false);
     config.getNetworkConfig().getJoin().getAutoDetectionConfig().setEnabled(false);

@@ -1,0 +1,22 @@
+package io.quorate.benchmarks;
+
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.IntStream;
+
+/** The median and the range of the ratios of two products' throughput, round by round. */
+record Ratio(double median, double low, double high) {
+  static Ratio of(List<Outcome> ours, List<Outcome> theirs) {
+    double[] ratios =
+        IntStream.range(0, ours.size())
+            .mapToDouble(round -> ours.get(round).perSecond() / theirs.get(round).perSecond())
+            .sorted()
+            .toArray();
+    return new Ratio(ratios[ratios.length / 2], ratios[0], ratios[ratios.length - 1]);
+  }
+
+  @Override
+  public String toString() {
+    return String.format(Locale.ROOT, "%.2f (%.2f–%.2f)", median, low, high);
+  }
+}
