@@ -129,6 +129,32 @@ class StoreOnDiskTest {
     assertThat(await(store(2).get(key(39)))).isPresent();
   }
 
+  @Tag("slow")
+  @Test
+  void reads_wait_for_the_disk_in_parallel_and_return_the_value_of_their_moment() {
+    simulation.close();
+    Duration quick = Duration.ofMillis(1);
+    DiskOptions disk = DiskOptions.defaults().withLatency(Duration.ofMillis(100), quick, quick);
+    simulation = Simulation.of(SimulationOptions.seeded(5).withDisk(disk));
+    start();
+    fill(0, 300);
+    simulation.run(Duration.ofSeconds(60));
+    List<CompletableFuture<String>> reads = new ArrayList<>();
+
+    for (int i = 0; i < 32; i++) {
+      reads.add(store(0).get(key(i)).thenApply(found -> found.orElseThrow().value()));
+    }
+    simulation.run(Duration.ofMillis(20));
+    CompletableFuture<Long> write = store(0).put(key(31), "later");
+    assertThat(reads).as("the reads need the disk").anyMatch(read -> !read.isDone());
+    simulation.run(Duration.ofMillis(1500));
+
+    assertThat(write).isCompleted();
+    for (int i = 0; i < reads.size(); i++) {
+      assertThat(reads.get(i)).isCompletedWithValue(VALUE + i);
+    }
+  }
+
   @Test
   void a_slow_merge_delays_no_heartbeat() {
     simulation.close();

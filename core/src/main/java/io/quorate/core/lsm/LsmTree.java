@@ -78,6 +78,36 @@ public final class LsmTree<V> implements AutoCloseable {
     return found == format.deleted() ? null : found;
   }
 
+  /**
+   * Returns the value that {@code key} has now, or null. Never blocks: {@code readers} read the
+   * files, and later changes, merges and closing do not affect the result.
+   */
+  public CompletableFuture<V> get(byte[] key, RunReaders readers) {
+    V recent = getRecent(key);
+    List<SortedRun<V>> candidates = new ArrayList<>(2);
+    if (recent == null) {
+      long hash = BloomFilter.hash(key);
+      for (SortedRun<V> run : runs) {
+        if (run.mayContain(hash)) {
+          run.retain();
+          candidates.add(run);
+        }
+      }
+    }
+    if (candidates.isEmpty()) {
+      return CompletableFuture.completedFuture(recent == format.deleted() ? null : recent);
+    }
+    return readers.submit(
+        buffer -> {
+          try {
+            V found = getFrom(candidates, key, buffer);
+            return found == format.deleted() ? null : found;
+          } finally {
+            candidates.forEach(SortedRun::release);
+          }
+        });
+  }
+
   private V getFrom(List<SortedRun<V>> files, byte[] key, RunBlock buffer) {
     V found = null;
     if (!files.isEmpty()) {

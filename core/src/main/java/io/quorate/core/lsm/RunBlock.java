@@ -47,6 +47,10 @@ final class RunBlock {
     keyBytes = 0;
   }
 
+  int capacity() {
+    return bytes.length;
+  }
+
   /** Moves to the next entry; returns false at the end. */
   boolean next() {
     if (in.remaining() == 0) {

@@ -174,7 +174,7 @@ public final class Applier<C, R> {
 
   /** Serves {@code reader} on the calling thread, unless the state is in use. */
   public boolean tryServe(Reader<?, ?> reader) {
-    if (!readAnywhere || !gate.tryRead()) {
+    if (!readAnywhere || reader.isAsync() || !gate.tryRead()) {
       return false;
     }
     Runnable answer;

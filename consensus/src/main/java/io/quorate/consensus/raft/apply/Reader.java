@@ -6,6 +6,8 @@ import io.quorate.core.OperationException;
 import io.quorate.core.callback.InFlight;
 import io.quorate.core.callback.Reply;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
 /** A read in progress: the query, and the caller that waits for it. */
@@ -13,7 +15,11 @@ public final class Reader<M, T> extends InFlight.Operation implements Applier.Qu
   private final CompletableFuture<T> result;
   public final Read mode;
   private final M machine;
+
+  /** Exactly one of the two queries is null. */
   private final Function<? super M, ? extends T> query;
+
+  private final Function<? super M, ? extends CompletionStage<T>> asyncQuery;
 
   /** The reason why the reader still waits, for the error message. Written by the group's loop. */
   public String delay = "not confirmed";
@@ -21,6 +27,25 @@ public final class Reader<M, T> extends InFlight.Operation implements Applier.Qu
   /** Creates a reader. Unless {@code result} is a {@link Reply}, its dependents must not block. */
   public Reader(
       CompletableFuture<T> result, M machine, Function<? super M, ? extends T> query, Read mode) {
+    this(result, machine, query, null, mode);
+  }
+
+  /** Creates a reader that stays in flight until the stage of its query completes. */
+  public static <M, T> Reader<M, T> async(
+      CompletableFuture<T> result,
+      M machine,
+      Function<? super M, ? extends CompletionStage<T>> query,
+      Read mode) {
+    return new Reader<>(result, machine, null, query, mode);
+  }
+
+  private Reader(
+      CompletableFuture<T> result,
+      M machine,
+      Function<? super M, ? extends T> query,
+      Function<? super M, ? extends CompletionStage<T>> asyncQuery,
+      Read mode) {
+    this.asyncQuery = asyncQuery;
     this.result = result;
     this.machine = machine;
     this.query = query;
@@ -34,10 +59,34 @@ public final class Reader<M, T> extends InFlight.Operation implements Applier.Qu
   /** Evaluates the query while the state does not change, and answers. */
   @Override
   public void serve() {
-    if (!result.isDone()) {
+    if (result.isDone()) {
+      end();
+    } else if (isAsync()) {
+      begin();
+    } else {
       evaluate().run();
+      end();
     }
-    end();
+  }
+
+  boolean isAsync() {
+    return asyncQuery != null;
+  }
+
+  private void begin() {
+    try {
+      asyncQuery.apply(machine).whenComplete(this::finish);
+    } catch (Throwable e) {
+      // As in evaluate: only the reader gets the exception.
+      finish(null, e);
+    }
+  }
+
+  private void finish(T value, Throwable failure) {
+    if (end()) {
+      boolean wrapped = failure instanceof CompletionException && failure.getCause() != null;
+      settle(value, wrapped ? failure.getCause() : failure);
+    }
   }
 
   /** Evaluates the query while the state does not change; run the result to answer. */

@@ -74,6 +74,11 @@ public final class LocalAccess implements Access {
 
   @Override
   public <T> CompletableFuture<T> get(byte[] key, Read mode, Function<Record, T> answer) {
+    if (machine.readsBlock()) {
+      return quick
+          ? node.readAsync(replica -> replica.records().getAsync(key).thenApply(answer), mode)
+          : node.readAsync(replica -> replica.records().getAsync(key), mode).thenApply(answer);
+    }
     return quick
         ? node.read(replica -> answer.apply(replica.records().get(key)), mode)
         : node.read(replica -> replica.records().get(key), mode).thenApply(answer);

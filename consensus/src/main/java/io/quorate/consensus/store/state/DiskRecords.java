@@ -9,6 +9,7 @@ import io.quorate.core.lsm.ByteTree;
 import io.quorate.core.lsm.LsmTree;
 import io.quorate.core.lsm.RunFile;
 import io.quorate.core.lsm.RunFolder;
+import io.quorate.core.lsm.RunReaders;
 import io.quorate.core.lsm.ValueFormat;
 import io.quorate.core.membership.View;
 import java.io.DataInputStream;
@@ -51,13 +52,15 @@ final class DiskRecords implements Records {
   private static final long MAX_RESTORED_BYTES = 16L << 20;
 
   private final RunFolder folder;
+  private final RunReaders readers;
   private LsmTree<Record> records;
   private LsmTree<byte[]> expiries;
 
   /** No entry of {@link #expiries} is earlier; {@code Long.MAX_VALUE} if there is none. */
   private long nextExpiryMillis = Long.MAX_VALUE;
 
-  DiskRecords(RunFolder folder) {
+  DiskRecords(RunFolder folder, RunReaders readers) {
+    this.readers = readers;
     this.folder = folder;
     this.records = new LsmTree<>(folder, Record.FORMAT);
     this.expiries = new LsmTree<>(folder, EXPIRIES);
@@ -66,6 +69,11 @@ final class DiskRecords implements Records {
   @Override
   public Record get(byte[] key) {
     return records.get(key);
+  }
+
+  @Override
+  public CompletableFuture<Record> getAsync(byte[] key) {
+    return records.get(key, readers);
   }
 
   @Override

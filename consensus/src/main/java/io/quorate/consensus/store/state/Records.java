@@ -19,6 +19,11 @@ public interface Records {
   /** Returns the record of {@code key}, or null. */
   Record get(byte[] key);
 
+  /** As {@link #get}, but other threads read the files. The result is the record of this moment. */
+  default CompletableFuture<Record> getAsync(byte[] key) {
+    return CompletableFuture.completedFuture(get(key));
+  }
+
   /** Prepares for the use of {@code keys}, see {@link ByteTree#prefetch}. */
   void prefetch(List<ByteReader> keys);
 

@@ -13,6 +13,7 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.lsm.ByteTree;
 import io.quorate.core.lsm.RunFile;
 import io.quorate.core.lsm.RunFolder;
+import io.quorate.core.lsm.RunReaders;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -132,7 +133,7 @@ public final class StoreMachine
     folder.ifPresent(files -> files.onDamage(replica::damaged));
     records =
         executor.isPresent() && folder.isPresent()
-            ? new DiskRecords(folder.get())
+            ? new DiskRecords(folder.get(), new RunReaders(replica.environment()::blockingExecutor))
             : new HeapRecords(folder);
   }
 
