@@ -407,6 +407,7 @@
         <test.forks>2</test.forks>
       </properties>
       <modules>
+        <module>core/adapters/jackson</module>
         <module>core/adapters/kafka</module>
         <module>core/adapters/micrometer</module>
         <module>core/adapters/opentelemetry</module>

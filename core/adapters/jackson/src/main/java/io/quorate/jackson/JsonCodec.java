@@ -1,0 +1,134 @@
+package io.quorate.jackson;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.Codec;
+import io.quorate.core.codec.MalformedException;
+import java.lang.reflect.Type;
+import java.util.Objects;
+import java.util.function.Consumer;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.StreamReadConstraints;
+import tools.jackson.core.StreamWriteFeature;
+import tools.jackson.core.json.JsonFactory;
+import tools.jackson.core.type.TypeReference;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.JavaType;
+import tools.jackson.databind.MapperFeature;
+import tools.jackson.databind.ObjectReader;
+import tools.jackson.databind.ObjectWriter;
+import tools.jackson.databind.SerializationFeature;
+import tools.jackson.databind.cfg.DateTimeFeature;
+import tools.jackson.databind.json.JsonMapper;
+
+/**
+ * Writes values as JSON in UTF-8, and reads all remaining bytes as one value. Thread-safe.
+ *
+ * <p>Fields, map entries and the elements of sets are sorted, and absent fields are omitted, so
+ * that equal values have equal bytes. The order of a linked map or set is therefore lost. Unknown
+ * fields are ignored, and missing fields get their type's default.
+ */
+public final class JsonCodec<T> implements Codec<T> {
+  private final String typeName;
+  private final ObjectReader reader;
+  private final ObjectWriter writer;
+
+  private JsonCodec(Type type, Consumer<JsonMapper.Builder> settings) {
+    JsonMapper.Builder builder = builder();
+    settings.accept(builder);
+    JsonMapper mapper = builder.build();
+    JavaType resolved = mapper.constructType(type);
+    this.typeName = type.getTypeName();
+    this.reader = mapper.readerFor(resolved);
+    this.writer = mapper.writerFor(resolved);
+  }
+
+  /** Returns a codec for a class without type parameters. */
+  public static <T> Codec<T> of(Class<T> type) {
+    return of(type, builder -> {});
+  }
+
+  /** Returns a codec for a generic type. */
+  public static <T> Codec<T> of(TypeReference<T> type) {
+    return of(type, builder -> {});
+  }
+
+  /**
+   * Returns a codec with further settings, which must be the same on all nodes.
+   *
+   * @throws IllegalArgumentException if {@code type} has type parameters
+   */
+  public static <T> Codec<T> of(Class<T> type, Consumer<JsonMapper.Builder> settings) {
+    if (type.getTypeParameters().length > 0) {
+      throw new IllegalArgumentException(
+          type.getName() + " is generic: pass a TypeReference with its type arguments");
+    }
+    return new JsonCodec<>(type, settings);
+  }
+
+  /** Returns a codec for a generic type with further settings, the same on all nodes. */
+  public static <T> Codec<T> of(TypeReference<T> type, Consumer<JsonMapper.Builder> settings) {
+    return new JsonCodec<>(type.getType(), settings);
+  }
+
+  private static JsonMapper.Builder builder() {
+    // Jackson writes longer texts than it reads by default. Stores limit the size of values.
+    StreamReadConstraints lengths =
+        StreamReadConstraints.builder()
+            .maxStringLength(Integer.MAX_VALUE)
+            .maxNameLength(Integer.MAX_VALUE)
+            .maxNumberLength(Integer.MAX_VALUE)
+            .build();
+    return JsonMapper.builder(JsonFactory.builder().streamReadConstraints(lengths).build())
+        .addModule(SortedSets.module())
+        .enable(MapperFeature.SORT_PROPERTIES_ALPHABETICALLY)
+        .disable(MapperFeature.SORT_CREATOR_PROPERTIES_FIRST)
+        .enable(SerializationFeature.ORDER_MAP_ENTRIES_BY_KEYS)
+        .enable(SerializationFeature.FAIL_ON_ORDER_MAP_BY_INCOMPARABLE_KEY)
+        // The JDK's text for some doubles differs between its versions.
+        .enable(StreamWriteFeature.USE_FAST_DOUBLE_WRITER)
+        .changeDefaultPropertyInclusion(
+            all ->
+                JsonInclude.Value.construct(
+                    JsonInclude.Include.NON_ABSENT, JsonInclude.Include.ALWAYS))
+        .enable(DateTimeFeature.WRITE_DATES_WITH_ZONE_ID)
+        .disable(DateTimeFeature.ADJUST_DATES_TO_CONTEXT_TIME_ZONE)
+        .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+        .disable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
+        .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT)
+        .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
+  }
+
+  @Override
+  public void write(ByteWriter out, T value) {
+    out.bytes(encode(value));
+  }
+
+  @Override
+  public byte[] encode(T value) {
+    try {
+      return writer.writeValueAsBytes(Objects.requireNonNull(value, "value"));
+    } catch (JacksonException e) {
+      throw new IllegalArgumentException(
+          "cannot write " + typeName + " as JSON: " + e.getMessage(), e);
+    }
+  }
+
+  @Override
+  public T read(ByteReader in) {
+    T value;
+    try {
+      value = reader.readValue(in.bytes(in.remaining()));
+    } catch (JacksonException e) {
+      MalformedException malformed =
+          new MalformedException("cannot read " + typeName + " from JSON: " + e.getMessage());
+      malformed.initCause(e);
+      throw malformed;
+    }
+    if (value == null) {
+      throw new MalformedException("cannot read " + typeName + " from JSON: the value is null");
+    }
+    return value;
+  }
+}

@@ -1,0 +1,2 @@
+/** A codec that stores records as JSON, on Jackson. */
+package io.quorate.jackson;
