@@ -30,6 +30,8 @@ public final class StepReducer {
     }
   }
 
+  private static final int CHUNK = 2_048;
+
   private final GradientCodec codec;
   private final Optimizer optimizer;
   private final TreeMap<Integer, float[]> residuals = new TreeMap<>();
@@ -176,23 +178,26 @@ public final class StepReducer {
   }
 
   public static boolean isFinite(float[] values) {
-    // One NaN or infinity makes the sum of products with zero NaN, without a branch per entry. Four
-    // sums, since each has to wait for the one before.
-    float check0 = 0;
-    float check1 = 0;
-    float check2 = 0;
-    float check3 = 0;
-    int whole = values.length & -4;
-    for (int i = 0; i < whole; i += 4) {
-      check0 += values[i] * 0;
-      check1 += values[i + 1] * 0;
-      check2 += values[i + 2] * 0;
-      check3 += values[i + 3] * 0;
+    // One NaN or infinity makes the sum of products with zero NaN, without a branch per entry.
+    // The JIT compiler vectorises the loop only if both arrays have the same index, hence the copy.
+    float[] chunk = new float[Math.min(values.length, CHUNK)];
+    float[] checks = new float[chunk.length];
+    for (int left = values.length; left > 0; left -= chunk.length) {
+      System.arraycopy(values, Math.max(0, left - chunk.length), chunk, 0, chunk.length);
+      addTimesZero(chunk, checks);
     }
-    for (int i = whole; i < values.length; i++) {
-      check0 += values[i] * 0;
+    for (float check : checks) {
+      if (check != 0) {
+        return false;
+      }
     }
-    return check0 + check1 + check2 + check3 == 0;
+    return true;
+  }
+
+  private static void addTimesZero(float[] values, float[] sums) {
+    for (int i = 0; i < sums.length; i++) {
+      sums[i] += values[i] * 0;
+    }
   }
 
   private static float[][] copy(float[][] vectors) {
