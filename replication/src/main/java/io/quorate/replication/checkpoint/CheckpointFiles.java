@@ -1,6 +1,7 @@
 package io.quorate.replication.checkpoint;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.NoSpaceException;
@@ -25,7 +26,7 @@ import org.slf4j.LoggerFactory;
  * <pre>
  * DIRECTORY/ID/SHARD...    written and forced first, their names synced
  * DIRECTORY/ID/manifest    written beside, forced, renamed here last: now the checkpoint exists
- * DIRECTORY/ID/pinned      if it must not be collected
+ * DIRECTORY/ID/pinned      if it must not be collected; empty, or the pin's holder in UTF-8
  * DIRECTORY/ID/archived    if it was uploaded to an archive, or downloaded from one
  * DIRECTORY/ID/saving      locked by whoever writes the checkpoint
  * </pre>
@@ -343,12 +344,25 @@ final class CheckpointFiles {
     return storage.exists(path(id) + "/" + PIN);
   }
 
-  void pin(CheckpointId id) {
+  boolean isPinnedBy(CheckpointId id, String holder) {
     if (!pinned(id)) {
-      try (StorageFile file = storage.create(path(id) + "/" + PIN)) {
-        file.force(true);
+      return false;
+    }
+    ByteBuffer expected = ByteBuffer.wrap(Codec.STRING.encode(holder));
+    try (StorageFile file = storage.openToRead(path(id) + "/" + PIN)) {
+      if (file.size() != expected.remaining()) {
+        return false;
       }
-      storage.syncDirectory(path(id));
+      ByteBuffer found = ByteBuffer.allocate(expected.remaining());
+      file.read(0, found);
+      return found.flip().equals(expected);
+    }
+  }
+
+  /** A pin without a holder, which is empty, replaces any other pin. */
+  void pin(CheckpointId id, String holder) {
+    if (holder.isEmpty() ? !isPinnedBy(id, holder) : !pinned(id)) {
+      storage.replace(path(id) + "/" + PIN, Codec.STRING.encode(holder));
     }
   }
 

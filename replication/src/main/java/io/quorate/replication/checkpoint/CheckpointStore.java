@@ -134,10 +134,39 @@ public interface CheckpointStore extends AutoCloseable {
   CompletableFuture<Void> unpin(CheckpointId id);
 
   /**
+   * Pins {@code id} in the name of {@code holder}, unless it is pinned already. A later {@link
+   * #pin(CheckpointId)} takes the pin over. The default does not record the holder.
+   */
+  default CompletableFuture<Void> pin(CheckpointId id, String holder) {
+    return pin(id);
+  }
+
+  /** Removes the pin of {@code id} if {@code holder} has it. The default removes any pin. */
+  default CompletableFuture<Void> unpin(CheckpointId id, String holder) {
+    return unpin(id);
+  }
+
+  /** The checkpoints on this node that {@code holder} has pinned. The default finds none. */
+  default CompletableFuture<List<CheckpointId>> pinnedBy(String holder) {
+    return CompletableFuture.completedFuture(List.of());
+  }
+
+  /**
    * Deletes all but the newest {@code keepLast}, the pinned, those being read, and the newest that
    * verifies; returns what was deleted. Reads all of at least one checkpoint.
    */
   CompletableFuture<List<CheckpointId>> collect();
+
+  /** Completes once the directory has been read, and fails if it cannot be used. */
+  default CompletableFuture<Void> ready() {
+    return list().thenRun(() -> {});
+  }
+
+  /** Closes this store, and completes once the running operations have ended. */
+  default CompletableFuture<Void> shutdown() {
+    close();
+    return CompletableFuture.completedFuture(null);
+  }
 
   /**
    * Stops accepting and returns at once. What is in flight has a second to end, and fails then. May be

@@ -11,6 +11,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.calls.Calls;
@@ -82,7 +83,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     this.readLanes = new Lanes(environment, name + (readOnly ? "-view-" : "-read-"));
     this.copies = new Copies(environment, files, options, loop, directory, busy, this::heardOf);
     this.archiver = archive.map(its -> new Archiver(environment, options, scope, its, files));
-    this.environmentEnd = environment.onClose(this::shutdown);
+    this.environmentEnd = environment.onClose(this::stop);
   }
 
   static CheckpointStore open(
@@ -341,12 +342,28 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   @Override
   public CompletableFuture<Void> pin(CheckpointId id) {
+    return pinFor(id, "");
+  }
+
+  @Override
+  public CompletableFuture<Void> pin(CheckpointId id, String holder) {
+    return pinFor(id, named(holder));
+  }
+
+  private static String named(String holder) {
+    if (required("holder", holder).isEmpty()) {
+      throw new IllegalArgumentException("holder must not be empty");
+    }
+    return holder;
+  }
+
+  private CompletableFuture<Void> pinFor(CheckpointId id, String holder) {
     required("id", id);
     return onDisk(
         () -> {
           requireWritable();
           files.info(id);
-          files.pin(id);
+          files.pin(id, holder);
           archiver.ifPresent(its -> scope.finish(its::compareAgain));
           return null;
         });
@@ -362,10 +379,35 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
             // Fails for an unknown id. After a failed repair, only the pin is left.
             files.info(id);
           }
-          files.unpin(id);
-          archiver.ifPresent(its -> scope.finish(() -> its.unpinned(id)));
+          removePin(id);
           return null;
         });
+  }
+
+  @Override
+  public CompletableFuture<Void> unpin(CheckpointId id, String holder) {
+    required("id", id);
+    named(holder);
+    return onDisk(
+        () -> {
+          requireWritable();
+          if (files.isPinnedBy(id, holder)) {
+            removePin(id);
+          }
+          return null;
+        });
+  }
+
+  private void removePin(CheckpointId id) {
+    files.unpin(id);
+    archiver.ifPresent(its -> scope.finish(() -> its.unpinned(id)));
+  }
+
+  @Override
+  public CompletableFuture<List<CheckpointId>> pinnedBy(String holder) {
+    named(holder);
+    return onDisk(
+        () -> files.committed().stream().filter(id -> files.isPinnedBy(id, holder)).toList());
   }
 
   @Override
@@ -382,11 +424,16 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   @Override
   public void close() {
-    shutdown();
+    stop();
+  }
+
+  @Override
+  public CompletableFuture<Void> shutdown() {
+    return Reply.of(environment, stop());
   }
 
   /** Lets what is under way end, for a second at most; what is being written then leaves nothing. */
-  private CompletableFuture<Void> shutdown() {
+  private CompletableFuture<Void> stop() {
     CompletableFuture<Void> ended = new CompletableFuture<>();
     if (!scope.offer(
         () -> calls.close().thenRun(this::release).thenRun(() -> ended.complete(null)))) {

@@ -174,6 +174,27 @@ public final class TrainingMaster implements AutoCloseable {
   }
 
   /**
+   * Completes once the newest checkpoint is loaded and workers can join. Fails as {@link #report}
+   * does if the master stops first.
+   */
+  public CompletableFuture<Void> ready() {
+    return driver.ready();
+  }
+
+  /**
+   * Completes when the job is done or this master is closed. Fails as {@link #report} does if an
+   * error has stopped the job.
+   */
+  public CompletableFuture<Void> ended() {
+    return driver.outcome();
+  }
+
+  /** Closes this master, and completes once it has stopped leading. */
+  public CompletableFuture<Void> shutdown() {
+    return driver.close();
+  }
+
+  /**
    * Stops leading, soon after it returns; workers look for another master. A checkpoint that is
    * being written is finished. May be called twice, from any thread.
    */

@@ -101,6 +101,19 @@ public final class TrainingWorker implements AutoCloseable {
   }
 
   /**
+   * Completes once a master has accepted this worker. Fails as {@link #ended} does, or with {@link
+   * io.quorate.core.RefusedException} if the worker ends first.
+   */
+  public CompletableFuture<Void> ready() {
+    return driver.ready();
+  }
+
+  /** Closes this worker, and completes once the master has been informed or did not answer. */
+  public CompletableFuture<Void> shutdown() {
+    return driver.close();
+  }
+
+  /**
    * The former name of {@link #ended}.
    *
    * @deprecated use {@link #ended}

@@ -181,7 +181,7 @@ class CheckpointFilesTest {
     for (int i = 1; i <= 5; i++) {
       save(files, i);
     }
-    files.pin(id(1));
+    files.pin(id(1), "");
 
     List<CheckpointId> deleted = new Retention(files, 2).collect(Set.of());
 

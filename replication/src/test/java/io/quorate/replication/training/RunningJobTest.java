@@ -143,6 +143,31 @@ class RunningJobTest {
   }
 
   @Test
+  void a_new_master_removes_the_pins_of_unfinished_validations_and_keeps_those_of_users() {
+    TrainingOptions.Limits limits =
+        new TrainingOptions.Limits(Duration.ofMinutes(1), Duration.ofSeconds(2), 2, 3);
+    try (Fleet fleet = fleet(1, Fleet.job(2).withLimits(limits))) {
+      fleet.computing = context -> Duration.ofSeconds(1);
+      ToDoubleFunction<TrainingModel> slow =
+          model -> {
+            fleet.sim.takeTime(Duration.ofSeconds(5));
+            return (double) -model.step();
+          };
+      TrainingMaster first = fleet.master(100).keepBest(slow).open();
+      fleet.runSteps(3);
+      CheckpointInfo own = fleet.await(fleet.store.latest()).orElseThrow();
+      fleet.await(fleet.store.pin(own.id()));
+      fleet.runSteps(16);
+      first.close();
+      fleet.await(fleet.master(40).keepBest(model -> -model.step()).open().best());
+
+      fleet.await(fleet.store.collect());
+      assertThat(fleet.await(fleet.store.list()).stream().map(CheckpointInfo::step))
+          .containsExactly(40L, 38L, 36L, own.step());
+    }
+  }
+
+  @Test
   void restarts_leave_no_pinned_checkpoints_behind() {
     TrainingOptions.Limits limits =
         new TrainingOptions.Limits(Duration.ofMinutes(1), Duration.ofSeconds(2), 2, 3);

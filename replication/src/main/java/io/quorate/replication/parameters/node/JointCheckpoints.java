@@ -154,6 +154,21 @@ final class JointCheckpoints implements ScheduledCheckpoints {
   }
 
   @Override
+  public CompletableFuture<Void> pin(CheckpointId id, String holder) {
+    return store.pin(id, holder);
+  }
+
+  @Override
+  public CompletableFuture<Void> unpin(CheckpointId id, String holder) {
+    return store.unpin(id, holder);
+  }
+
+  @Override
+  public CompletableFuture<List<CheckpointId>> pinnedBy(String holder) {
+    return store.pinnedBy(holder);
+  }
+
+  @Override
   public CompletableFuture<Void> whenArchived() {
     return store.whenArchived();
   }
@@ -177,5 +192,10 @@ final class JointCheckpoints implements ScheduledCheckpoints {
   @Override
   public void close() {
     store.close();
+  }
+
+  @Override
+  public CompletableFuture<Void> shutdown() {
+    return store.shutdown();
   }
 }

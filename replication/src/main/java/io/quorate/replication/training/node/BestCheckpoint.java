@@ -15,6 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,7 +32,11 @@ final class BestCheckpoint {
   private final Scope scope;
   private final Executor thread;
   private final CheckpointStore store;
+  private final String job;
   private final ToDoubleFunction<TrainingModel> validation;
+
+  /** The name on this job's pins, which tells them from the pins of users. */
+  private final String holder;
 
   /** Completes when all validations so far have ended. */
   private CompletableFuture<Void> idle = CompletableFuture.completedFuture(null);
@@ -49,47 +54,69 @@ final class BestCheckpoint {
       Scope scope,
       Executor thread,
       CheckpointStore store,
+      String job,
       ToDoubleFunction<TrainingModel> validation) {
     this.scope = scope;
     this.thread = thread;
     this.store = store;
+    this.job = job;
+    this.holder = "best of " + job;
     this.validation = validation;
   }
 
-  /**
-   * Finds the best checkpoint of earlier masters. No pin is removed, since a user may have set it,
-   * so only the winner gets one.
-   */
-  void resume(String job) {
+  /** Finds the best checkpoint of earlier masters, and removes their other pins. */
+  void resume() {
     then(
         () ->
             store
                 .list()
-                .thenComposeAsync(
-                    all -> {
-                      List<Candidate> candidates = new ArrayList<>();
-                      CompletableFuture<Void> chain = done();
-                      // Oldest first, since old checkpoints are deleted first.
-                      for (CheckpointInfo info :
-                          all.stream()
-                              .sorted(Comparator.comparingLong(CheckpointInfo::step))
-                              .toList()) {
-                        if (StateShards.jobOf(info).filter(job::equals).isPresent()) {
-                          chain =
-                              chain
-                                  .thenCompose(done -> lossOf(info))
-                                  .thenAccept(loss -> candidates.add(new Candidate(info, loss)));
-                        }
-                      }
-                      return chain.thenCompose(
-                          done ->
-                              pinFirst(
-                                  candidates.stream()
-                                      .filter(each -> each.loss() < Double.POSITIVE_INFINITY)
-                                      .sorted(Comparator.comparingDouble(Candidate::loss))
-                                      .iterator()));
-                    },
-                    scope));
+                .thenComposeAsync(this::validateAll, scope)
+                .thenCompose(all -> pinFirst(ranked(all)).thenCompose(done -> unpinLosers(all))));
+  }
+
+  private CompletableFuture<List<Candidate>> validateAll(List<CheckpointInfo> all) {
+    List<Candidate> candidates = new ArrayList<>();
+    CompletableFuture<Void> chain = done();
+    // Oldest first, since old checkpoints are deleted first.
+    for (CheckpointInfo info :
+        all.stream().sorted(Comparator.comparingLong(CheckpointInfo::step)).toList()) {
+      if (StateShards.jobOf(info).filter(job::equals).isPresent()) {
+        chain =
+            chain
+                .thenCompose(done -> lossOf(info))
+                .thenAccept(loss -> candidates.add(new Candidate(info, loss)));
+      }
+    }
+    return chain.thenApply(done -> candidates);
+  }
+
+  private static Iterator<Candidate> ranked(List<Candidate> candidates) {
+    return candidates.stream()
+        .filter(each -> each.loss() < Double.POSITIVE_INFINITY)
+        .sorted(Comparator.comparingDouble(Candidate::loss))
+        .iterator();
+  }
+
+  /** A checkpoint whose validation has failed may be the best one, so it keeps its pin. */
+  private CompletableFuture<Void> unpinLosers(List<Candidate> candidates) {
+    return store
+        .pinnedBy(holder)
+        .thenComposeAsync(
+            pinned ->
+                CompletableFuture.allOf(
+                    candidates.stream()
+                        .filter(each -> !Double.isNaN(each.loss()))
+                        .map(Candidate::info)
+                        .filter(info -> pinned.contains(info.id()))
+                        .map(this::unpin)
+                        .toArray(CompletableFuture<?>[]::new)),
+            scope);
+  }
+
+  private CompletableFuture<Void> unpin(CheckpointInfo info) {
+    boolean needed =
+        Stream.concat(best.stream(), waiting.stream()).anyMatch(own -> own.id().equals(info.id()));
+    return needed ? done() : store.unpin(info.id(), holder);
   }
 
   /** Pins the first candidate that training has not deleted meanwhile. */
@@ -99,7 +126,7 @@ final class BestCheckpoint {
     }
     Candidate first = candidates.next();
     return store
-        .pin(first.info().id())
+        .pin(first.info().id(), holder)
         .thenRunAsync(() -> adopt(first), scope)
         .exceptionallyComposeAsync(
             problem -> {
@@ -119,9 +146,9 @@ final class BestCheckpoint {
   void offer(CheckpointInfo info) {
     Optional<CheckpointInfo> skipped = waiting;
     waiting = Optional.of(info);
-    scope.then(store.pin(info.id()), (done, problem) -> report(problem));
+    scope.then(store.pin(info.id(), holder), (done, problem) -> report(problem));
     if (skipped.isPresent()) {
-      scope.then(store.unpin(skipped.get().id()), (done, problem) -> report(problem));
+      scope.then(unpin(skipped.get()), (done, problem) -> report(problem));
       return;
     }
     then(
@@ -129,9 +156,7 @@ final class BestCheckpoint {
           CheckpointInfo next = waiting.orElseThrow();
           waiting = Optional.empty();
           return validate(next)
-              .thenCompose(
-                  loser ->
-                      loser.map(worse -> store.unpin(worse.id())).orElseGet(BestCheckpoint::done));
+              .thenCompose(loser -> loser.map(this::unpin).orElseGet(BestCheckpoint::done));
         });
   }
 
@@ -150,14 +175,17 @@ final class BestCheckpoint {
             scope);
   }
 
-  /** The loss of a checkpoint; NaN if its validation fails. */
+  /** The loss of a checkpoint; NaN only if its validation fails. */
   private CompletableFuture<Double> lossOf(CheckpointInfo info) {
     return TrainingModel.read(store, info)
         .thenCompose(model -> scope.blocking(thread, () -> validation.applyAsDouble(model)))
         .handleAsync(
             (loss, problem) -> {
               report(problem);
-              return problem == null ? loss : Double.NaN;
+              if (problem != null) {
+                return Double.NaN;
+              }
+              return loss.isNaN() ? Double.POSITIVE_INFINITY : loss;
             },
             scope);
   }

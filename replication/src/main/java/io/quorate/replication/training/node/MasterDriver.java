@@ -30,6 +30,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -77,6 +78,8 @@ public final class MasterDriver {
   private final TreeMap<Long, Request> requests = new TreeMap<>();
 
   /** Completes once the core exists and the endpoint is open. */
+  private final RefusedException closed = new RefusedException("training master was closed");
+
   private final CompletableFuture<Void> leading = new CompletableFuture<>();
 
   /** Completes with the step of the next requested checkpoint, as it begins. */
@@ -138,6 +141,7 @@ public final class MasterDriver {
                         loop,
                         environment.blockingExecutor("training-validate-" + options.job()),
                         plan.checkpoints().orElseThrow(),
+                        options.job(),
                         validation));
     best.ifPresent(keeper -> saver.onSaved(keeper::offer));
   }
@@ -236,14 +240,33 @@ public final class MasterDriver {
         });
   }
 
-  /** Stops leading the job. Thread-safe. */
-  public void close() {
+  /** Completes once the state is loaded and workers can join. */
+  public CompletableFuture<Void> ready() {
+    return Reply.of(environment, CompletableFuture.anyOf(leading, report).thenRun(() -> {}));
+  }
+
+  /** Completes with the job or after {@link #close}, and fails if an error has ended the job. */
+  public CompletableFuture<Void> outcome() {
+    return Reply.of(
+        environment,
+        report.handle(
+            (result, failure) -> {
+              if (failure != null && !closed.equals(failure)) {
+                throw new CompletionException(failure);
+              }
+              return null;
+            }));
+  }
+
+  /** Stops leading the job, and completes once its service is free. Thread-safe. */
+  public CompletableFuture<Void> close() {
     CompletableFuture<Void> free = JobServices.of(environment).leave(options);
     loop.execute(
         () -> {
-          stop(new RefusedException("training master was closed"));
+          stop(closed);
           free.complete(null);
         });
+    return Reply.of(environment, free);
   }
 
   /** The environment has closed, and so has this master. */
@@ -297,7 +320,7 @@ public final class MasterDriver {
     endpoint = opened;
     channels = new Channels(environment, opened, options);
     announcer.begin(master, step);
-    best.ifPresent(keeper -> keeper.resume(options.job()));
+    best.ifPresent(BestCheckpoint::resume);
     leading.complete(null);
     if (finishing) {
       step(new MasterCore.Finish(nowNanos()));

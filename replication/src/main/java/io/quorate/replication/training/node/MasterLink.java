@@ -81,6 +81,8 @@ final class MasterLink {
   /** Counts the times that this worker has joined a master. */
   private long joins;
 
+  private final CompletableFuture<Void> welcomed = new CompletableFuture<>();
+
   private Optional<CompletableFuture<Void>> joining = Optional.empty();
   private SharedModel model = SharedModel.none();
   private final Residuals residuals = new Residuals();
@@ -124,6 +126,11 @@ final class MasterLink {
           Duration.ofNanos(nowNanos - heardNanos),
           Failures.text(cause));
     }
+  }
+
+  /** Completes when a master first accepts this worker. Thread-safe. */
+  CompletableFuture<Void> welcomed() {
+    return welcomed;
   }
 
   long term() {
@@ -201,6 +208,7 @@ final class MasterLink {
       joinedTo = leader;
       term = welcome.term();
       joins++;
+      welcomed.complete(null);
       rosterNumber = 0;
       // The master has forgotten the shards of this worker, and may have changed the history.
       residuals.clear();

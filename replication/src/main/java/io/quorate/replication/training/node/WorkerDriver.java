@@ -3,6 +3,7 @@ package io.quorate.replication.training.node;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
@@ -152,8 +153,21 @@ public final class WorkerDriver {
     failure.ifPresentOrElse(finished::completeExceptionally, () -> finished.complete(null));
   }
 
-  /** Stops the worker. Thread-safe. */
-  public void close() {
+  /** Completes once a master has accepted this worker; fails if the worker ends first. */
+  public CompletableFuture<Void> ready() {
+    CompletableFuture<Void> welcomed = link.welcomed();
+    CompletableFuture<Void> never =
+        finished.thenRun(
+            () -> {
+              if (!welcomed.isDone()) {
+                throw new RefusedException("the worker has ended before a master accepted it");
+              }
+            });
+    return Reply.of(environment, CompletableFuture.anyOf(welcomed, never).thenRun(() -> {}));
+  }
+
+  /** Stops the worker, and completes once it has left the job. Thread-safe. */
+  public CompletableFuture<Void> close() {
     CompletableFuture<Void> free = JobServices.of(environment).leave(link.options());
     loop.execute(
         () -> {
@@ -164,6 +178,7 @@ public final class WorkerDriver {
           free.whenComplete((left, failure) -> finished.complete(null));
           endpoint.whenComplete((opened, failure) -> leave(opened, free));
         });
+    return Reply.of(environment, free);
   }
 
   /** Closes {@code opened}, which is null if it could not be opened. */
