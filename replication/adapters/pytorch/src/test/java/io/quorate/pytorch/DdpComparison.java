@@ -28,12 +28,11 @@ import java.util.stream.Stream;
 /**
  * Trains one TorchScript network with two worker processes, here and with PyTorch's
  * DistributedDataParallel on gloo. Arguments: a Python that has PyTorch, the width of the network,
- * the examples of a shard, and the steps.
+ * the examples of a shard, the measured steps, and the steps of warm-up.
  */
 public final class DdpComparison {
   private static final NodeId MASTER = NodeId.of("master");
   private static final String PYTHON_SIDE = "src/test/python/ddp.py";
-  private static final int WARM_UP = 20;
   private static final int WORKERS = 2;
 
   private record Batch(float[] inputs, long[] labels) {}
@@ -60,13 +59,14 @@ public final class DdpComparison {
       return;
     }
     int steps = Integer.parseInt(arguments[3]);
+    int warmUp = Integer.parseInt(arguments[4]);
     Path script = Files.createTempFile("network", ".pt");
     try {
       start(arguments[0], PYTHON_SIDE, "script", script, width).waitFor();
       DdpComparison comparison = new DdpComparison(script, width, batch);
-      Run theirs = comparison.ddp(arguments[0], steps);
-      Run ours = comparison.train(steps, false);
-      Run killed = comparison.train(steps, true);
+      Run theirs = comparison.ddp(arguments[0], warmUp, steps);
+      Run ours = comparison.train(warmUp, steps, false);
+      Run killed = comparison.train(warmUp, steps, true);
       double examples = (double) steps * batch * WORKERS;
       System.out.printf(
           Locale.ROOT,
@@ -94,10 +94,10 @@ public final class DdpComparison {
         .start();
   }
 
-  private Run ddp(String python, int steps) throws IOException {
+  private Run ddp(String python, int warmUp, int steps) throws IOException {
     List<Process> ranks = new ArrayList<>();
     for (int rank = 0; rank < WORKERS; rank++) {
-      ranks.add(start(python, PYTHON_SIDE, "train", script, width, rank, batch, steps));
+      ranks.add(start(python, PYTHON_SIDE, "train", script, width, rank, batch, warmUp, steps));
     }
     double seconds = 0;
     double cpuSeconds = 0;
@@ -158,7 +158,7 @@ public final class DdpComparison {
     }
   }
 
-  private Run train(int steps, boolean kill) throws Exception {
+  private Run train(int warmUp, int steps, boolean kill) throws Exception {
     List<Process> workers = new ArrayList<>();
     List<Double> durations = new ArrayList<>();
     double[] cpuSeconds = {0};
@@ -166,13 +166,13 @@ public final class DdpComparison {
         new TrainingListener() {
           @Override
           public void onStep(StepStats stats) {
-            if (stats.step() >= WARM_UP) {
+            if (stats.step() >= warmUp) {
               durations.add(stats.durationNanos() / 1e9);
             }
-            if (stats.step() == WARM_UP - 1 || stats.step() == WARM_UP + steps - 1) {
+            if (stats.step() == warmUp - 1 || stats.step() == warmUp + steps - 1) {
               cpuSeconds[0] = cpuSeconds(workers) - cpuSeconds[0];
             }
-            if (kill && stats.step() == WARM_UP + steps / 2) {
+            if (kill && stats.step() == warmUp + steps / 2) {
               workers.get(0).destroyForcibly();
             }
           }
@@ -196,7 +196,7 @@ public final class DdpComparison {
       TrainingMaster master =
           TrainingMaster.builder(node, job(model), Optimizer.adamW(AdamOptions.of(1e-4, 0.01)))
               .initial(model.initial(0))
-              .steps(WARM_UP + steps)
+              .steps(warmUp + steps)
               .listener(listener)
               .open();
       master.listenerDone().get();
