@@ -24,6 +24,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.function.BiConsumer;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -148,7 +149,7 @@ public final class Admin {
       NodeId node, String action, Report arguments, Duration timeout) {
     Report request = arguments.with("action", action);
     return node.equals(self())
-        ? scope.call(() -> answer(node, request))
+        ? scope.call(() -> answer(node, request, () -> false))
         : endpoint
             .request(node, ReportFormat.encode(request), timeout)
             .thenApply(ReportFormat::decodeAnswer)
@@ -207,7 +208,7 @@ public final class Admin {
   }
 
   /** On the loop. */
-  private CompletableFuture<Report> answer(NodeId from, Report request) {
+  private CompletableFuture<Report> answer(NodeId from, Report request, BooleanSupplier cancelled) {
     String action = request.text("action");
     if (action.equals("report")) {
       return components.report();
@@ -221,7 +222,7 @@ public final class Admin {
       throw new RefusedException(objection.get());
     }
     if (Transfers.continues(action)) {
-      return transfers.resume(from, action, request);
+      return transfers.resume(from, action, request, cancelled);
     }
     Operable component = components.find(request.text("kind"), request.text("name"));
     log.info(
@@ -252,7 +253,11 @@ public final class Admin {
     @Override
     public void onRequest(Request request) {
       Supplier<CompletableFuture<Report>> work =
-          () -> answer(request.from(), ReportFormat.decodeRequest(request.payload()));
+          () ->
+              answer(
+                  request.from(),
+                  ReportFormat.decodeRequest(request.payload()),
+                  request::isCancelled);
       scope.then(scope.call(work), (result, failure) -> reply(request, result, failure));
     }
 

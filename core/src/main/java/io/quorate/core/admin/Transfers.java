@@ -5,10 +5,12 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Scope;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 
@@ -37,8 +39,8 @@ final class Transfers {
     final CompletableFuture<Long> items = new CompletableFuture<>();
     long usedNanos = scope.nowNanos();
 
-    /** Requests that wait for the component; meanwhile the operator is not idle. */
-    int waiting;
+    /** Tells for each request that waits for the component whether its operator has left. */
+    final List<BooleanSupplier> waiting = new ArrayList<>();
 
     Transfer(NodeId operator) {
       this.operator = operator;
@@ -58,7 +60,8 @@ final class Transfers {
     }
 
     void expire() {
-      long leftNanos = waiting > 0 ? IDLE_NANOS : IDLE_NANOS - (scope.nowNanos() - usedNanos);
+      waiting.removeIf(BooleanSupplier::getAsBoolean);
+      long leftNanos = IDLE_NANOS - (waiting.isEmpty() ? scope.nowNanos() - usedNanos : 0);
       if (leftNanos <= 0) {
         cancel("the operator has stopped the transfer");
       } else if (open.containsKey(id)) {
@@ -126,17 +129,18 @@ final class Transfers {
     return CompletableFuture.completedFuture(Report.of("transfer", transfer.id));
   }
 
-  CompletableFuture<Report> resume(NodeId operator, String action, Report request) {
+  CompletableFuture<Report> resume(
+      NodeId operator, String action, Report request, BooleanSupplier cancelled) {
     Transfer transfer = open.get(request.number("transfer"));
     if (transfer == null || !transfer.operator.equals(operator)) {
       throw new RefusedException("the transfer has ended, or the node has restarted");
     }
     CompletableFuture<Report> answer = step(transfer, action, request);
-    transfer.waiting++;
+    transfer.waiting.add(cancelled);
     scope.then(
         answer,
         (result, failure) -> {
-          transfer.waiting--;
+          transfer.waiting.remove(cancelled);
           transfer.usedNanos = scope.nowNanos();
         });
     return answer;

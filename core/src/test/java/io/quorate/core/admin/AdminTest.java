@@ -150,20 +150,7 @@ class AdminTest {
     try (Simulation simulation = Simulation.seeded(1)) {
       CompletableFuture<Long> items = new CompletableFuture<>();
       Admin admin = Admin.of(simulation.environment(NODE));
-      admin.register(
-          "vault",
-          "main",
-          new Operable() {
-            @Override
-            public CompletableFuture<Report> report() {
-              return CompletableFuture.completedFuture(Report.EMPTY);
-            }
-
-            @Override
-            public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
-              return items;
-            }
-          });
+      admin.register("vault", "main", slow(items));
       Duration hour = Duration.ofHours(1);
       Report id = simulation.await(admin.ask(NODE, "backup", VAULT, hour), hour);
       CompletableFuture<Report> read = admin.ask(NODE, "read", id, hour);
@@ -173,6 +160,42 @@ class AdminTest {
 
       assertThat(simulation.await(read, hour).has("items")).isTrue();
     }
+  }
+
+  @Test
+  void transfers_of_a_component_that_hangs_end_after_their_operator_has_given_up() {
+    try (Simulation simulation = Simulation.seeded(1)) {
+      Admin.of(simulation.environment(NODE))
+          .register("vault", "main", slow(new CompletableFuture<>()));
+      Admin ada = Admin.of(simulation.environment(NodeId.of("ada")));
+      Duration minute = Duration.ofMinutes(1);
+      for (int i = 0; i < 8; i++) {
+        ada.ask(
+            NODE, "read", simulation.await(ada.ask(NODE, "backup", VAULT, minute), minute), minute);
+      }
+      assertThatThrownBy(() -> simulation.await(ada.ask(NODE, "backup", VAULT, minute), minute))
+          .hasMessageContaining("are in progress");
+
+      simulation.run(Duration.ofMinutes(5));
+
+      assertThat(simulation.await(ada.ask(NODE, "backup", VAULT, minute), minute).has("transfer"))
+          .isTrue();
+    }
+  }
+
+  /** A component whose backup writes nothing, and ends with {@code items}. */
+  private static Operable slow(CompletableFuture<Long> items) {
+    return new Operable() {
+      @Override
+      public CompletableFuture<Report> report() {
+        return CompletableFuture.completedFuture(Report.EMPTY);
+      }
+
+      @Override
+      public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
+        return items;
+      }
+    };
   }
 
   @Test
