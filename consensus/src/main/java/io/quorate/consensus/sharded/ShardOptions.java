@@ -6,7 +6,7 @@ import java.util.Optional;
  * The layout of a {@link ShardedStore}, which never changes.
  *
  * @param shards the number of shards, a power of two from 2 to {@value #MAX_SHARDS}. Each shard is
- *     a Raft group, and its data has to fit into the memory of a few nodes
+ *     a Raft group, whose data has to fit on each of its nodes
  * @param replicas the number of nodes that store each shard, 1 to 7. With three, one may fail.
  *     While there are fewer nodes, each of them stores all shards
  * @param separator if present, keys that are equal before this ASCII character are in one shard, so

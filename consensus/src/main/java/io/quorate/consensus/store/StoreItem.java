@@ -2,12 +2,14 @@ package io.quorate.consensus.store;
 
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.Ends;
+import io.quorate.consensus.replica.LateRegistration;
 import io.quorate.consensus.store.access.StoreService;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.OperationException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -56,7 +58,20 @@ final class StoreItem<K, V> implements AgreedValue<V> {
 
   @Override
   public Registration watch(Consumer<? super V> listener) {
-    return store.watch(WatchOptions.key(key).from(0), event -> tell(event, listener));
+    Objects.requireNonNull(listener, "listener");
+    // Begins at the present version, since the store still has earlier ones among its changes.
+    return LateRegistration.after(
+        store.get(key, Read.LOCAL).handle(this::presentVersion),
+        version -> store.watch(WatchOptions.key(key).from(version), event -> tell(event, listener)),
+        failure -> log.error("cannot watch key={}", key, failure));
+  }
+
+  private long presentVersion(Optional<Versioned<V>> found, Throwable failure) {
+    if (failure != null) {
+      log.debug("present value not read, watching all recent changes key={}", key, failure);
+      return 0;
+    }
+    return found.map(Versioned::version).orElse(0L);
   }
 
   private void tell(StoreEvent<K, V> event, Consumer<? super V> listener) {

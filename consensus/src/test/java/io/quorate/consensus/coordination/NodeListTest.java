@@ -217,6 +217,20 @@ class NodeListTest {
   }
 
   @Test
+  void a_new_listener_hears_no_list_from_before_the_present_one() {
+    start(4);
+    await(list(1).add(ids.get(3), LIMIT));
+    simulation.run(Duration.ofSeconds(10));
+    List<SortedSet<NodeId>> heard = new ArrayList<>();
+
+    list(1).listen(heard::add);
+    list(3).listen(heard::add);
+    simulation.run(Duration.ofSeconds(10));
+
+    assertThat(heard).hasSize(2).containsOnly(new TreeSet<>(ids.subList(0, 4)));
+  }
+
+  @Test
   void a_group_of_five_voters_has_five_again_after_a_node_has_left() {
     founders = 5;
     start(6);

@@ -1,8 +1,11 @@
-package io.quorate.consensus.raft.node;
+package io.quorate.consensus.replica;
 
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Scope;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /** A registration that is created by another thread, and may be closed before. */
@@ -19,6 +22,20 @@ public final class LateRegistration implements Registration {
     if (!owner.offer(() -> late.make(making))) {
       late.close();
     }
+    return late;
+  }
+
+  /** Runs {@code making} on the thread that completes {@code input}. */
+  public static <T> Registration after(
+      CompletableFuture<T> input, Function<T, Registration> making, Consumer<Throwable> failed) {
+    LateRegistration late = new LateRegistration();
+    input
+        .thenAccept(value -> late.make(() -> making.apply(value)))
+        .exceptionally(
+            failure -> {
+              failed.accept(failure);
+              return null;
+            });
     return late;
   }
 
