@@ -48,7 +48,7 @@ final class ClientRequests implements ClientService.Server {
               .eligibility()
               .whyNotLead()
               .ifPresentOrElse(request::refuse, () -> request.respond(roster(driver.board())));
-      case ClientService.FILE -> driver.snapshots().sendPart(request, in);
+      case ClientService.FILE -> driver.snapshots().sender().sendPart(request, in);
       case ClientService.FULL -> driver.fullDisks().reported(request);
       default -> request.refuse("nothing here answers requests of kind " + kind);
     }

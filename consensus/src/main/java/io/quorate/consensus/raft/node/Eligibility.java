@@ -96,7 +96,7 @@ final class Eligibility {
     if (nowNanos - appliedSinceNanos > patienceNanos) {
       return "the state machine has been at work on index " + (now + 1) + " for too long";
     }
-    return snapshots.trouble();
+    return snapshots.sender().trouble();
   }
 
   /** Transfers the leadership of this node if it cannot lead and an attempt is due. */

@@ -469,7 +469,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     } else if (effect instanceof Effect.TransferEnded e) {
       calls.transferEnded(e.handedOver());
     } else if (effect instanceof Effect.SendChunk e) {
-      snapshots.sendChunk(e);
+      snapshots.sender().sendChunk(e);
     } else if (effect instanceof Effect.StoreChunk e) {
       snapshots.storeChunk(e);
     } else if (effect instanceof Effect.Restore e) {

@@ -1,137 +1,114 @@
 package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.core.Effect;
-import io.quorate.consensus.raft.core.Message;
+import io.quorate.consensus.raft.core.Input;
 import io.quorate.consensus.raft.core.SnapshotId;
-import io.quorate.core.NodeId;
+import io.quorate.consensus.raft.storage.SnapshotFiles;
+import io.quorate.consensus.raft.storage.SnapshotParts;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.lsm.RunFile;
+import io.quorate.core.transport.Request;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
+import java.util.Optional;
+import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /**
- * Pushes snapshots, one chunk at a time to each node, and reads the next chunk while one is being
- * sent. Only nodes of earlier releases need more than the first chunk, see {@link
- * SnapshotDownload}. Owned by the group's loop.
+ * Sends the snapshots of one group to other members. The leader offers a snapshot through {@link
+ * SnapshotPush}, and then answers the requests of the member's {@link SnapshotDownload}. Owned by
+ * the group's loop; files are read on the blocking executor.
  */
 final class SnapshotSender {
-  /** The time without a request after which a transfer has ended. */
-  static final long SILENCE_NANOS = 10_000_000_000L;
-
-  private record Transfer(SnapshotId id, long lastNanos) {}
-
-  /** A chunk that is read in advance. */
-  private static final class Ahead {
-    final SnapshotId id;
-    final long offset;
-
-    /** Null until it is read. */
-    byte[] bytes;
-
-    /** The request for this chunk, if it came before the chunk was read; else null. */
-    Effect.SendChunk asked;
-
-    Ahead(SnapshotId id, long offset) {
-      this.id = id;
-      this.offset = offset;
-    }
-  }
-
-  /** Reads chunks of snapshots. */
-  interface Source {
-    /** Passes the bytes to {@code next} on the loop, unless the snapshot is gone. */
-    void read(SnapshotId id, long offset, int length, Consumer<byte[]> next);
-  }
-
+  private final GroupState<?, ?> state;
   private final Scope scope;
-  private final Sender sender;
-  private final Source source;
+  private final Executor blocking;
+  private final SnapshotFiles files;
+  private final SnapshotParts parts;
+  private final SnapshotPush push;
+  private final SnapshotAudit audit;
 
-  /** The size of chunks for each node. */
-  private final Map<NodeId, Pace> paces = new TreeMap<>();
+  /** The latest snapshot of the group; null if there is none. */
+  private final Supplier<SnapshotFiles.Stored> latest;
 
-  private final Map<NodeId, Ahead> ahead = new TreeMap<>();
-
-  private final Map<NodeId, Transfer> transfers = new TreeMap<>();
-
-  private final Map<NodeId, SnapshotId> offered = new TreeMap<>();
-
-  /** The last snapshot that each node was sent up to its end, or has begun to download. */
-  private final Map<NodeId, SnapshotId> sent = new TreeMap<>();
-
-  SnapshotSender(Scope scope, Sender sender, Source source) {
-    this.scope = scope;
-    this.sender = sender;
-    this.source = source;
+  SnapshotSender(
+      GroupState<?, ?> state,
+      Sender sender,
+      SnapshotFiles files,
+      Supplier<SnapshotFiles.Stored> latest) {
+    this.state = state;
+    this.scope = state.scope();
+    this.blocking = state.node().blocking();
+    this.files = files;
+    this.parts = new SnapshotParts(state.node().storage(), state.name());
+    this.push = new SnapshotPush(scope, sender, this::readChunk);
+    this.audit = new SnapshotAudit(scope, state.name(), state.node().storage(), blocking);
+    this.latest = latest;
   }
 
-  /** Returns whether {@code effect} begins a snapshot that its receiver was sent completely. */
-  boolean isRepeated(Effect.SendChunk effect) {
-    return effect.offset() == 0 && effect.id().equals(sent.get(effect.to()));
+  /** Answers a request of a {@link SnapshotDownload}. */
+  void sendPart(Request request, ByteReader in) {
+    String name = in.text(SnapshotDownload.MAX_NAME_BYTES, "name");
+    long offset = in.varint();
+    int maxBytes = in.varint(SnapshotDownload.MAX_PIECE_BYTES, "bytes");
+    if (state.leads()) {
+      push.pulled(request.from());
+      state.step(new Input.SnapshotPulled(request.from(), state.nowNanos()));
+    }
+    blocking.execute(
+        () -> {
+          try {
+            Optional<byte[]> chunk =
+                RunFile.isName(name)
+                    ? parts.chunk(name, offset, maxBytes)
+                    : files.chunk(name, offset, maxBytes);
+            ByteWriter answer = new ByteWriter(1 + maxBytes).bool(chunk.isPresent());
+            chunk.ifPresent(answer::bytes);
+            request.respond(answer.finish());
+          } catch (RuntimeException e) {
+            request.refuse(e.toString());
+          }
+        });
   }
 
-  /** The snapshots of which some node has received a part, and is still receiving more. */
+  /** Pushes a chunk. A member that needs a whole snapshot again may have found it damaged. */
+  void sendChunk(Effect.SendChunk effect) {
+    if (push.isRepeated(effect)) {
+      suspect(effect.id());
+    }
+    push.send(effect);
+  }
+
+  /** As {@link SnapshotPush#inProgress}. */
   List<SnapshotId> inProgress() {
-    transfers.values().removeIf(each -> scope.nowNanos() - each.lastNanos > SILENCE_NANOS);
-    return transfers.values().stream().map(Transfer::id).toList();
+    return push.inProgress();
   }
 
-  /** Notes that {@code node} downloads the snapshot that it was offered last. */
-  void pulled(NodeId node) {
-    SnapshotId id = offered.get(node);
-    if (id != null) {
-      transfers.put(node, new Transfer(id, scope.nowNanos()));
-      sent.put(node, id);
-      ahead.remove(node);
-    }
+  /** The reason why other members cannot be sent the latest snapshot; empty if there is none. */
+  String trouble() {
+    return audit.damageOf(latest.get());
   }
 
-  void send(Effect.SendChunk effect) {
-    offered.put(effect.to(), effect.id());
-    if (effect.offset() > 0) {
-      transfers.put(effect.to(), new Transfer(effect.id(), scope.nowNanos()));
-    }
-    int length =
-        paces
-            .computeIfAbsent(effect.to(), peer -> new Pace())
-            .next(effect.offset(), scope.nowNanos());
-    Ahead known = ahead.get(effect.to());
-    if (known == null || !known.id.equals(effect.id()) || known.offset != effect.offset()) {
-      known = read(effect.to(), effect.id(), effect.offset(), length);
-    }
-    if (known.bytes == null) {
-      known.asked = effect;
-    } else {
-      transmit(effect, known.bytes);
-    }
+  private void readChunk(SnapshotId id, long offset, int length, Consumer<byte[]> next) {
+    blocking.execute(
+        () -> {
+          try {
+            Optional<byte[]> chunk = files.chunk(id, offset, length);
+            // A missing file is normal only if a newer snapshot has replaced it.
+            scope.execute(() -> chunk.ifPresentOrElse(next, () -> suspect(id)));
+          } catch (RuntimeException e) {
+            scope.execute(() -> state.fail("cannot read a snapshot", e));
+          }
+        });
   }
 
-  private void transmit(Effect.SendChunk effect, byte[] bytes) {
-    Pace pace = paces.get(effect.to());
-    pace.sent(bytes.length);
-    sender.transmit(
-        effect.to(), new Message.Chunk(effect.term(), effect.id(), effect.offset(), bytes));
-    long next = effect.offset() + bytes.length;
-    if (next < effect.id().bytes()) {
-      read(effect.to(), effect.id(), next, pace.bytes());
-    } else {
-      ahead.remove(effect.to());
-      sent.put(effect.to(), effect.id());
-    }
-  }
-
-  private Ahead read(NodeId to, SnapshotId id, long offset, int length) {
-    Ahead next = new Ahead(id, offset);
-    ahead.put(to, next);
-    source.read(id, offset, length, bytes -> wasRead(to, next, bytes));
-    return next;
-  }
-
-  private void wasRead(NodeId to, Ahead next, byte[] bytes) {
-    next.bytes = bytes;
-    if (next.asked != null && ahead.get(to) == next) {
-      transmit(next.asked, bytes);
+  /** Verifies the snapshot {@code id} if it is the latest one. */
+  private void suspect(SnapshotId id) {
+    SnapshotFiles.Stored stored = latest.get();
+    if (stored != null && id.equals(stored.id())) {
+      audit.suspect(stored);
     }
   }
 }

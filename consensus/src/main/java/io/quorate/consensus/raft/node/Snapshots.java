@@ -14,11 +14,8 @@ import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.codec.ByteReader;
-import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.lsm.RunFile;
 import io.quorate.core.storage.NoSpaceException;
-import io.quorate.core.transport.Request;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -29,9 +26,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes, sends, receives and restores the snapshots of one group. Files are touched on the host's
- * blocking executor alone; the state machine is frozen on the apply loop and written here while it
- * goes on.
+ * Takes and restores the snapshots of one group, and owns its {@link SnapshotSender} and {@link
+ * SnapshotReceiver}. Files are touched on the host's blocking executor alone; the state machine is
+ * frozen on the apply loop and written here while it goes on.
  */
 public final class Snapshots<C, R> {
   private static final long LARGE_BYTES = 64L << 20;
@@ -59,7 +56,6 @@ public final class Snapshots<C, R> {
   private final JournalKeeper journal;
   private final SnapshotParts parts;
   private final SnapshotReceiver receiver;
-  private final SnapshotAudit audit;
 
   Snapshots(GroupState<C, R> state, Sender sender) {
     this.state = state;
@@ -70,10 +66,9 @@ public final class Snapshots<C, R> {
     this.blocking = node.blocking();
     this.scope = state.scope();
     this.applier = state.applier();
-    this.sending = new SnapshotSender(scope, sender, this::readChunk);
+    this.sending = new SnapshotSender(state, sender, files, () -> latest);
     this.parts = new SnapshotParts(node.storage(), group);
     this.receiver = new SnapshotReceiver(state, this::received);
-    this.audit = new SnapshotAudit(scope, group, node.storage(), blocking);
   }
 
   /** The name of the group. */
@@ -232,57 +227,8 @@ public final class Snapshots<C, R> {
         cause -> scope.execute(() -> notTaken(cause, done)));
   }
 
-  /** Answers a request of a {@link SnapshotDownload}. */
-  void sendPart(Request request, ByteReader in) {
-    String name = in.text(SnapshotDownload.MAX_NAME_BYTES, "name");
-    long offset = in.varint();
-    int maxBytes = in.varint(SnapshotDownload.MAX_PIECE_BYTES, "bytes");
-    if (state.leads()) {
-      sending.pulled(request.from());
-      state.step(new Input.SnapshotPulled(request.from(), state.nowNanos()));
-    }
-    blocking.execute(
-        () -> {
-          try {
-            Optional<byte[]> chunk =
-                RunFile.isName(name)
-                    ? parts.chunk(name, offset, maxBytes)
-                    : files.chunk(name, offset, maxBytes);
-            ByteWriter answer = new ByteWriter(1 + maxBytes).bool(chunk.isPresent());
-            chunk.ifPresent(answer::bytes);
-            request.respond(answer.finish());
-          } catch (RuntimeException e) {
-            request.refuse(e.toString());
-          }
-        });
-  }
-
-  void sendChunk(Effect.SendChunk effect) {
-    if (latest != null && effect.id().equals(latest.id()) && sending.isRepeated(effect)) {
-      audit.suspect(latest);
-    }
-    sending.send(effect);
-  }
-
-  private void readChunk(SnapshotId id, long offset, int length, Consumer<byte[]> next) {
-    blocking(
-        "cannot read a snapshot",
-        () -> {
-          Optional<byte[]> chunk = files.chunk(id, offset, length);
-          scope.execute(() -> chunk.ifPresentOrElse(next, () -> missing(id)));
-        });
-  }
-
-  /** Handles a snapshot without a file, which is normal only if a newer one has replaced it. */
-  private void missing(SnapshotId id) {
-    if (latest != null && id.equals(latest.id())) {
-      audit.suspect(latest);
-    }
-  }
-
-  /** The reason why other members cannot be sent the latest snapshot; empty if there is none. */
-  String trouble() {
-    return audit.damageOf(latest);
+  SnapshotSender sender() {
+    return sending;
   }
 
   void storeChunk(Effect.StoreChunk effect) {
@@ -372,7 +318,7 @@ public final class Snapshots<C, R> {
     if (!kept.isEmpty()) {
       nextDeletion =
           scope.schedule(
-              SnapshotSender.SILENCE_NANOS,
+              SnapshotPush.SILENCE_NANOS,
               () -> {
                 if (state.isRunning()) {
                   deleteOlder();

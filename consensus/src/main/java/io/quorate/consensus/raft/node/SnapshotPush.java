@@ -1,0 +1,137 @@
+package io.quorate.consensus.raft.node;
+
+import io.quorate.consensus.raft.core.Effect;
+import io.quorate.consensus.raft.core.Message;
+import io.quorate.consensus.raft.core.SnapshotId;
+import io.quorate.core.NodeId;
+import io.quorate.core.callback.Scope;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+
+/**
+ * Pushes snapshots, one chunk at a time to each node, and reads the next chunk while one is being
+ * sent. Only nodes of earlier releases need more than the first chunk, see {@link
+ * SnapshotDownload}. Owned by the group's loop.
+ */
+final class SnapshotPush {
+  /** The time without a request after which a transfer has ended. */
+  static final long SILENCE_NANOS = 10_000_000_000L;
+
+  private record Transfer(SnapshotId id, long lastNanos) {}
+
+  /** A chunk that is read in advance. */
+  private static final class Ahead {
+    final SnapshotId id;
+    final long offset;
+
+    /** Null until it is read. */
+    byte[] bytes;
+
+    /** The request for this chunk, if it came before the chunk was read; else null. */
+    Effect.SendChunk asked;
+
+    Ahead(SnapshotId id, long offset) {
+      this.id = id;
+      this.offset = offset;
+    }
+  }
+
+  /** Reads chunks of snapshots. */
+  interface Source {
+    /** Passes the bytes to {@code next} on the loop, unless the snapshot is gone. */
+    void read(SnapshotId id, long offset, int length, Consumer<byte[]> next);
+  }
+
+  private final Scope scope;
+  private final Sender sender;
+  private final Source source;
+
+  /** The size of chunks for each node. */
+  private final Map<NodeId, Pace> paces = new TreeMap<>();
+
+  private final Map<NodeId, Ahead> ahead = new TreeMap<>();
+
+  private final Map<NodeId, Transfer> transfers = new TreeMap<>();
+
+  private final Map<NodeId, SnapshotId> offered = new TreeMap<>();
+
+  /** The last snapshot that each node was sent up to its end, or has begun to download. */
+  private final Map<NodeId, SnapshotId> sent = new TreeMap<>();
+
+  SnapshotPush(Scope scope, Sender sender, Source source) {
+    this.scope = scope;
+    this.sender = sender;
+    this.source = source;
+  }
+
+  /** Returns whether {@code effect} begins a snapshot that its receiver was sent completely. */
+  boolean isRepeated(Effect.SendChunk effect) {
+    return effect.offset() == 0 && effect.id().equals(sent.get(effect.to()));
+  }
+
+  /** The snapshots of which some node has received a part, and is still receiving more. */
+  List<SnapshotId> inProgress() {
+    transfers.values().removeIf(each -> scope.nowNanos() - each.lastNanos > SILENCE_NANOS);
+    return transfers.values().stream().map(Transfer::id).toList();
+  }
+
+  /** Notes that {@code node} downloads the snapshot that it was offered last. */
+  void pulled(NodeId node) {
+    SnapshotId id = offered.get(node);
+    if (id != null) {
+      transfers.put(node, new Transfer(id, scope.nowNanos()));
+      sent.put(node, id);
+      ahead.remove(node);
+    }
+  }
+
+  void send(Effect.SendChunk effect) {
+    offered.put(effect.to(), effect.id());
+    if (effect.offset() > 0) {
+      transfers.put(effect.to(), new Transfer(effect.id(), scope.nowNanos()));
+    }
+    int length =
+        paces
+            .computeIfAbsent(effect.to(), peer -> new Pace())
+            .next(effect.offset(), scope.nowNanos());
+    Ahead known = ahead.get(effect.to());
+    if (known == null || !known.id.equals(effect.id()) || known.offset != effect.offset()) {
+      known = read(effect.to(), effect.id(), effect.offset(), length);
+    }
+    if (known.bytes == null) {
+      known.asked = effect;
+    } else {
+      transmit(effect, known.bytes);
+    }
+  }
+
+  private void transmit(Effect.SendChunk effect, byte[] bytes) {
+    Pace pace = paces.get(effect.to());
+    pace.sent(bytes.length);
+    sender.transmit(
+        effect.to(), new Message.Chunk(effect.term(), effect.id(), effect.offset(), bytes));
+    long next = effect.offset() + bytes.length;
+    if (next < effect.id().bytes()) {
+      read(effect.to(), effect.id(), next, pace.bytes());
+    } else {
+      ahead.remove(effect.to());
+      sent.put(effect.to(), effect.id());
+    }
+  }
+
+  private Ahead read(NodeId to, SnapshotId id, long offset, int length) {
+    Ahead next = new Ahead(id, offset);
+    ahead.put(to, next);
+    source.read(id, offset, length, bytes -> wasRead(to, next, bytes));
+    return next;
+  }
+
+  private void wasRead(NodeId to, Ahead next, byte[] bytes) {
+    next.bytes = bytes;
+    if (next.asked != null && ahead.get(to) == next) {
+      transmit(next.asked, bytes);
+    }
+  }
+}
