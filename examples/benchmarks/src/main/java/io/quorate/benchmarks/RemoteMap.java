@@ -112,9 +112,9 @@ record RemoteMap(
             EnvironmentOptions.of(self, "ycsb")
                 .withDataDirectory(directory.resolve(self.value()))
                 .withListen(new Address(HOST, port + number)));
-    for (int i = 0; i < IDS.size(); i++) {
+    for (int i = 0; i <= IDS.size(); i++) {
       if (i != number) {
-        environment.transport().setPeer(IDS.get(i), new Address(HOST, port + i));
+        environment.transport().setPeer(NodeId.of("n" + i), new Address(HOST, port + i));
       }
     }
     return environment;
