@@ -18,10 +18,6 @@ final class Mix {
   }
 
   /** A number in [0, bound); 0 if bound is 0. */
-  long nextBelow(long bound) {
-    return (long) (nextUnit() * bound);
-  }
-
   /** The number in [0, 1) that belongs to {@code seed}. */
   static double unit(long seed) {
     return (mix(seed) >>> 11) * 0x1.0p-53;

@@ -144,10 +144,6 @@ final class Connection {
       return Connection.this;
     }
 
-    boolean isDialer() {
-      return this == dialer;
-    }
-
     SimNode<?> peer() {
       return other.node;
     }
