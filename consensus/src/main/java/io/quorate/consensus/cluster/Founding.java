@@ -7,6 +7,7 @@ import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.Ends;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.Environment;
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
@@ -15,6 +16,7 @@ import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.flow.RoundTrip;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -43,7 +45,7 @@ import org.slf4j.LoggerFactory;
  */
 final class Founding {
   private static final Logger log = LoggerFactory.getLogger(Cluster.class);
-  private static final Duration TIMEOUT = Duration.ofSeconds(3);
+  private static final long MIN_TIMEOUT_NANOS = 3_000_000_000L;
   private static final Duration PATIENCE = Duration.ofMinutes(1);
   private static final long WARNING_NANOS = 15_000_000_000L;
 
@@ -52,6 +54,7 @@ final class Founding {
   private final Coordination coordination;
   private final ConsistentStore<String, String> firstVoters;
   private final ConsistentStore<String, String> begunGroups;
+  private final SortedMap<NodeId, RoundTrip> roundTrips = new TreeMap<>();
 
   Founding(Environment environment, Scope scope, Coordination coordination) {
     this.environment = environment;
@@ -210,7 +213,7 @@ final class Founding {
   private enum Replica {
     SILENT,
     NOT_OPEN,
-    /** The node is still reading its files, or cannot read them. */
+    /** The node is slow to answer, is still reading its files, or cannot read them. */
     UNKNOWN,
     EMPTY,
     HAS_LOG
@@ -252,9 +255,37 @@ final class Founding {
   }
 
   private CompletableFuture<Replica> replicaOn(NodeId node, String group) {
+    long askedNanos = scope.nowNanos();
+    Duration timeout = timeout(node);
     return Admin.of(environment)
-        .ask(node, "report", Report.EMPTY, TIMEOUT)
-        .handle((report, failure) -> failure == null ? stateOf(group, report) : Replica.SILENT);
+        .ask(node, "report", Report.EMPTY, timeout)
+        .handle(
+            (report, failure) -> {
+              long tookNanos = scope.nowNanos() - askedNanos;
+              if (failure == null) {
+                answered(node, tookNanos);
+                return stateOf(group, report);
+              } else if (tookNanos >= timeout.toNanos()
+                  || Failures.cause(failure) instanceof IndeterminateException) {
+                // Only the transport decides that a node is unreachable.
+                timedOut(node);
+                return Replica.UNKNOWN;
+              }
+              return Replica.SILENT;
+            });
+  }
+
+  private synchronized Duration timeout(NodeId node) {
+    return Duration.ofNanos(
+        roundTrips.computeIfAbsent(node, its -> new RoundTrip(MIN_TIMEOUT_NANOS)).timeoutNanos());
+  }
+
+  private synchronized void answered(NodeId node, long nanos) {
+    roundTrips.get(node).answered(nanos);
+  }
+
+  private synchronized void timedOut(NodeId node) {
+    roundTrips.get(node).timedOut();
   }
 
   private static Replica stateOf(String group, Report node) {
@@ -275,7 +306,7 @@ final class Founding {
             .with("name", group.group())
             .with("voters", new TreeSet<>(voters));
     return Admin.of(environment)
-        .ask(environment.self(), "found", arguments, TIMEOUT)
+        .ask(environment.self(), "found", arguments, PATIENCE)
         .thenRun(() -> {});
   }
 

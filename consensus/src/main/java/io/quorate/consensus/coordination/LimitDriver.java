@@ -353,7 +353,7 @@ final class LimitDriver {
     return scope.isClosed();
   }
 
-  /** Refuses all callers; completes when the unused permits are free, or after half a second. */
+  /** Refuses all callers; completes when the unused permits are free, or after a short wait. */
   CompletableFuture<Void> end() {
     scope.close();
     scope.execute(

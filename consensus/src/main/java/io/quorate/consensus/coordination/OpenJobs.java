@@ -45,7 +45,7 @@ final class OpenJobs {
         present().stream().map(DailyJob::stop).toArray(CompletableFuture<?>[]::new));
   }
 
-  /** As {@link #stop}, within the half second that a closing environment can spare. */
+  /** As {@link #stop}, within the short time that a closing environment can spare. */
   CompletableFuture<Void> stopBriefly() {
     CompletableFuture<Void> stopped = stop();
     return stopped.isDone()

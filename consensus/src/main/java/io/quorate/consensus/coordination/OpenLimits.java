@@ -128,7 +128,7 @@ final class OpenLimits {
     drivers.remove(driver);
   }
 
-  /** Closes all limits; completes when their unused permits are free, or after half a second. */
+  /** Closes all limits; completes when their unused permits are free, or after a short wait. */
   CompletableFuture<Void> end() {
     List<LimitDriver> last;
     synchronized (this) {

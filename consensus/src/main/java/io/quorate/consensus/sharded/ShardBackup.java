@@ -39,6 +39,9 @@ final class ShardBackup {
   /** Ends the pause of an operator who has gone, before waiting transactions are refused. */
   private static final Duration PAUSE_TTL = Duration.ofSeconds(8);
 
+  /** The round trips from the pause to its end, by which a slow link lengthens the pause. */
+  private static final int PAUSE_TRIPS = 10;
+
   private static final int PAGE_ITEMS = 256;
 
   private final Environment environment;
@@ -62,13 +65,20 @@ final class ShardBackup {
 
   /** Returns the arguments for {@link #resume}. */
   CompletableFuture<Report> pause() {
+    long askedNanos = environment.clock().monotonicNanos();
+    return onAll(shard -> shards.get(shard).get(StoredKey.pause(), Read.LINEARIZABLE))
+        .thenApply(answers -> environment.clock().monotonicNanos() - askedNanos)
+        .thenCompose(tripNanos -> pause(PAUSE_TTL.plusMillis(PAUSE_TRIPS * tripNanos / 1_000_000)));
+  }
+
+  private CompletableFuture<Report> pause(Duration ttl) {
     return onAll(
             shard ->
                 shards
                     .get(shard)
                     .transaction()
                     .evenIfFull()
-                    .put(StoredKey.pause(), new byte[0], PAUSE_TTL)
+                    .put(StoredKey.pause(), new byte[0], ttl)
                     .commit()
                     .thenApply(written -> Report.of("version", written.version())))
         .thenCompose(

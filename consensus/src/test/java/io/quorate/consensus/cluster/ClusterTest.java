@@ -13,6 +13,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
+import io.quorate.core.admin.Report;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.TopicKind;
@@ -29,6 +30,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the entry point on simulated nodes, which all have the same settings. */
 class ClusterTest {
@@ -168,7 +171,32 @@ class ClusterTest {
   }
 
   @Test
-  void a_single_founder_with_a_new_disk_asks_the_nodes_that_it_knows() {
+  void the_pause_of_a_backup_lasts_longer_over_a_slow_link() {
+    startAndWrite();
+    assertThat(resumesAfter(Duration.ofSeconds(10))).isFalse();
+
+    nodes.keySet().forEach(name -> simulation.network().zone(name, NodeId.of(name)));
+    Duration trip = Duration.ofMillis(400);
+    simulation.network().roundTrip("n1", "n2", trip).roundTrip("n1", "n3", trip);
+    simulation.network().roundTrip("n2", "n3", trip);
+    simulation.run(MINUTE);
+
+    assertThat(resumesAfter(Duration.ofSeconds(10))).isTrue();
+  }
+
+  private boolean resumesAfter(Duration pause) {
+    Admin admin = Admin.of(nodes.get("n1").environment());
+    Report store = Report.of("kind", "sharded").with("name", "accounts");
+    Report paused = await(admin.ask(NodeId.of("n1"), "pause", store, MINUTE));
+    simulation.run(pause);
+    Report arguments = store.with("pauses", paused.reports("pauses"));
+    return await(
+        admin.ask(NodeId.of("n1"), "resume", arguments, MINUTE).handle((done, e) -> e == null));
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2_000})
+  void a_single_founder_with_a_new_disk_asks_the_nodes_that_it_knows(int roundTripMillis) {
     List<NodeId> all = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
     Function<Environment, Cluster> boot =
         environment -> {
@@ -183,7 +211,11 @@ class ClusterTest {
     grown.get(0).kill();
     grown.get(0).wipe();
     simulation.run(MINUTE);
+    simulation.network().zone("far", all.get(0)).zone("near", all.get(1), all.get(2));
+    simulation.network().roundTrip("far", "near", Duration.ofMillis(roundTripMillis));
     grown.get(0).restart();
+    simulation.run(MINUTE);
+    simulation.network().roundTrip("far", "near", Duration.ofMillis(1));
     simulation.run(MINUTE);
 
     assertThat(await(grown.get(0).service().coordination().counter("orders").get())).isEqualTo(7);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftStatus;
+import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
@@ -142,6 +143,25 @@ class DistributedLockTest {
     assertThat(lost).isDone();
     assertThat(held.isHeld()).isFalse();
     assertThat(simulation.await(lock(1, Duration.ofMinutes(1)).tryAcquire(), LIMIT)).isPresent();
+  }
+
+  @Test
+  void a_distant_holder_that_closes_during_a_renewal_frees_the_lock() {
+    simulation.run(Duration.ofSeconds(3));
+    int follower = nodes.get(0).service().node().status().role() == Role.LEADER ? 1 : 0;
+    simulation.network().zone("far", IDS.get(follower));
+    simulation.network().zone("near", IDS.get(1 - follower), IDS.get(2));
+    simulation.network().roundTrip("far", "near", Duration.ofMillis(900));
+    simulation.run(Duration.ofSeconds(10));
+    DistributedLock.Held held = take(follower, Duration.ofMinutes(1));
+    // The first renewal has just begun, 20 s after the request for the lock.
+    simulation.run(Duration.ofMillis(18_300));
+    assertThat(held.isHeld()).isTrue();
+
+    nodes.get(follower).service().close();
+    simulation.run(Duration.ofSeconds(3));
+
+    assertThat(simulation.await(lock(2, Duration.ofMinutes(1)).tryAcquire(), LIMIT)).isPresent();
   }
 
   @Test

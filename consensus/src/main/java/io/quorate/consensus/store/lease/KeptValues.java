@@ -70,7 +70,7 @@ public final class KeptValues {
         });
   }
 
-  /** Deletes the values; completes when they have been deleted, or after half a second. */
+  /** Deletes the values; completes when they have been deleted, or after a short wait. */
   private synchronized CompletableFuture<Void> end() {
     if (end != null) {
       return end;

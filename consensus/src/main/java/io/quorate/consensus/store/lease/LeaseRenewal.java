@@ -354,6 +354,7 @@ public final class LeaseRenewal implements Kept {
   private void renewLater(long givenNanos) {
     // Counted from the request, since the answer may have taken a good part of the time to live.
     long sinceNanos = scope.nowNanos() - givenNanos;
+    Handover.written(access.environment(), sinceNanos);
     goOn(Math.max(ttlNanos / ATTEMPTS_PER_TTL, ttlNanos / RENEWALS_PER_TTL - sinceNanos));
   }
 
