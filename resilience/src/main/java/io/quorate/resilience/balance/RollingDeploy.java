@@ -232,7 +232,7 @@ public final class RollingDeploy<T> {
         // A short outage ejects a good replica too, so the comparison decides about ejections.
         boolean mayRecover = problem.filter(TEMPORARY::contains).isPresent() && !isLast;
         if (found.equals(Optional.of(Comparison.Result.WORSE))) {
-          stop("worse than its peers: " + soak);
+          stop("worse than its peers: " + soak.describe(picks() - picksBefore));
         } else if (overNanos >= 0 && problem.isPresent() && !mayRecover) {
           stop(problem.get());
         } else if (overNanos >= 0

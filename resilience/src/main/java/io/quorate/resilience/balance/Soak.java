@@ -71,11 +71,21 @@ final class Soak<T> {
     }
   }
 
-  @Override
-  public String toString() {
+  /** The reason for a bad result, after the replica has received {@code picks} calls. */
+  String describe(long picks) {
     lock.lock();
     try {
-      return answers + " answers; " + comparison;
+      return comparison.result() == Comparison.Result.WORSE
+          ? answers + " answers; " + comparison
+          : "it answered "
+              + answers
+              + " of "
+              + picks
+              + " calls, against "
+              + peerAnswers
+              + " of "
+              + peerCalls
+              + " elsewhere";
     } finally {
       lock.unlock();
     }
