@@ -47,6 +47,14 @@ class ConditionsMutantsTest {
                   "core.flow.RoundTrip",
                   "return timeoutNanos;",
                   "return 200_000_000;")),
+          new Fault("training far+narrow", FIXED_WINDOW),
+          new Fault(
+              "topics-outside pauses",
+              bug(
+                  "a late answer ends a session",
+                  "consensus.topic.SessionFollower",
+                  "roundTrip.timedOut();",
+                  "lost(\"no answer in time\");")),
           new Fault(
               "quorum full-disk",
               bug(
