@@ -50,12 +50,16 @@ final class Autograd {
       }
       FloatBuffer values = JniUtils.getByteBuffer(gradient, true).asFloatBuffer();
       float[] chunk = new float[Math.min(CHUNK, values.remaining())];
+      float[] part = new float[chunk.length];
       for (int at = from; values.hasRemaining(); ) {
         int length = Math.min(chunk.length, values.remaining());
         values.get(chunk, 0, length);
+        // The JIT compiler vectorises the loop only if both arrays have the same index.
+        System.arraycopy(sum, at, part, 0, length);
         for (int i = 0; i < length; i++) {
-          sum[at + i] += chunk[i];
+          part[i] += chunk[i];
         }
+        System.arraycopy(part, 0, sum, at, length);
         at += length;
       }
     }

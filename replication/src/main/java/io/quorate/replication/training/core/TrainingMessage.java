@@ -3,7 +3,6 @@ package io.quorate.replication.training.core;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.replication.training.TrainingOptions;
-import java.nio.ByteBuffer;
 import java.util.function.IntFunction;
 
 /**
@@ -135,9 +134,7 @@ public sealed interface TrainingMessage
       head.int8(VERSION).int8(FLOATS).varint((long) Float.BYTES * count);
       byte[] message = array.apply(head.size() + Float.BYTES * count);
       System.arraycopy(head.array(), 0, message, 0, head.size());
-      ByteBuffer.wrap(message, head.size(), Float.BYTES * count)
-          .asFloatBuffer()
-          .put(vector, from, count);
+      new Slice(message, head.size(), Float.BYTES * count).fromFloats(vector, from);
       return message;
     }
   }
