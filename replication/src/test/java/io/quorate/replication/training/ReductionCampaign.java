@@ -4,8 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.sim.SimNode;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.stream.IntStream;
 
 /**
  * Jobs that reduce among their workers under seeded faults, compared with a master that adds all.
@@ -57,6 +59,7 @@ public final class ReductionCampaign {
       assertThat(report.digest()).as("seed %d", seed).isEqualTo(expected);
       assertThat(fleet.steps.stream().map(StepStats::loss)).as("seed %d", seed).isEqualTo(losses);
       if (!parted
+          && !hadTwoSlowSteps(fleet.steps)
           && fleet.workers.stream().filter(SimNode::isRunning).count() == fleet.workers.size()
           && !fleet.events.contains("gone")) {
         assertThat(fleet.steps.get(STEPS - 1).bytesUp())
@@ -64,6 +67,14 @@ public final class ReductionCampaign {
             .isEqualTo(sum);
       }
     }
+  }
+
+  /** After two slow steps in a row, the master may rightly take over the reduction. */
+  private static boolean hadTwoSlowSteps(List<StepStats> steps) {
+    long[] nanos = steps.stream().mapToLong(StepStats::durationNanos).toArray();
+    long shortest = Arrays.stream(nanos).min().orElseThrow();
+    return IntStream.range(1, nanos.length)
+        .anyMatch(i -> Math.min(nanos[i - 1], nanos[i]) > 2 * shortest);
   }
 
   private static Fleet fleet(long seed, TrainingOptions options, int workers, float magnitude) {

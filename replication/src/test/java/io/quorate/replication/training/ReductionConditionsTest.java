@@ -9,10 +9,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** The reduction among workers under faults that last or recur in every step. */
+/** Lasting conditions must not make the reduction among workers much slower than the master's. */
 @Tag("campaign")
 class ReductionConditionsTest {
-  private static final int STEPS = 12;
+  private static final int STEPS = 16;
   private static final int WORKERS = 5;
 
   /** Each action runs before each step but the first three, which it counts from 0. */
@@ -55,11 +55,13 @@ class ReductionConditionsTest {
     }
   }
 
+  private record Outcome(double lastStepsSeconds, String digest) {}
+
   private static NodeId worker(int index) {
     return NodeId.of("w" + index);
   }
 
-  private static String digest(Condition condition, boolean amongWorkers) {
+  private static Outcome run(Condition condition, boolean amongWorkers) {
     try (Fleet fleet = new Fleet(1, Fleet.job(WORKERS), ReductionCampaign.PARAMETERS, WORKERS)) {
       fleet.sim.network().bandwidth(1_000_000_000);
       fleet.computing = context -> Duration.ofMillis(100);
@@ -71,13 +73,19 @@ class ReductionConditionsTest {
         condition.action.accept(fleet, step);
         fleet.sim.runUntil(() -> fleet.steps.size() > done, Fleet.PATIENCE);
       }
-      return fleet.await(master.report()).digest();
+      return new Outcome(
+          fleet.steps.stream().skip(STEPS - 5).mapToLong(StepStats::durationNanos).sum() / 1e9,
+          fleet.await(master.report()).digest());
     }
   }
 
   @ParameterizedTest
   @EnumSource
-  void the_job_ends_with_the_bits_of_a_master_that_adds_all(Condition condition) {
-    assertThat(digest(condition, true)).isEqualTo(digest(condition, false));
+  void the_bits_are_equal_and_the_job_soon_is_about_as_fast_as_on_the_master(Condition condition) {
+    Outcome onMaster = run(condition, false);
+    Outcome amongWorkers = run(condition, true);
+
+    assertThat(amongWorkers.digest()).isEqualTo(onMaster.digest());
+    assertThat(amongWorkers.lastStepsSeconds()).isLessThan(1.5 * onMaster.lastStepsSeconds());
   }
 }

@@ -23,6 +23,9 @@ final class LockStep extends Progress {
   /** Results of this size in all may always wait, however few lanes there are. */
   private static final long MIN_WAITING_BYTES = 64 << 20;
 
+  private static final String SLOWER =
+      "steps are faster on the master; check the links between workers, and for workers that pause";
+
   private enum Phase {
     /** No work of this step has been assigned. */
     NEW,
@@ -52,6 +55,9 @@ final class LockStep extends Progress {
   private int accumulating;
 
   private int dropped;
+
+  /** True if the sum of the step that is being reduced has come from the workers. */
+  private boolean wasGathered;
 
   /** The job is to end early. */
   private boolean finishing;
@@ -202,7 +208,6 @@ final class LockStep extends Progress {
 
   void gathered(long number) {
     if (phase == Phase.GATHERING && number == reduction && !isOver()) {
-      peers.succeeded();
       board.inOrder(true).forEach(held -> tally.counted(held.loss(), 0));
       tally.gathered((long) Float.BYTES * parameters());
       reduce();
@@ -217,6 +222,7 @@ final class LockStep extends Progress {
   }
 
   private void reduce() {
+    wasGathered = phase == Phase.GATHERING;
     phase = Phase.REDUCING;
     dropped = options.shards() - board.done();
     double weight = tally.loss().weight();
@@ -235,6 +241,9 @@ final class LockStep extends Progress {
       return;
     }
     stepped(tally.stats(state.step(), dropped, 0, workers, reduced.nowNanos()));
+    peers
+        .stepped(wasGathered, reduced.nowNanos() - tally.beganNanos(), reduced.nowNanos())
+        .ifPresent(pause -> effects.add(new MasterCore.Centralized(SLOWER, pause)));
     state = reduced.state();
     repetition = "";
     boolean anchor = isAnchor(state.step());

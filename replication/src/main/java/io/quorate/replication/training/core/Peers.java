@@ -27,6 +27,7 @@ final class Peers {
 
   private final MasterSettings settings;
   private final boolean possible;
+  private final StepTimes times = new StepTimes();
 
   /** The workers that have sent an offer. */
   private final TreeMap<NodeId, String> addresses = new TreeMap<>();
@@ -85,7 +86,10 @@ final class Peers {
 
   /** Returns whether a step that begins now is reduced among the workers. */
   boolean begin(int workers, long nowNanos) {
-    return suffice() && areAll(workers) && (failures == 0 || nowNanos - resumeNanos >= 0);
+    return suffice()
+        && areAll(workers)
+        && !times.isTrialDue()
+        && (failures == 0 || nowNanos - resumeNanos >= 0);
   }
 
   /** Returns whether enough workers are left for a step that has begun. */
@@ -113,8 +117,16 @@ final class Peers {
     return Optional.of(roster).filter(newest -> newest.number() == number);
   }
 
-  void succeeded() {
-    failures = 0;
+  /** Records a step; returns the pause of reductions among workers if these have proved slower. */
+  Optional<Duration> stepped(boolean amongWorkers, long nanos, long nowNanos) {
+    if (!amongWorkers) {
+      boolean faster = times.isTrialDue() && times.tried(nanos);
+      return faster ? Optional.of(failed(nowNanos)) : Optional.empty();
+    }
+    if (!times.amongWorkers(nanos)) {
+      failures = 0;
+    }
+    return Optional.empty();
   }
 
   /** Returns the pause before the next attempt. */

@@ -111,7 +111,7 @@ final class Announcer {
       listeners.tell(listener -> listener.onStalled(stalled.duration(), stalled.reason()));
     } else if (effect instanceof MasterCore.Centralized central) {
       log.warn(
-          "workers cannot reach each other, the master adds gradients job={} for={} reason={}",
+          "the master adds gradients instead of the workers job={} for={} reason={}",
           options.job(),
           central.pause(),
           central.reason());
