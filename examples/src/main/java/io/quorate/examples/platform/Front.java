@@ -15,6 +15,8 @@ import io.quorate.resilience.balance.LoadBalancer;
 import io.quorate.resilience.balance.RegionRouter;
 import io.quorate.resilience.balance.Replica;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -23,16 +25,20 @@ import java.util.concurrent.CompletionStage;
 
 /**
  * All replicas as their users see them: one call, answered in the user's own region or, if that has
- * failed, in another. Each region has a balancer that checks its replicas' health; the users of
- * each region have a router of their own over the three.
+ * failed, in another. The users of each region have a node of their own, with a balancer for each
+ * region that checks the replicas' health, and a router over the three.
  */
 final class Front implements AutoCloseable {
-  /** A prediction that comes later is of no use. */
-  static final Duration DEADLINE = Duration.ofMillis(250);
+  /** A prediction from the user's own region that comes later is of no use. */
+  static final Duration LOCAL_DEADLINE = Duration.ofMillis(250);
+
+  /** The limit for a prediction from another region; enough for two attempts there. */
+  static final Duration DEADLINE = Duration.ofMillis(600);
 
   /** More could not be answered in time, and would keep others from being so. */
   private static final int MOST_AT_ONCE = 1_000;
 
+  /** The time for one attempt, in addition to the round trip to its region. */
   private static final Duration ATTEMPT = Duration.ofMillis(80);
   private static final HealthChecker.Options HEALTH =
       new HealthChecker.Options(Duration.ofMillis(1_000), Duration.ofMillis(900), 0.1, 1, 3);
@@ -41,54 +47,56 @@ final class Front implements AutoCloseable {
       new RegionRouter.Options(
           0.5, 0.5, 1.4, Duration.ofSeconds(1), Duration.ofSeconds(4), Duration.ofSeconds(1), 0.8);
 
-  /** An answer, and which replica gave it. */
-  record Answer(Prediction prediction, NodeId replica) {}
+  /** An answer, the replica that gave it, and whether that is in the user's region. */
+  record Answer(Prediction prediction, NodeId replica, boolean isLocal) {}
 
-  private final Endpoint endpoint;
+  private final Map<NodeId, String> replicas;
+  private final Map<String, Endpoint> endpoints = new LinkedHashMap<>();
+  private final List<LoadBalancer<NodeId>> allBalancers = new ArrayList<>();
   private final Map<String, LoadBalancer<NodeId>> balancers = new LinkedHashMap<>();
   private final Map<String, RegionRouter<NodeId>> routers = new LinkedHashMap<>();
   private final Guard guard;
 
-  /** The users' way to {@code replicas}, of which the value is the region. */
-  Front(Environment environment, Map<NodeId, String> replicas, Chronicle chronicle) {
-    endpoint =
-        environment
-            .transport()
-            .open(ServingNode.PREDICT, environment.eventLoop("predict"), Handler.NONE);
-    List<String> regions = replicas.values().stream().distinct().toList();
-    for (String region : regions) {
-      List<Replica<NodeId>> members =
-          replicas.entrySet().stream()
-              .filter(replica -> replica.getValue().equals(region))
-              .map(replica -> Replica.of(replica.getKey()))
-              .toList();
-      balancers.put(
-          region,
-          LoadBalancer.<NodeId>builder()
-              .options(BalancerOptions.defaults().withSlowStart(Duration.ofSeconds(1)))
-              .health(this::probe, HEALTH)
-              .build(members));
-    }
-    for (int i = 0; i < regions.size(); i++) {
-      Map<String, LoadBalancer<NodeId>> nearestFirst = new LinkedHashMap<>();
-      for (int k = 0; k < regions.size(); k++) {
-        String region = regions.get((i + k) % regions.size());
-        nearestFirst.put(region, balancers.get(region));
-      }
-      routers.put(
-          regions.get(i),
-          new RegionRouter<>(
-              nearestFirst, ROUTES, RealTime.clock(), RealTime.seed(),
-              new Routes(regions.get(i), chronicle)));
-    }
+  /** The way from the nodes of {@code users} to {@code replicas}, whose values are regions. */
+  Front(List<Environment> users, Map<NodeId, String> replicas, Chronicle chronicle) {
+    this.replicas = replicas;
+    users.forEach(node -> open(node, chronicle));
     guard =
         Guard.named("predict")
             .deadline(DEADLINE)
             .limit(Bulkhead.of("predict", MOST_AT_ONCE))
-            .timeout(ATTEMPT)
             .retry(Retry.idempotent(4))
             .hedge(Hedge.defaults().withQuantile(0.99).withFirst(Duration.ofMillis(40)))
             .build();
+  }
+
+  private void open(Environment users, Chronicle chronicle) {
+    String home = users.zone().orElseThrow();
+    endpoints.put(
+        home,
+        users.transport().open(ServingNode.PREDICT, users.eventLoop("predict"), Handler.NONE));
+    Map<String, LoadBalancer<NodeId>> nearestFirst = new LinkedHashMap<>();
+    Platform.REGIONS.stream()
+        .sorted(Comparator.comparing(region -> Platform.roundTrip(home, region)))
+        .forEach(region -> nearestFirst.put(region, balancer(home, region)));
+    allBalancers.addAll(nearestFirst.values());
+    balancers.put(home, nearestFirst.get(home));
+    routers.put(
+        home,
+        new RegionRouter<>(
+            nearestFirst, ROUTES, RealTime.clock(), RealTime.seed(), new Routes(home, chronicle)));
+  }
+
+  private LoadBalancer<NodeId> balancer(String home, String region) {
+    Endpoint endpoint = endpoints.get(home);
+    return LoadBalancer.<NodeId>builder()
+        .options(BalancerOptions.defaults().withSlowStart(Duration.ofSeconds(1)))
+        .health((replica, timeoutNanos) -> probe(endpoint, replica, timeoutNanos), HEALTH)
+        .build(
+            replicas.keySet().stream()
+                .filter(replica -> replicas.get(replica).equals(region))
+                .map(Replica::of)
+                .toList());
   }
 
   /** Tells of the routes of one region's users. */
@@ -108,7 +116,8 @@ final class Front implements AutoCloseable {
     }
   }
 
-  private CompletionStage<Boolean> probe(NodeId replica, long timeoutNanos) {
+  private static CompletionStage<Boolean> probe(
+      Endpoint endpoint, NodeId replica, long timeoutNanos) {
     return endpoint
         .request(replica, ServingNode.ping(), Duration.ofNanos(timeoutNanos))
         .thenApply(pong -> true);
@@ -119,25 +128,35 @@ final class Front implements AutoCloseable {
     byte[] question = ServingNode.ask(user, text);
     return guard.callAsync(
         routers.get(region),
-        (replica, attempt) ->
-            endpoint
-                .request(replica, question, Duration.ofNanos(Math.max(1, attempt.remainingNanos())))
-                .thenApply(bytes -> new Answer(Prediction.decode(bytes), replica)));
+        (replica, attempt) -> {
+          long nanos = ATTEMPT.plus(Platform.roundTrip(region, replicas.get(replica))).toNanos();
+          long timeoutNanos = Math.max(1, Math.min(nanos, attempt.remainingNanos()));
+          return ask(region, replica, question, Duration.ofNanos(timeoutNanos));
+        });
   }
 
-  /** Asks one replica, whatever anybody thinks of it. */
+  /** Asks one replica from its own region, whatever anybody thinks of it. */
   CompletableFuture<Answer> predictAt(NodeId replica, String user, String text) {
-    return endpoint
-        .request(replica, ServingNode.ask(user, text), Duration.ofSeconds(2))
-        .thenApply(bytes -> new Answer(Prediction.decode(bytes), replica));
+    return ask(replicas.get(replica), replica, ServingNode.ask(user, text), Duration.ofSeconds(2));
+  }
+
+  private CompletableFuture<Answer> ask(
+      String region, NodeId replica, byte[] question, Duration timeout) {
+    boolean isLocal = replicas.get(replica).equals(region);
+    return endpoints
+        .get(region)
+        .request(replica, question, timeout)
+        .thenApply(bytes -> new Answer(Prediction.decode(bytes), replica, isLocal));
   }
 
   /** Has one replica fetch the newest model; done when it serves it. */
   CompletableFuture<byte[]> reload(NodeId replica) {
-    return endpoint.request(replica, ServingNode.reload(), Duration.ofSeconds(5));
+    return endpoints
+        .get(replicas.get(replica))
+        .request(replica, ServingNode.reload(), Duration.ofSeconds(5));
   }
 
-  /** The balancer over the replicas of each region. */
+  /** The balancer of each region's users over its own replicas. */
   Map<String, LoadBalancer<NodeId>> balancers() {
     return balancers;
   }
@@ -155,7 +174,7 @@ final class Front implements AutoCloseable {
   @Override
   public void close() {
     routers.values().forEach(RegionRouter::close);
-    balancers.values().forEach(LoadBalancer::close);
-    endpoint.close();
+    allBalancers.forEach(LoadBalancer::close);
+    endpoints.values().forEach(Endpoint::close);
   }
 }

@@ -4,12 +4,15 @@ import io.quorate.core.codec.Codec;
 import io.quorate.replication.quorum.Consistency;
 import io.quorate.replication.quorum.ReadOptions;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 
 /**
  * Writes all the time, to the strongly consistent store and to the quorum store; remembers what was
@@ -18,6 +21,7 @@ import java.util.concurrent.TimeUnit;
 final class Ledger {
   private static final long INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
   private static final long READ_SECONDS = 30;
+  private static final int READS_AT_ONCE = 500;
 
   /**
    * An acknowledged write.
@@ -100,19 +104,26 @@ final class Ledger {
     StoreNode store = platform.liveStores().findFirst().orElseThrow();
     ReadOptions patiently =
         ReadOptions.at(Consistency.QUORUM).withTimeout(Duration.ofSeconds(READ_SECONDS));
+    return lost(facts, key -> control.facts().get(key).thenApply(its -> its.map(x -> x.value())))
+        + lost(features, key -> store.store().get(key, patiently).thenApply(its -> its.value()));
+  }
+
+  /** Reads many keys at once, since each read crosses regions. */
+  private static long lost(
+      Map<String, Write> writes, Function<String, CompletableFuture<Optional<byte[]>>> read)
+      throws Exception {
+    List<Map.Entry<String, Write>> all = List.copyOf(new TreeMap<>(writes).entrySet());
     long lost = 0;
-    for (Map.Entry<String, Write> entry : new TreeMap<>(facts).entrySet()) {
-      boolean there =
-          control.facts().get(entry.getKey()).get(READ_SECONDS, TimeUnit.SECONDS).stream()
-              .anyMatch(found -> isWrite(entry.getValue(), found.value()));
-      lost += there ? 0 : 1;
-    }
-    for (Map.Entry<String, Write> entry : new TreeMap<>(features).entrySet()) {
-      boolean there =
-          store.store().get(entry.getKey(), patiently).get(READ_SECONDS, TimeUnit.SECONDS)
-              .value().stream()
-              .anyMatch(found -> isWrite(entry.getValue(), found));
-      lost += there ? 0 : 1;
+    for (int from = 0; from < all.size(); from += READS_AT_ONCE) {
+      List<CompletableFuture<Boolean>> reads = new ArrayList<>();
+      for (var entry : all.subList(from, Math.min(all.size(), from + READS_AT_ONCE))) {
+        reads.add(
+            read.apply(entry.getKey())
+                .thenApply(found -> found.filter(x -> isWrite(entry.getValue(), x)).isPresent()));
+      }
+      for (CompletableFuture<Boolean> isThere : reads) {
+        lost += isThere.get(READ_SECONDS, TimeUnit.SECONDS) ? 0 : 1;
+      }
     }
     return lost;
   }

@@ -17,7 +17,9 @@ final class Load {
   private final Front front;
   private final List<Question> questions;
   private final double perSecond;
-  private final Latencies all = new Latencies();
+  private final Latencies local = new Latencies();
+  private final Latencies remote = new Latencies();
+  private final AtomicLong remoteAnswers = new AtomicLong();
   private final AtomicLong sent = new AtomicLong();
   private final AtomicLong inTime = new AtomicLong();
   private final AtomicLong ended = new AtomicLong();
@@ -40,9 +42,18 @@ final class Load {
     thread.start();
   }
 
-  /** All latencies so far. */
+  /** The latencies of users who were served in their own region. */
   Latencies latencies() {
-    return all;
+    return local;
+  }
+
+  /** The latencies of users who were served in another region. */
+  Latencies remoteLatencies() {
+    return remote;
+  }
+
+  long remoteAnswers() {
+    return remoteAnswers.get();
   }
 
   /** The latencies since this was last called. */
@@ -109,8 +120,10 @@ final class Load {
 
   private void done(Question question, Answer answer, Throwable failure, long due) {
     long tookNanos = System.nanoTime() - due;
-    if (failure == null && tookNanos <= Front.DEADLINE.toNanos()) {
-      all.add(tookNanos);
+    if (failure == null
+        && tookNanos <= (answer.isLocal() ? Front.LOCAL_DEADLINE : Front.DEADLINE).toNanos()) {
+      (answer.isLocal() ? local : remote).add(tookNanos);
+      remoteAnswers.addAndGet(answer.isLocal() ? 0 : 1);
       recent.add(tookNanos);
       pulse.add(tookNanos);
       right.addAndGet(answer.prediction().label() == question.label() ? 1 : 0);

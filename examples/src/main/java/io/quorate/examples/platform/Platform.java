@@ -4,19 +4,27 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.partitioning.Partitioner;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
  * Three regions in one JVM, over real sockets and real files: in each a control node, two nodes of
- * the feature store and two serving replicas; and a node in front that the users come through.
+ * the feature store, two serving replicas, and a node in front that its users come through.
  */
 final class Platform implements AutoCloseable {
   static final List<String> REGIONS = List.of("eu", "us", "ap");
+
+  private static final Map<Set<String>, Duration> ROUND_TRIPS =
+      Map.of(
+          Set.of("eu", "us"), Duration.ofMillis(80),
+          Set.of("us", "ap"), Duration.ofMillis(150),
+          Set.of("eu", "ap"), Duration.ofMillis(220));
 
   private static final int STORES = 2;
   private static final int REPLICAS = 2;
@@ -26,7 +34,7 @@ final class Platform implements AutoCloseable {
   private final List<ControlNode> controls = new ArrayList<>();
   private final List<StoreNode> stores = new ArrayList<>();
   private final List<ServingNode> replicas = new ArrayList<>();
-  private final Environment users;
+  private final List<Environment> users = new ArrayList<>();
   private final Chronicle chronicle;
   private volatile Front front;
 
@@ -40,13 +48,21 @@ final class Platform implements AutoCloseable {
     controlIds.forEach(
         (id, region) -> controls.add(new ControlNode(id, region, voters, wiring, root)));
     storeIds.forEach(
-        (id, region) -> stores.add(new StoreNode(id, region, ring, storeIds, wiring, root)));
+        (id, region) -> stores.add(new StoreNode(id, region, ring, wiring, root)));
     replicaIds.forEach(
         (id, region) ->
             replicas.add(new ServingNode(id, region, exam, controlIds, storeIds, wiring, root)));
-    users = PlatformNode.environment(NodeId.of("users"), root.resolve("users"));
-    wiring.add(users);
+    ids("users", 1)
+        .forEach(
+            (id, region) ->
+                users.add(PlatformNode.environment(id, region, root.resolve(id.value()))));
+    users.forEach(wiring::add);
     this.chronicle = chronicle;
+  }
+
+  /** The round trip between two regions; zero within one. */
+  static Duration roundTrip(String region, String other) {
+    return region.equals(other) ? Duration.ZERO : ROUND_TRIPS.get(Set.of(region, other));
   }
 
   private static Map<NodeId, String> ids(String kind, int perRegion) {
@@ -123,6 +139,7 @@ final class Platform implements AutoCloseable {
       front.close();
     }
     nodes().forEach(PlatformNode::kill);
-    users.close();
+    users.forEach(Environment::close);
+    wiring.close();
   }
 }

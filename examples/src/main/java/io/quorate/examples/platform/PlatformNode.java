@@ -57,7 +57,7 @@ abstract class PlatformNode implements AutoCloseable {
     if (environment != null) {
       return;
     }
-    Environment opening = environment(id, directory);
+    Environment opening = environment(id, region, directory);
     try {
       wiring.add(opening);
       open(opening);
@@ -92,11 +92,12 @@ abstract class PlatformNode implements AutoCloseable {
     kill();
   }
 
-  static Environment environment(NodeId id, Path directory) {
+  static Environment environment(NodeId id, String region, Path directory) {
     return Environment.real(
         EnvironmentOptions.of(id, "platform")
             .withListen(new Address("127.0.0.1", 0))
             .insecure()
+            .withZone(region)
             .withDataDirectory(directory));
   }
 }

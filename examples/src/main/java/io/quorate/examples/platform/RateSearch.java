@@ -68,6 +68,7 @@ final class RateSearch {
     boolean isWell =
         p99 <= P99_MILLIS
             && load.availability() >= AVAILABILITY
+            && load.remoteAnswers() <= load.answered() / 100
             && load.answeredPerSecond() >= KEPT_UP * rate;
     scene.chronicle.event(
         String.format(

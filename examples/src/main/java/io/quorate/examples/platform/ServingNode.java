@@ -18,6 +18,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
@@ -105,7 +106,10 @@ final class ServingNode extends PlatformNode {
     mood = Mood.WELL;
     loop = environment.eventLoop(PREDICT);
     models = new Nearest(environment, ControlNode.MODELS, region(), controls);
-    profiles = new Profiles(new Nearest(environment, StoreNode.FEATURES, region(), stores));
+    // A profile from another region would come too late.
+    Map<NodeId, String> local = new TreeMap<>(stores);
+    local.values().removeIf(region -> !region.equals(region()));
+    profiles = new Profiles(new Nearest(environment, StoreNode.FEATURES, region(), local));
     environment
         .transport()
         .open(

@@ -39,19 +39,11 @@ final class StoreNode extends PlatformNode {
   private static final long OPEN_SECONDS = 30;
 
   private final Partitioner<NodeId> ring;
-  private final Map<NodeId, String> zones;
   private volatile QuorumStore<String, byte[]> store;
 
-  StoreNode(
-      NodeId id,
-      String region,
-      Partitioner<NodeId> ring,
-      Map<NodeId, String> zones,
-      Wiring wiring,
-      Path root) {
+  StoreNode(NodeId id, String region, Partitioner<NodeId> ring, Wiring wiring, Path root) {
     super(id, region, wiring, root);
     this.ring = ring;
-    this.zones = zones;
   }
 
   /** The ring over {@code zones}' nodes: distinct regions for the replicas of a key. */
@@ -70,8 +62,7 @@ final class StoreNode extends PlatformNode {
             .withLocal(
                 LocalOptions.in(DIRECTORY + "/cells")
                     .withSegmentBytes(SEGMENT_BYTES)
-                    .withCacheBytes(SEGMENT_BYTES))
-            .withZones(zones);
+                    .withCacheBytes(SEGMENT_BYTES));
     try {
       store =
           QuorumStore.open(

@@ -54,7 +54,7 @@ final class Story {
   }
 
   private void train() throws Exception {
-    chronicle.title("Three regions, four workers: elect, train, survive");
+    chronicle.title("Three regions, 80 to 220 ms apart: elect, train, survive");
     platform.start();
     training.first();
     for (ControlNode node : platform.controls().stream().filter(x -> !x.isUp()).toList()) {
@@ -183,12 +183,18 @@ final class Story {
     score.tell("requests answered", load.answered(), "");
     score.tell("predictions per second, sustained", load.answeredPerSecond(), "");
     score.tell("per day", load.answeredPerSecond() * TimeUnit.DAYS.toSeconds(1), "");
-    score.tell("latency p50", load.latencies().millis(0.5), "ms");
+    score.tell("latency in the own region, p50", load.latencies().millis(0.5), "ms");
     score.atMost(
-        "latency p99, at most 100 ms", load.latencies().millis(0.99), LATENCY_LIMIT_MILLIS, "ms");
-    score.tell("latency p99.9", load.latencies().millis(0.999), "ms");
+        "latency in the own region, p99, at most 100 ms",
+        load.latencies().millis(0.99),
+        LATENCY_LIMIT_MILLIS,
+        "ms");
+    score.tell("latency in the own region, p99.9", load.latencies().millis(0.999), "ms");
+    score.tell("users of a lost region: answers from another one", load.remoteAnswers(), "");
+    score.tell("users of a lost region: latency p50", load.remoteLatencies().millis(0.5), "ms");
+    score.tell("users of a lost region: latency p99", load.remoteLatencies().millis(0.99), "ms");
     score.atLeast(
-        "answered within 250 ms, at least 99.99 %",
+        "answered in 250 ms (other region: 600), at least 99.99 %",
         100 * load.availability(),
         AVAILABILITY_PERCENT,
         "%");

@@ -10,12 +10,16 @@ import io.quorate.replication.training.TrainingReport;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
 
 /**
  * Training through failures: a straggler from the beginning, a worker killed after a third of the
  * first steps, the master after two thirds. The last steps are made later, by fewer workers.
+ *
+ * <p>The workers run in the master's region, since each step would otherwise take a round trip
+ * between regions. If another region takes over, they are started again there.
  */
 final class Training {
   private static final int WORKERS = 4;
@@ -30,6 +34,11 @@ final class Training {
   private final long allSteps;
   private final PrintStream out;
   private final Chronicle chronicle;
+
+  /** The workers that should run, each with the time that it adds to a piece of work. */
+  private final Map<String, Duration> wanted = new TreeMap<>();
+
+  private final Map<String, Environment> workers = new TreeMap<>();
   private volatile long stepsDone;
   private volatile long lastStepNanos;
   private double resumedAfterSeconds;
@@ -66,17 +75,17 @@ final class Training {
 
   /** The first model, in the checkpoints; the first master's node is down afterwards. */
   void first() throws Exception {
-    List<Environment> workers = new ArrayList<>();
     try {
       for (int i = 0; i < WORKERS; i++) {
-        workers.add(startWorker("w" + i, i == 0 ? STRAGGLING : Duration.ZERO));
+        wanted.put("w" + i, i == 0 ? STRAGGLING : Duration.ZERO);
       }
       ProgressBar bar = bar(firstSteps);
       bar.event("worker w0 is a straggler: its work takes " + STRAGGLING.toMillis() + " ms longer");
       try (Reign reign = reign(firstSteps, bar)) {
         reign.until(() -> stepsDone >= firstSteps / 3);
         bar.event("worker w1 is killed");
-        stop(workers.get(1));
+        wanted.remove("w1");
+        stop(workers.remove("w1"));
         reign.until(() -> stepsDone >= 2 * firstSteps / 3);
         bar.event(reign.node().id() + ", which leads the training, is killed");
         reign.node().kill();
@@ -87,17 +96,17 @@ final class Training {
         reign.end();
       }
     } finally {
-      workers.forEach(this::stop);
+      stopWorkers();
     }
   }
 
   /** The rest of the steps, on one worker: training goes on while the first model is served. */
   TrainingReport rest() throws Exception {
-    Environment worker = startWorker("w2", Duration.ZERO);
+    wanted.keySet().retainAll(Set.of("w2"));
     try (Reign reign = reign(allSteps, bar(allSteps))) {
       return reign.end();
     } finally {
-      stop(worker);
+      stopWorkers();
     }
   }
 
@@ -106,6 +115,7 @@ final class Training {
   }
 
   private TrainingMaster lead(ControlNode master, long steps, ProgressBar bar) {
+    moveWorkers(master.region());
     return TrainingMaster.builder(master.environment(), options, exam.optimizer())
         .term(master.election().fencingToken().orElse(0))
         .initial(exam.learnt().initial().clone())
@@ -133,9 +143,21 @@ final class Training {
     };
   }
 
-  private Environment startWorker(String name, Duration delay) {
+  private void moveWorkers(String region) {
+    if (workers.values().stream().noneMatch(its -> its.zone().orElseThrow().equals(region))) {
+      stopWorkers();
+      wanted.forEach((name, delay) -> workers.put(name, startWorker(name, region, delay)));
+    }
+  }
+
+  private void stopWorkers() {
+    workers.values().forEach(this::stop);
+    workers.clear();
+  }
+
+  private Environment startWorker(String name, String region, Duration delay) {
     NodeId id = NodeId.of(name);
-    Environment worker = PlatformNode.environment(id, directory.resolve(name));
+    Environment worker = PlatformNode.environment(id, region, directory.resolve(name));
     platform.wiring.add(worker);
     exam.work(worker, options, () -> Reign.leading(platform).map(PlatformNode::id), delay);
     return worker;

@@ -2,18 +2,28 @@ package io.quorate.examples.platform;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.transport.Address;
+import io.quorate.examples.distance.DelayProxy;
+import io.quorate.examples.distance.Line;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The connections between nodes. A cut closes the connections between its two sides and lets no new
- * ones be made until it heals. Safe for use by many threads.
+ * The connections between nodes. Those between regions lead through a proxy that delays them. A cut
+ * closes the connections between its two sides and lets no new ones be made until it heals. Safe
+ * for use by many threads.
  */
-final class Wiring {
+final class Wiring implements AutoCloseable {
   private static final int MAINLAND = 0;
 
+  private final DelayProxy proxy = new DelayProxy();
   private final Map<NodeId, Environment> up = new TreeMap<>();
+
+  /** The way to each node from each other region. */
+  private final Map<NodeId, Map<String, DelayProxy.Entrance>> entrances = new TreeMap<>();
+
   /** The island that a node is on; who is not named is on the mainland. */
   private final Map<NodeId, Integer> islands = new TreeMap<>();
   private int lastIsland = MAINLAND;
@@ -27,6 +37,8 @@ final class Wiring {
   /** Forgets a node that has been killed. */
   synchronized void remove(NodeId node) {
     up.remove(node);
+    entrances.getOrDefault(node, Map.of()).values().forEach(DelayProxy.Entrance::close);
+    entrances.remove(node);
   }
 
   /** Lets {@code nodes} reach each other and nobody else, nor be reached. */
@@ -53,7 +65,7 @@ final class Wiring {
           continue;
         }
         if (island(one).equals(island(other))) {
-          one.transport().setPeer(other.self(), other.transport().address());
+          one.transport().setPeer(other.self(), addressOf(other, one.zone().orElseThrow()));
         } else {
           one.transport().removePeer(other.self());
         }
@@ -61,7 +73,25 @@ final class Wiring {
     }
   }
 
+  private Address addressOf(Environment node, String fromRegion) {
+    Address direct = node.transport().address();
+    Duration roundTrip = Platform.roundTrip(fromRegion, node.zone().orElseThrow());
+    if (roundTrip.isZero()) {
+      return direct;
+    }
+    return entrances
+        .computeIfAbsent(node.self(), id -> new TreeMap<>())
+        .computeIfAbsent(
+            fromRegion, region -> proxy.open(direct.port(), Line.of(roundTrip), Line.of(roundTrip)))
+        .address();
+  }
+
   private Integer island(Environment environment) {
     return islands.getOrDefault(environment.self(), MAINLAND);
+  }
+
+  @Override
+  public void close() {
+    proxy.close();
   }
 }
