@@ -33,6 +33,7 @@ record Exam(
     double requiredAccuracy,
     List<Question> heldOut) {
   private static final int EPOCHS = 12;
+  private static final int LANGUAGE_EPOCHS = 10;
   private static final double LANGUAGE_ACCURACY = 0.6;
 
   /**
@@ -54,7 +55,7 @@ record Exam(
         learnt,
         names,
         "a name, such as Vereinigtes Königreich",
-        EPOCHS,
+        LANGUAGE_EPOCHS,
         LANGUAGE_ACCURACY,
         questions(learnt));
   }

@@ -38,14 +38,15 @@ final class Front implements AutoCloseable {
   /** More could not be answered in time, and would keep others from being so. */
   private static final int MOST_AT_ONCE = 1_000;
 
-  /** The time for one attempt, in addition to the round trip to its region. */
-  private static final Duration ATTEMPT = Duration.ofMillis(80);
+  /** Shorter delays come from the machine that all replicas share, where a hedge only adds work. */
+  private static final Duration HEDGE_AFTER = Duration.ofMillis(50);
+
   private static final HealthChecker.Options HEALTH =
       new HealthChecker.Options(Duration.ofMillis(1_000), Duration.ofMillis(900), 0.1, 1, 3);
   /** Quick, for a story of seconds: the defaults are for outages of minutes. */
   private static final RegionRouter.Options ROUTES =
       new RegionRouter.Options(
-          0.5, 0.5, 1.4, Duration.ofSeconds(1), Duration.ofSeconds(4), Duration.ofSeconds(1), 0.8);
+          0.5, 0.5, 1.4, Duration.ofSeconds(1), Duration.ofSeconds(2), Duration.ofSeconds(1), 0.8);
 
   /** An answer, the replica that gave it, and whether that is in the user's region. */
   record Answer(Prediction prediction, NodeId replica, boolean isLocal) {}
@@ -66,7 +67,7 @@ final class Front implements AutoCloseable {
             .deadline(DEADLINE)
             .limit(Bulkhead.of("predict", MOST_AT_ONCE))
             .retry(Retry.idempotent(4))
-            .hedge(Hedge.defaults().withQuantile(0.99).withFirst(Duration.ofMillis(40)))
+            .hedge(Hedge.defaults().withFloor(HEDGE_AFTER).withFirst(HEDGE_AFTER))
             .build();
   }
 
@@ -128,11 +129,13 @@ final class Front implements AutoCloseable {
     byte[] question = ServingNode.ask(user, text);
     return guard.callAsync(
         routers.get(region),
-        (replica, attempt) -> {
-          long nanos = ATTEMPT.plus(Platform.roundTrip(region, replicas.get(replica))).toNanos();
-          long timeoutNanos = Math.max(1, Math.min(nanos, attempt.remainingNanos()));
-          return ask(region, replica, question, Duration.ofNanos(timeoutNanos));
-        });
+        // A late answer still counts. The hedge covers a slow replica, so no attempt is cut short.
+        (replica, attempt) ->
+            ask(
+                region,
+                replica,
+                question,
+                Duration.ofNanos(Math.max(1, attempt.remainingNanos()))));
   }
 
   /** Asks one replica from its own region, whatever anybody thinks of it. */

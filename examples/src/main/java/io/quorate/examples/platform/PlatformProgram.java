@@ -38,7 +38,7 @@ public final class PlatformProgram implements Callable<Integer> {
   @Option(
       names = "--rate",
       paramLabel = "N",
-      defaultValue = "500",
+      defaultValue = "300",
       description =
           "Requests per second, or max to search for the highest rate (default ${DEFAULT-VALUE}).")
   private String rate;

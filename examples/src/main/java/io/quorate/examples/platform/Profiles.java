@@ -13,6 +13,11 @@ import java.util.concurrent.CompletableFuture;
  */
 final class Profiles {
   private static final Duration READ_TIMEOUT = Duration.ofMillis(45);
+  private static final Duration FRESH = Duration.ofSeconds(5);
+
+  /** A request waits for the store only if its user has not been seen for this long. */
+  private static final Duration REFRESHED_IN_BACKGROUND = Duration.ofMinutes(1);
+
   private static final int MAX_USERS = 10_000;
 
   private final Nearest store;
@@ -23,8 +28,8 @@ final class Profiles {
     this.cache =
         StaleCache.create(
             new StaleCache.Options(
-                Duration.ofSeconds(1),
-                Duration.ofSeconds(2),
+                FRESH,
+                REFRESHED_IN_BACKGROUND,
                 Duration.ofMinutes(10),
                 READ_TIMEOUT,
                 Duration.ofMillis(100),

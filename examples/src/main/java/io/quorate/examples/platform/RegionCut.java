@@ -12,6 +12,9 @@ import java.util.List;
 final class RegionCut implements Fault {
   private static final Duration BACK = Duration.ofSeconds(10);
 
+  /** The share of a region that has all its users back, with room for rounding. */
+  private static final double ALL = 0.999;
+
   private final String region;
   private final Platform platform;
 
@@ -44,8 +47,9 @@ final class RegionCut implements Fault {
   @Override
   public String mend() throws Exception {
     platform.wiring.heal(nodes());
-    Waiting.until(() -> share() > 0, BACK, "the recovery of region " + region);
-    return "region " + region + " is reachable again and its share of the traffic grows";
+    // Otherwise the next fault would strike while users are still sent to other regions.
+    Waiting.until(() -> share() >= ALL, BACK, "the recovery of region " + region);
+    return "region " + region + " is reachable again and serves its own users";
   }
 
   private List<NodeId> nodes() {

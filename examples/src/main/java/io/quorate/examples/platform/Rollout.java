@@ -2,14 +2,16 @@ package io.quorate.examples.platform;
 
 import io.quorate.core.NodeId;
 import io.quorate.resilience.RealTime;
+import io.quorate.resilience.balance.LoadBalancer;
 import io.quorate.resilience.balance.RollingDeploy;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 
-/** Brings a new model to all replicas, one at a time, while the others serve. */
+/** Brings a new model to all replicas, one at a time in each region, while the others serve. */
 final class Rollout {
   private static final Duration HEARD = Duration.ofSeconds(30);
   private static final Duration PATIENCE = Duration.ofSeconds(60);
@@ -55,36 +57,43 @@ final class Rollout {
 
   /** Takes each replica out of service, has it load the newest model, and takes it in again. */
   void rollOut(long version) throws Exception {
-    for (String region : Platform.REGIONS) {
-      long limit = System.nanoTime() + PATIENCE.toNanos();
-      while (!rollOut(region, version) && System.nanoTime() - limit < 0) {
-        Waiting.pause(PAUSE_NANOS);
-      }
+    long limit = System.nanoTime() + PATIENCE.toNanos();
+    while (!hasRolledOut(version) && System.nanoTime() - limit < 0) {
+      Waiting.pause(PAUSE_NANOS);
     }
     requireServed(version);
   }
 
-  /** Reloads what of a region is not there yet; false if it had to stop. */
-  private boolean rollOut(String region, long version) throws Exception {
+  /** Returns false if the rollout had to stop in any region. */
+  private boolean hasRolledOut(long version) throws Exception {
+    List<CompletableFuture<Boolean>> regions =
+        Platform.REGIONS.stream().map(region -> rollOut(region, version)).toList();
+    boolean all = true;
+    for (CompletableFuture<Boolean> region : regions) {
+      all &= region.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+    }
+    return all;
+  }
+
+  /** Reloads the replicas of a region that have another model; false if it had to stop. */
+  private CompletableFuture<Boolean> rollOut(String region, long version) {
     List<NodeId> targets =
         platform.replicas().stream()
             .filter(replica -> replica.region().equals(region) && replica.version() != version)
             .map(PlatformNode::id)
             .toList();
-    try {
-      new RollingDeploy<NodeId>(
-              platform.front().balancers().get(region),
-              platform.front()::reload,
-              ONE_AT_A_TIME,
-              RealTime.timer())
-          .run(targets)
-          .get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
-      return true;
-    } catch (ExecutionException e) {
-      chronicle.event("the rollout in " + region + " waits: " + e.getCause().getMessage());
-      targets.forEach(platform.front().balancers().get(region)::undrain);
-      return false;
-    }
+    LoadBalancer<NodeId> balancer = platform.front().balancers().get(region);
+    return new RollingDeploy<NodeId>(
+            balancer, platform.front()::reload, ONE_AT_A_TIME, RealTime.timer())
+        .run(targets)
+        .handle(
+            (done, failure) -> {
+              if (failure != null) {
+                chronicle.event("the rollout in " + region + " waits: " + failure.getMessage());
+                targets.forEach(balancer::undrain);
+              }
+              return failure == null;
+            });
   }
 
   /** Fails unless all replicas serve model {@code version}. */

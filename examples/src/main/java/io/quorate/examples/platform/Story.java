@@ -4,17 +4,14 @@ import io.quorate.resilience.Guard;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 
 /** The whole, from the data to the score: elect, train, publish, serve, survive. */
 final class Story {
   private static final Duration START_LIMIT = Duration.ofSeconds(30);
-  private static final Duration WARM_UP = Duration.ofSeconds(1);
   private static final double RESUME_LIMIT_SECONDS = 5;
   private static final double LATENCY_LIMIT_MILLIS = 100;
   private static final double AVAILABILITY_PERCENT = 99.99;
@@ -83,7 +80,9 @@ final class Story {
         chronicle.seconds(),
         START_LIMIT.toSeconds(),
         "s");
-    warmUp();
+    int asked = WarmUp.run(platform.front(), exam.heldOut());
+    chronicle.event(
+        String.format(Locale.ROOT, "replicas are warm after %,d synthetic requests", asked));
   }
 
   /** Asks until there is an answer: connections have yet to be made. */
@@ -104,26 +103,6 @@ final class Story {
     return first.get();
   }
 
-  /** Has each replica answer some questions before users ask: code that is new is slow. */
-  private void warmUp() throws Exception {
-    long end = System.nanoTime() + WARM_UP.toNanos();
-    int asked = 0;
-    while (System.nanoTime() - end < 0) {
-      List<CompletableFuture<?>> answers = new ArrayList<>();
-      for (ServingNode replica : platform.replicas()) {
-        Exam.Question question = exam.heldOut().get(asked++ % exam.heldOut().size());
-        answers.add(
-            platform
-                .front()
-                .predictAt(replica.id(), Users.who(question.label(), asked), question.text())
-                .handle((answer, failure) -> answer));
-      }
-      CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new)).get();
-    }
-    chronicle.event(
-        String.format(Locale.ROOT, "replicas are warm after %,d synthetic requests", asked));
-  }
-
   private void serve(double rate) throws Exception {
     Load load = new Load(platform.front(), exam.heldOut(), rate);
     scene.load(load);
@@ -136,7 +115,7 @@ final class Story {
     rollout.publish(2);
     rollout.rollOut(2);
     long failedMeanwhile = load.failed() - failedBefore;
-    chronicle.event("all replicas have loaded model 2, one at a time");
+    chronicle.event("all replicas have loaded model 2, one at a time in each region");
 
     chronicle.title("Serve while things break (seed " + settings.seed() + ")");
     List<Fault> faults = FaultSchedule.of(settings.seed(), platform, ledger);

@@ -8,7 +8,7 @@ import java.util.concurrent.locks.LockSupport;
 
 /** Waiting for what other threads bring about. */
 final class Waiting {
-  private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+  private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
   private Waiting() {}
 
