@@ -43,10 +43,10 @@ final class Front implements AutoCloseable {
 
   private static final HealthChecker.Options HEALTH =
       new HealthChecker.Options(Duration.ofMillis(1_000), Duration.ofMillis(900), 0.1, 1, 3);
-  /** Quick, for a story of seconds: the defaults are for outages of minutes. */
+  /** Quick, since faults last seconds. One of its two replicas can carry a region. */
   private static final RegionRouter.Options ROUTES =
       new RegionRouter.Options(
-          0.5, 0.5, 1.4, Duration.ofSeconds(1), Duration.ofSeconds(2), Duration.ofSeconds(1), 0.8);
+          0.5, 0.5, 2, Duration.ofSeconds(1), Duration.ofSeconds(2), Duration.ofSeconds(1), 0.8);
 
   /** An answer, the replica that gave it, and whether that is in the user's region. */
   record Answer(Prediction prediction, NodeId replica, boolean isLocal) {}
