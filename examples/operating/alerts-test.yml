@@ -63,6 +63,8 @@ tests:
       - { series: 'wal_sync_nanos_bucket{instance="n2", le="1048575"}', values: '0x30' }
       - { series: 'wal_sync_nanos_bucket{instance="n2", le="268435455"}', values: '0+100x30' }
       - { series: 'wal_sync_nanos_bucket{instance="n2", le="+Inf"}', values: '0+100x30' }
+      - { series: 'raft_disk_full{instance="n1"}', values: '0x30' }
+      - { series: 'raft_disk_full{instance="n2"}', values: '1x30' }
       - { series: 'callbacks_blocked{instance="n1"}', values: '0 1 0 0 1 0x25' }
       - { series: 'callbacks_blocked{instance="n2"}', values: '1x30' }
       - { series: 'event_loop_stalls_total{instance="n1"}', values: '0x30' }
@@ -75,6 +77,11 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, group: strong, instance: n2 }
             exp_annotations: { summary: n2 does not catch up in group strong }
+      - eval_time: 25m
+        alertname: QuorateDiskFull
+        exp_alerts:
+          - exp_labels: { severity: page, instance: n2 }
+            exp_annotations: { summary: the disk of n2 is full }
       - eval_time: 25m
         alertname: QuorateSlowDisk
         exp_alerts:

@@ -28,6 +28,11 @@ groups:
         for: 10m
         labels: { severity: ticket }
         annotations: { summary: "{{ $labels.instance }} does not catch up in group {{ $labels.group }}" }
+      - alert: QuorateDiskFull
+        expr: raft_disk_full == 1
+        for: 2m
+        labels: { severity: page }
+        annotations: { summary: "the disk of {{ $labels.instance }} is full" }
       - alert: QuorateSlowDisk
         expr: histogram_quantile(0.99, sum by (le, instance) (rate(wal_sync_nanos_bucket[5m]))) > 1e8
         for: 10m

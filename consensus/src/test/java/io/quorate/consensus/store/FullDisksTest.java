@@ -8,6 +8,7 @@ import io.quorate.consensus.raft.Role;
 import io.quorate.core.Environment;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.MemoryBudget;
+import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
@@ -15,6 +16,7 @@ import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.io.InputStream;
 import java.time.Duration;
 import java.util.List;
@@ -78,7 +80,7 @@ class FullDisksTest {
   }
 
   @Test
-  void reads_deletions_and_renewals_go_on_while_all_disks_are_full() {
+  void reads_deletions_and_renewals_go_on_while_all_disks_are_full() throws IOException {
     ConsistentStore<String, byte[]> store = nodes.get(0).service();
     await(store.put("old", new byte[10]));
     Kept kept =
@@ -90,6 +92,7 @@ class FullDisksTest {
         .isInstanceOf(RefusedException.class)
         .hasMessageContaining("the disk is full");
 
+    assertThat(metrics()).contains("raft_disk_full 1");
     assertThat(await(store.get("old", Read.LINEARIZABLE))).isPresent();
     assertThat(await(store.delete("old"))).isPresent();
     simulation.run(Duration.ofMinutes(1));
@@ -107,6 +110,13 @@ class FullDisksTest {
     nodes.forEach(node -> node.disk().restoreCapacity());
     simulation.run(Duration.ofSeconds(5));
     assertThat(await(other.put("new", new byte[10]))).isPositive();
+    assertThat(metrics()).contains("raft_disk_full 0");
+  }
+
+  private String metrics() throws IOException {
+    StringBuilder text = new StringBuilder();
+    ((MetricsRegistry) nodes.get(0).environment().metrics()).writePrometheus(text);
+    return text.toString();
   }
 
   @ParameterizedTest

@@ -24,6 +24,7 @@ import org.slf4j.LoggerFactory;
  */
 final class DiskSpace {
   private static final Logger log = LoggerFactory.getLogger(DiskSpace.class);
+  private static final String FULL = "raft_disk_full";
 
   /** The time from a write to the sweep that follows it. */
   private static final long SWEEP_NANOS = 120_000_000_000L;
@@ -63,7 +64,7 @@ final class DiskSpace {
   private boolean sweeping;
 
   /** True while the free space is less than the reserve. */
-  private boolean low;
+  private volatile boolean low;
 
   /** The next measurement while {@link #low}. */
   private EventLoop.Timer remeasure = () -> {};
@@ -79,6 +80,8 @@ final class DiskSpace {
     this.blocking = environment.blockingExecutor("raft-space");
     this.wal = wal;
     this.groups = groups;
+    environment.metrics().describe(FULL, "1 while the disk has no room for new data.");
+    environment.metrics().gauge(FULL, () -> isFull() ? 1 : 0);
   }
 
   /** Returns whether the rest of the disk is needed to free space. */
@@ -86,7 +89,7 @@ final class DiskSpace {
     return low;
   }
 
-  /** Returns whether the disk has no room for new data. */
+  /** Returns whether the disk has no room for new data. Thread-safe. */
   boolean isFull() {
     return !scope.isClosed() && (low || wal.isFull());
   }
