@@ -24,7 +24,6 @@ import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -106,18 +105,6 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
     Reply<T> reply = new Reply<>(host.environment());
     Reader<M, T> reader = new Reader<>(reply, machine, query, Objects.requireNonNull(mode, "mode"));
     driver.callers().read(reader);
-    return reply;
-  }
-
-  /**
-   * As {@link #read}, for a query that hands slow work, such as reading a file, to another thread.
-   * That work must use only data that later commands do not change. The deadline includes it.
-   */
-  public <T> CompletableFuture<T> readAsync(
-      Function<? super M, ? extends CompletionStage<T>> query, Read mode) {
-    Objects.requireNonNull(query, "query");
-    Reply<T> reply = new Reply<>(host.environment());
-    driver.callers().read(Reader.async(reply, machine, query, Objects.requireNonNull(mode, "mode")));
     return reply;
   }
 

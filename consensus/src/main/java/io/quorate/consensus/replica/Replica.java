@@ -1,6 +1,7 @@
 package io.quorate.consensus.replica;
 
 import io.quorate.consensus.raft.RaftStatus;
+import io.quorate.consensus.raft.Read;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Registration;
@@ -9,9 +10,11 @@ import io.quorate.core.storage.Storage;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * This node's part in a group, without the measures that protect the group from users' code.
@@ -53,6 +56,13 @@ public interface Replica<C, R> {
    * @param answer converts the result to the user's value; must be quick and must not throw
    */
   <T> CompletableFuture<T> submit(C command, Function<? super R, ? extends T> answer);
+
+  /**
+   * Serves a user's read whose {@code query} hands slow work, such as reading a file, to another
+   * thread. That work must use only data that later commands do not change. The deadline includes
+   * it.
+   */
+  <T> CompletableFuture<T> readAsync(Supplier<CompletionStage<T>> query, Read mode);
 
   /**
    * The part of {@code bytes} for which the heap has room, for data that can be dropped at any

@@ -1,6 +1,8 @@
 package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftStatus;
+import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.raft.apply.Reader;
 import io.quorate.consensus.raft.storage.SnapshotFiles;
 import io.quorate.consensus.replica.Replica;
 import io.quorate.core.Environment;
@@ -9,12 +11,15 @@ import io.quorate.core.Registration;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /** Gives state machines of this library access to their group. */
 public final class GroupReplica<C, R> implements Replica<C, R> {
@@ -91,6 +96,13 @@ public final class GroupReplica<C, R> implements Replica<C, R> {
     callers.submit(
         command,
         (result, failure) -> reply.settle(failure == null ? answer.apply(result) : null, failure));
+    return reply;
+  }
+
+  @Override
+  public <T> CompletableFuture<T> readAsync(Supplier<CompletionStage<T>> query, Read mode) {
+    Reply<T> reply = new Reply<>(environment);
+    callers.read(Reader.async(reply, query, Supplier::get, Objects.requireNonNull(mode, "mode")));
     return reply;
   }
 

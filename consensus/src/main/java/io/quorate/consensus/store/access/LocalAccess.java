@@ -76,8 +76,13 @@ public final class LocalAccess implements Access {
   public <T> CompletableFuture<T> get(byte[] key, Read mode, Function<Record, T> answer) {
     if (machine.readsBlock()) {
       return quick
-          ? node.readAsync(replica -> replica.records().getAsync(key).thenApply(answer), mode)
-          : node.readAsync(replica -> replica.records().getAsync(key), mode).thenApply(answer);
+          ? machine
+              .replica()
+              .readAsync(() -> machine.records().getAsync(key).thenApply(answer), mode)
+          : machine
+              .replica()
+              .readAsync(() -> machine.records().getAsync(key), mode)
+              .thenApply(answer);
     }
     return quick
         ? node.read(replica -> answer.apply(replica.records().get(key)), mode)
