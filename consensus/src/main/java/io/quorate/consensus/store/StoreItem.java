@@ -2,12 +2,12 @@ package io.quorate.consensus.store;
 
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.Ends;
-import io.quorate.consensus.replica.LateRegistration;
 import io.quorate.consensus.store.access.StoreService;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.OperationException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.LateRegistration;
 import io.quorate.core.callback.Scope;
 import java.util.Objects;
 import java.util.Optional;

@@ -1,7 +1,6 @@
-package io.quorate.consensus.replica;
+package io.quorate.core.callback;
 
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Scope;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
