@@ -11,7 +11,6 @@ import java.io.PrintStream;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
 
 /**
@@ -102,7 +101,8 @@ final class Training {
 
   /** The rest of the steps, on one worker: training goes on while the first model is served. */
   TrainingReport rest() throws Exception {
-    wanted.keySet().retainAll(Set.of("w2"));
+    wanted.clear();
+    wanted.put("w2", Duration.ZERO);
     try (Reign reign = reign(allSteps, bar(allSteps))) {
       return reign.end();
     } finally {
