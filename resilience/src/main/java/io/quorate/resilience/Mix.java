@@ -17,7 +17,6 @@ final class Mix {
     return unit(state.getAndAdd(GOLDEN_GAMMA));
   }
 
-  /** A number in [0, bound); 0 if bound is 0. */
   /** The number in [0, 1) that belongs to {@code seed}. */
   static double unit(long seed) {
     return (mix(seed) >>> 11) * 0x1.0p-53;
