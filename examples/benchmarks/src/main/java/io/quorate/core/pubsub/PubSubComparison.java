@@ -4,6 +4,7 @@ import com.hazelcast.config.Config;
 import com.hazelcast.core.Hazelcast;
 import com.hazelcast.core.HazelcastInstance;
 import com.hazelcast.topic.ITopic;
+import io.quorate.benchmarks.LocalHazelcast;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
@@ -167,19 +168,7 @@ public final class PubSubComparison {
     }
 
     private static Config config(String name, int base, boolean remote) {
-      Config config = new Config();
-      config.setClusterName(name);
-      config.setProperty("hazelcast.phone.home.enabled", "false");
-      config.getNetworkConfig().setPort(base + (remote ? 50 : 0)).setPortAutoIncrement(true);
-      config.getNetworkConfig().getInterfaces().setEnabled(true).addInterface("127.0.0.1");
-      var join = config.getNetworkConfig().getJoin();
-      join.getAutoDetectionConfig().setEnabled(false);
-      join.getMulticastConfig().setEnabled(false);
-      join.getTcpIpConfig().setEnabled(remote);
-      for (int i = 0; i <= SUBSCRIBERS; i++) {
-        join.getTcpIpConfig().addMember("127.0.0.1:" + (base + 50 + i));
-      }
-      return config;
+      return LocalHazelcast.config(name, base + (remote ? 50 : 0), remote ? SUBSCRIBERS + 1 : 1);
     }
 
     private static ITopic<byte[]> topic(HazelcastInstance member, boolean reliable) {

@@ -5,6 +5,7 @@ import com.hazelcast.config.MapConfig;
 import com.hazelcast.core.Hazelcast;
 import com.hazelcast.core.HazelcastInstance;
 import com.hazelcast.map.IMap;
+import io.quorate.benchmarks.LocalHazelcast;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -25,22 +26,7 @@ public final class HazelcastMap implements Candidate {
 
   /** Starts one of three members, on the first of their ports that is free. */
   public static HazelcastInstance member() {
-    Config config = new Config();
-    config.setClusterName("peers");
-    config.setProperty("hazelcast.phone.home.enabled", "false");
-    config.setProperty("hazelcast.socket.bind.any", "false");
-    config.getNetworkConfig().setPort(FIRST_PORT).setPortAutoIncrement(true);
-    config.getNetworkConfig().getInterfaces().setEnabled(true).addInterface("127.0.0.1");
-    config.getNetworkConfig().getJoin().getMulticastConfig().setEnabled(false);
-    config.getNetworkConfig().getJoin().getAutoDetectionConfig().setEnabled(false);
-    config
-        .getNetworkConfig()
-        .getJoin()
-        .getTcpIpConfig()
-        .setEnabled(true)
-        .addMember("127.0.0.1:25701")
-        .addMember("127.0.0.1:25702")
-        .addMember("127.0.0.1:25703");
+    Config config = LocalHazelcast.config("peers", FIRST_PORT, 3);
     config.addMapConfig(new MapConfig("map").setBackupCount(2));
     return Hazelcast.newHazelcastInstance(config);
   }
@@ -51,7 +37,7 @@ public final class HazelcastMap implements Candidate {
 
   @Override
   public String name() {
-    return "Hazelcast 5.5.0 IMap, 2 sync backups, memory";
+    return "Hazelcast IMap, 2 sync backups, memory";
   }
 
   @Override

@@ -8,6 +8,7 @@ import com.hazelcast.core.HazelcastInstance;
 import com.hazelcast.map.EntryProcessor;
 import com.hazelcast.map.IMap;
 import com.hazelcast.partition.PartitionService;
+import io.quorate.benchmarks.LocalHazelcast;
 import io.quorate.consensus.bench.Disk;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
@@ -307,17 +308,7 @@ public final class TableComparison {
   }
 
   private static HazelcastInstance member(int backups) {
-    Config config = new Config();
-    config.setClusterName("tables");
-    config.setProperty("hazelcast.phone.home.enabled", "false");
-    config.getNetworkConfig().setPort(25_801).setPortAutoIncrement(true);
-    config.getNetworkConfig().getInterfaces().setEnabled(true).addInterface("127.0.0.1");
-    config.getNetworkConfig().getJoin().getMulticastConfig().setEnabled(false);
-    config.getNetworkConfig().getJoin().getAutoDetectionConfig().setEnabled(false);
-    config.getNetworkConfig().getJoin().getTcpIpConfig().setEnabled(true);
-    for (int i = 1; i <= NODES; i++) {
-      config.getNetworkConfig().getJoin().getTcpIpConfig().addMember("127.0.0.1:" + (25_800 + i));
-    }
+    Config config = LocalHazelcast.config("tables", 25_801, NODES);
     config.addMapConfig(
         new MapConfig("rows").setBackupCount(backups).setInMemoryFormat(InMemoryFormat.OBJECT));
     return Hazelcast.newHazelcastInstance(config);
