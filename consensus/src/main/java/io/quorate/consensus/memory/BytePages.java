@@ -1,6 +1,5 @@
 package io.quorate.consensus.memory;
 
-import java.lang.ref.SoftReference;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -13,8 +12,7 @@ import java.util.List;
  *
  * <p>Contents are addressed by a place, a number that stands for the page and the offset in it.
  *
- * <p>Released bytes will be overwritten: readers must copy the bytes, or have the pages {@linkplain
- * #lend lent}.
+ * <p>Released bytes will be overwritten: readers must copy them.
  */
 public final class BytePages {
   private static final int MIN_BYTES = 4 << 10;
@@ -31,7 +29,6 @@ public final class BytePages {
     final byte[] bytes;
     int used;
     long lastPosition;
-    boolean lent;
 
     Page(int size) {
       this.bytes = new byte[size];
@@ -50,17 +47,6 @@ public final class BytePages {
   private int nextNumber;
 
   private final Deque<Page> free = new ArrayDeque<>();
-
-  /** Free pages of the largest size that the garbage collector may take at any time. */
-  private final Deque<SoftReference<Page>> spare = new ArrayDeque<>(0);
-
-  /** The total length of all pages, used and free, but not spare. */
-  private long allocatedBytes;
-
-  /** Returns whether {@code length} bytes should stay in their original array. */
-  public static boolean isLarge(int length) {
-    return length > MAX_BYTES / 16;
-  }
 
   /**
    * Reserves space behind the present contents, and returns its place.
@@ -88,15 +74,6 @@ public final class BytePages {
         return used;
       }
       // The page is from a time with less contents: no later page will be as small.
-      allocatedBytes -= used.bytes.length;
-    }
-    allocatedBytes += size;
-    while (size == MAX_BYTES && !spare.isEmpty()) {
-      Page kept = spare.pollLast().get();
-      if (kept != null) {
-        kept.used = 0;
-        return kept;
-      }
     }
     return new Page(size);
   }
@@ -112,50 +89,16 @@ public final class BytePages {
     return (int) place;
   }
 
-  /** Prevents the present contents from being overwritten, since they may be read at any time. */
-  public void lend() {
-    pages.forEach(page -> page.lent = true);
-  }
-
   /** Releases all contents up to {@code position}. */
   public void forget(long position) {
     int count = 0;
     while (count < pages.size() && pages.get(count).lastPosition <= position) {
-      Page forgotten = pages.get(count++);
-      if (forgotten.lent) {
-        allocatedBytes -= forgotten.bytes.length;
-      } else {
-        free.addLast(forgotten);
-      }
+      free.addLast(pages.get(count++));
     }
     if (count > 0) {
       pages.subList(0, count).clear();
       firstNumber += count;
       last = pages.isEmpty() ? null : last;
     }
-  }
-
-  /**
-   * Stops counting the unused pages. The largest ones are used again unless the heap needs their
-   * memory, since allocating them makes the garbage collector work.
-   */
-  public void release() {
-    for (Page page = free.pollFirst(); page != null; page = free.pollFirst()) {
-      allocatedBytes -= page.bytes.length;
-      if (page.bytes.length == MAX_BYTES) {
-        spare.addLast(new SoftReference<>(page));
-      }
-    }
-  }
-
-  /** Frees the memory of all unused pages. */
-  public void trim() {
-    release();
-    spare.clear();
-  }
-
-  /** The memory of this object, including unused pages. */
-  public long allocatedBytes() {
-    return allocatedBytes;
   }
 }

@@ -11,26 +11,14 @@ class BytePagesTest {
   private final BytePages pages = new BytePages();
 
   @Test
-  void a_released_page_does_not_count_until_it_is_used_again() {
+  void a_page_is_used_again_only_after_its_contents_are_released() {
     byte[] first = pages.array(pages.reserve(1, 100, RETAINED));
+    assertThat(pages.array(pages.reserve(2, first.length, RETAINED)) == first).isFalse();
+
     pages.forget(1);
 
-    pages.release();
-    assertThat(pages.allocatedBytes()).isZero();
-
-    long place = pages.reserve(2, 100, RETAINED);
+    long place = pages.reserve(3, 100, RETAINED);
     assertThat(pages.array(place) == first).isTrue();
     assertThat(BytePages.offset(place)).isZero();
-    assertThat(pages.allocatedBytes()).isEqualTo(first.length);
-  }
-
-  @Test
-  void a_lent_page_is_never_used_again() {
-    byte[] first = pages.array(pages.reserve(1, 100, RETAINED));
-    pages.lend();
-    pages.forget(1);
-    pages.release();
-
-    assertThat(pages.array(pages.reserve(2, 100, RETAINED)) == first).isFalse();
   }
 }

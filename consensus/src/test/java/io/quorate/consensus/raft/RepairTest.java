@@ -31,7 +31,7 @@ class RepairTest {
           .withOperationTimeout(Duration.ofSeconds(2));
   private static final RaftOptions REPAIRS = REFUSES.withRepair(true);
   private static final RaftOptions SNAPSHOTS = REPAIRS.withSnapshotLogBytes(400);
-  private static final String LOG = "raft/log/0000000000000000.wal";
+  static final String LOG = "raft/log/0000000000000000.wal";
 
   @Test
   void a_node_with_a_damaged_log_fetches_it_and_then_counts_again() {

@@ -256,7 +256,13 @@ final class OwnedLog implements LogicalLog {
     if (end > shared.durablePosition()) {
       return durable(end).thenCompose(done -> read(fromIndex, maxBytes));
     }
-    return shared.reader().read(plan(fromIndex, maxBytes), owner);
+    // Submitted under the lock, so that the read precedes the deletion of a segment that it needs.
+    shared.lock.lock();
+    try {
+      return shared.reader().read(plan(fromIndex, maxBytes), owner);
+    } finally {
+      shared.lock.unlock();
+    }
   }
 
   @Override
@@ -264,29 +270,24 @@ final class OwnedLog implements LogicalLog {
     return content.bytes;
   }
 
-  /** Where the entries are that a read gives: those in memory as they are. */
+  /** Where the entries are that a read gives: those in memory as they are. Under the lock. */
   private EntryReader.Plan plan(long fromIndex, long maxBytes) {
     EntryReader.Plan plan = new EntryReader.Plan(content.id, fromIndex);
-    shared.lock.lock();
-    try {
-      long bytes = 0;
-      for (long index = fromIndex; index < nextIndex(); index++) {
-        int length = content.entries.length(index);
-        bytes += length;
-        if (bytes > maxBytes && index > fromIndex) {
-          break;
-        }
-        if (recent.holds(index)) {
-          plan.add(recent.get(index));
-        } else if (recordEnd(index) > shared.durablePosition()) {
-          break;
-        } else {
-          long position = content.entries.position(index);
-          plan.add(shared.segments.at(position), position, length);
-        }
+    long bytes = 0;
+    for (long index = fromIndex; index < nextIndex(); index++) {
+      int length = content.entries.length(index);
+      bytes += length;
+      if (bytes > maxBytes && index > fromIndex) {
+        break;
       }
-    } finally {
-      shared.lock.unlock();
+      if (recent.holds(index)) {
+        plan.add(recent.get(index));
+      } else if (recordEnd(index) > shared.durablePosition()) {
+        break;
+      } else {
+        long position = content.entries.position(index);
+        plan.add(shared.segments.at(position), position, length);
+      }
     }
     return plan;
   }

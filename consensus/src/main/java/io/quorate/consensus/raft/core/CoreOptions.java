@@ -37,6 +37,11 @@ public record CoreOptions(
     return new CoreOptions(300_000_000L, 50_000_000L, 256 << 10, 4L << 20, 64L << 20, 10);
   }
 
+  /** The size of one read from the log's files. */
+  long loadBytes() {
+    return 4L * maxAppendBytes;
+  }
+
   /** Shorter than the promise voters keep, by a quarter: room for drifting clocks. */
   long leaseNanos() {
     return leaseNanos(electionTimeoutNanos);

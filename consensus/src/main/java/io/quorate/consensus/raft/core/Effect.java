@@ -35,6 +35,18 @@ public sealed interface Effect {
   /** Entries from {@code firstIndex} on, encoded in {@code bytes}, are committed: apply them. */
   record Apply(long firstIndex, List<Entry> entries, long bytes) implements Effect {}
 
+  /** Answer with {@link Input.Applied} once all entries of earlier effects are applied. */
+  record AwaitApplied(long bytes) implements Effect {}
+
+  /**
+   * Read about {@code maxBytes} from the start of the durable entries {@code [from, to)}, and answer
+   * with {@link Input.Loaded}.
+   *
+   * @param peer the member that needs the entries in {@code term}; empty for the state machine
+   */
+  record Load(long from, long to, long maxBytes, Optional<NodeId> peer, long term)
+      implements Effect {}
+
   /** The proposed batch has its place in the log. */
   record Accepted(long firstIndex, long term) implements Effect {}
 

@@ -89,11 +89,6 @@ public final class Entry {
     return new ByteReader(array, payloadFrom, payloadLength());
   }
 
-  /** The entry whose encoding begins at {@code from} of {@code array}. */
-  static Entry at(byte[] array, int from) {
-    return new Entry(array, from, new ByteReader(array, from, array.length - from));
-  }
-
   /** The entry that {@code proposal} becomes in {@code term}. */
   public static Entry of(Proposal proposal, long term, long timeMillis) {
     return encode(List.of(proposal), term, timeMillis).get(0);
@@ -134,6 +129,15 @@ public final class Entry {
       entries.add(new Entry(out.array(), in.position(), in));
     }
     return entries;
+  }
+
+  /** The encoded bytes of {@code entries}. */
+  public static long bytes(List<Entry> entries) {
+    long bytes = 0;
+    for (int i = 0; i < entries.size(); i++) {
+      bytes += entries.get(i).length;
+    }
+    return bytes;
   }
 
   /** Writes entries behind their count. */

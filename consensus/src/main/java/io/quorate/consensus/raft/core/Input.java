@@ -37,6 +37,12 @@ public sealed interface Input {
   /** {@link Effect.Persist} number {@code persist} and all before it are durable. */
   record Stored(long persist, long nowNanos) implements Input {}
 
+  /** The answer to {@code load}; it has no entries if a snapshot replaces them. */
+  record Loaded(Effect.Load load, List<Entry> entries, long nowNanos) implements Input {}
+
+  /** The answer to the {@link Effect.AwaitApplied} with these {@code bytes}. */
+  record Applied(long bytes, long nowNanos) implements Input {}
+
   /** Requests a linearizable read; {@code lease} if a clock may stand in for a quorum. */
   record Read(long id, boolean lease, long nowNanos) implements Input {}
 

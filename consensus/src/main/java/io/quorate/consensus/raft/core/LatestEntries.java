@@ -1,106 +1,87 @@
 package io.quorate.consensus.raft.core;
 
-import java.util.Arrays;
-
-/**
- * Caches the objects of the latest entries, which will soon be sent, stored and applied. Large
- * entries are omitted. Entries share the array of their batch, so a few objects can keep much
- * memory in use: beyond {@value #MAX_ARRAYS_BYTES} bytes the oldest are removed.
- */
+/** The entries at the end of a log that are in the heap: {@code [firstIndex, nextIndex)}. */
 final class LatestEntries {
-  private static final int INITIAL_ENTRIES = 16;
-  private static final int MAX_ENTRIES = 1024;
-  private static final int MAX_ENTRY_BYTES = 4 << 10;
-  private static final int MAX_ARRAYS_BYTES = 1 << 20;
+  private static final int MIN_SLOTS = 16;
 
-  /** By index modulo the length; null outside of [from, next), and for large entries. */
-  private Entry[] entries = new Entry[INITIAL_ENTRIES];
+  /** The heap that an entry takes besides its encoded bytes. */
+  private static final int OBJECT_BYTES = 80;
 
-  private long from;
-  private long next;
+  /** By index modulo the length, which is a power of two; null outside of the range. */
+  private Entry[] slots = new Entry[MIN_SLOTS];
 
-  /** The size of all arrays, counted once for neighbours that share one. */
-  private long arraysBytes;
+  private long firstIndex;
+  private long nextIndex;
+  private long bytes;
 
-  /** The entry at {@code index}, or null. */
+  long firstIndex() {
+    return firstIndex;
+  }
+
+  /** The encoded bytes of all entries. */
+  long bytes() {
+    return bytes;
+  }
+
+  long memoryBytes() {
+    return bytes + (nextIndex - firstIndex) * OBJECT_BYTES + (long) slots.length * Integer.BYTES;
+  }
+
   Entry get(long index) {
-    return index < from || index >= next ? null : entries[slot(index)];
+    if (index < firstIndex || index >= nextIndex) {
+      throw new IndexOutOfBoundsException(
+          "index " + index + ", the heap has [" + firstIndex + ", " + nextIndex + ")");
+    }
+    return slots[slot(index)];
   }
 
-  /** Adds the entry at {@code index}, which must follow that of the last call. */
-  void add(long index, Entry entry) {
-    if (index != next) {
-      clear();
-      from = index;
-      next = index;
+  void add(Entry entry) {
+    if (nextIndex - firstIndex == slots.length) {
+      resize(2 * slots.length);
     }
-    Entry kept = entry.length > MAX_ENTRY_BYTES ? null : entry;
-    long added = kept == null || shares(kept, index - 1) ? 0 : kept.array.length;
-    while (from < next && (next - from == MAX_ENTRIES || arraysBytes + added > MAX_ARRAYS_BYTES)) {
-      removeFirst();
-    }
-    if (next - from == entries.length) {
-      grow();
-    }
-    next++;
-    entries[slot(index)] = kept;
-    arraysBytes += added;
+    slots[slot(nextIndex++)] = entry;
+    bytes += entry.length;
   }
 
-  /** Removes the entry at {@code index} and all later ones. */
-  void truncateFrom(long index) {
-    while (next > Math.max(from, index)) {
-      Entry last = get(next - 1);
-      if (last != null && !shares(last, next - 2)) {
-        arraysBytes -= last.array.length;
-      }
-      next--;
-      entries[slot(next)] = null;
+  /** Removes the entries before {@code index}, which may be beyond the last entry. */
+  void removeBefore(long index) {
+    while (firstIndex < Math.min(index, nextIndex)) {
+      remove(firstIndex++);
     }
+    firstIndex = Math.max(firstIndex, index);
+    nextIndex = Math.max(nextIndex, index);
   }
 
-  /** Removes the entries up to {@code index}. */
-  void forget(long index) {
-    while (from < next && from <= index) {
-      removeFirst();
+  /** Removes the entries from {@code index} on, which may be before the first entry. */
+  void removeFrom(long index) {
+    while (nextIndex > Math.max(index, firstIndex)) {
+      remove(--nextIndex);
+    }
+    firstIndex = Math.min(firstIndex, index);
+    nextIndex = Math.min(nextIndex, index);
+  }
+
+  /** Frees the slots that a burst of entries has left. */
+  void trim() {
+    if (firstIndex == nextIndex && slots.length > MIN_SLOTS) {
+      resize(MIN_SLOTS);
     }
   }
 
-  void clear() {
-    Arrays.fill(entries, null);
-    from = next;
-    arraysBytes = 0;
+  private void remove(long index) {
+    bytes -= slots[slot(index)].length;
+    slots[slot(index)] = null;
   }
 
-  /** The memory used by the arrays. */
-  long arraysBytes() {
-    return arraysBytes;
-  }
-
-  private void removeFirst() {
-    Entry first = get(from);
-    if (first != null && !shares(first, from + 1)) {
-      arraysBytes -= first.array.length;
+  private void resize(int length) {
+    Entry[] resized = new Entry[length];
+    for (long index = firstIndex; index < nextIndex; index++) {
+      resized[(int) index & (length - 1)] = slots[slot(index)];
     }
-    entries[slot(from)] = null;
-    from++;
-  }
-
-  /** Returns whether the entry at {@code neighbour} uses the same array as {@code entry}. */
-  private boolean shares(Entry entry, long neighbour) {
-    Entry other = get(neighbour);
-    return other != null && other.array == entry.array;
-  }
-
-  private void grow() {
-    Entry[] wider = new Entry[2 * entries.length];
-    for (long index = from; index < next; index++) {
-      wider[(int) index & (wider.length - 1)] = entries[slot(index)];
-    }
-    entries = wider;
+    slots = resized;
   }
 
   private int slot(long index) {
-    return (int) index & (entries.length - 1);
+    return (int) index & (slots.length - 1);
   }
 }

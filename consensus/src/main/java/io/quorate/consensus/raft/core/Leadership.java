@@ -78,17 +78,8 @@ public final class Leadership {
     return lost;
   }
 
-  /** The entries up to which of the log may go, for all that peers still need them. */
-  long compactible(long index) {
-    return replication.compactible(index);
-  }
-
-  void snapshotTaken(SnapshotId id) {
-    replication.snapshotTaken(id);
-  }
-
-  void snapshotPulled(NodeId node) {
-    replication.snapshotPulled(node);
+  Replication replication() {
+    return replication;
   }
 
   void tick() {

@@ -1,48 +1,27 @@
 package io.quorate.consensus.raft.core;
 
-import io.quorate.consensus.memory.BytePages;
-import io.quorate.consensus.memory.LongRows;
 import io.quorate.core.NodeId;
-import java.util.AbstractList;
 import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The log as this node has it in memory: entries behind a base that a snapshot covers, and the
- * configurations among them. Keeps no object for an entry, only where its bytes are: what is
- * remembered for long should not be many.
+ * The log of this node: entries behind a base that a snapshot covers, with their terms and
+ * configurations. Only the latest entries are in the heap; see {@link Effect.Load} for the others.
  *
  * <p>Invariants: terms never fall; the configuration in force is that of the highest index in the
- * log, committed or not, and goes back with it when the log is truncated.
+ * log, committed or not, and goes back with it when the log is truncated; an entry that is not in
+ * the heap is durable.
  */
 public final class LogView {
-  /** The column for the place of an entry in {@link #pages}; unused if the entry is large. */
-  private static final int PLACE = 0;
-
-  private static final int LENGTH = 1;
-
-  /** More entries at a time are read one by one, as they are used. */
-  private static final int MANY_ENTRIES = 1024;
-
   private long baseIndex;
-  private long baseTimeMillis;
   private long lastIndex;
   private long lastTimeMillis;
-  private long bytes;
 
-  /** One row for each entry behind the base. */
-  private final LongRows rows = new LongRows(2);
+  /** The index of the first command since the last reset; 0 if there is none. */
+  private long firstCommandIndex;
 
-  private BytePages pages = new BytePages();
-
-  /** The entries that are too large for {@link #pages}, by index, and their encoded bytes. */
-  private final Map<Long, Entry> large = new HashMap<>();
-
-  private long largeBytes;
   private final LatestEntries latest = new LatestEntries();
 
   /** The terms by the index of their first entry; the lowest is at or below the base. */
@@ -65,27 +44,16 @@ public final class LogView {
     reset(base);
   }
 
-  /** The log that a node has recovered from its files. */
-  public static LogView of(SnapshotMark base, List<Entry> entries) {
-    LogView log = new LogView(base);
-    entries.forEach(log::append);
-    return log;
-  }
-
   /** Forgets everything and begins again behind {@code base}. */
   void reset(SnapshotMark base) {
-    rows.truncate(0);
-    large.clear();
-    pages = new BytePages();
     baseIndex = base.index();
-    baseTimeMillis = base.timeMillis();
     lastIndex = baseIndex;
-    lastTimeMillis = baseTimeMillis;
+    lastTimeMillis = base.timeMillis();
+    firstCommandIndex = 0;
     terms.clear();
     terms.put(baseIndex, base.term());
-    bytes = 0;
-    largeBytes = 0;
-    latest.clear();
+    latest.removeFrom(baseIndex + 1);
+    latest.removeBefore(baseIndex + 1);
     configurations.clear();
     configurations.put(base.configurationIndex(), base.configuration());
     enforceLast();
@@ -114,9 +82,33 @@ public final class LogView {
     return lastTimeMillis;
   }
 
-  /** Encoded bytes of all entries behind the base. */
-  long bytes() {
+  /** Returns whether the log or its snapshot may contain a command. */
+  boolean hasCommands() {
+    return firstCommandIndex > 0 || baseIndex > 0;
+  }
+
+  /** The first index that is in the heap: {@code baseIndex < heapIndex <= lastIndex + 1}. */
+  long heapIndex() {
+    return latest.firstIndex();
+  }
+
+  /** Encoded bytes of the entries in the heap. */
+  long heapBytes() {
+    return latest.bytes();
+  }
+
+  /** Encoded bytes of the entries of {@code [from, to)} that are in the heap. */
+  long heapBytes(long from, long to) {
+    long bytes = 0;
+    for (long index = Math.max(from, heapIndex()); index < to; index++) {
+      bytes += latest.get(index).length;
+    }
     return bytes;
+  }
+
+  /** Removes the entries before {@code index} from the heap. They must be durable. */
+  void evictBefore(long index) {
+    latest.removeBefore(index);
   }
 
   /** The term of the entry at {@code index}, or -1 if it is not known here. */
@@ -125,15 +117,6 @@ public final class LogView {
       return -1;
     }
     return index >= lastTermIndex ? lastTerm : terms.floorEntry(index).getValue();
-  }
-
-  Entry entry(long index) {
-    return list(index, index + 1).get(0);
-  }
-
-  /** Encoded bytes of the entry at {@code index}. */
-  int length(long index) {
-    return (int) rows.get(row(index), LENGTH);
   }
 
   void append(Entry entry) {
@@ -147,43 +130,24 @@ public final class LogView {
       terms.put(lastIndex, entry.term);
       enforceLast();
     }
-    keep(entry);
-    bytes += entry.length;
+    latest.add(entry);
+    if (entry.kind == Entry.COMMAND && firstCommandIndex == 0) {
+      firstCommandIndex = lastIndex;
+    }
     if (entry.kind == Entry.CONFIGURATION) {
       configurations.put(lastIndex, Electorate.CODEC.decode(entry.payload()));
       enforceLast();
     }
   }
 
-  private void keep(Entry entry) {
-    if (BytePages.isLarge(entry.length)) {
-      largeBytes += entry.length;
-      // Without a copy, the array of a whole batch would stay in memory with this entry.
-      boolean shares = entry.array.length > 2 * entry.length;
-      large.put(lastIndex, shares ? copy(entry.array, entry.from, entry.length) : entry);
-      rows.add(0, entry.length);
-    } else {
-      long place = pages.reserve(lastIndex, entry.length, bytes);
-      System.arraycopy(
-          entry.array, entry.from, pages.array(place), BytePages.offset(place), entry.length);
-      rows.add(place, entry.length);
-    }
-    latest.add(lastIndex, entry);
-  }
-
-  private static Entry copy(byte[] array, int from, int length) {
-    return Entry.at(Arrays.copyOfRange(array, from, from + length), 0);
-  }
-
-  /** Drops the entry at {@code index} and all behind it, and the configurations among them. */
+  /**
+   * Drops the entry at {@code index} and all behind it, and the configurations among them. The
+   * caller must append a replacement, which corrects {@link #lastTimeMillis}.
+   */
   void truncateFrom(long index) {
-    latest.truncateFrom(index);
-    while (lastIndex >= index) {
-      forget(lastIndex);
-      lastIndex--;
-    }
-    rows.truncate((int) (lastIndex - baseIndex));
-    lastTimeMillis = lastIndex == baseIndex ? baseTimeMillis : entry(lastIndex).timeMillis;
+    latest.removeFrom(index);
+    lastIndex = index - 1;
+    firstCommandIndex = firstCommandIndex < index ? firstCommandIndex : 0;
     terms.tailMap(index, true).clear();
     configurations.tailMap(index, true).clear();
     enforceLast();
@@ -194,130 +158,39 @@ public final class LogView {
     if (index <= baseIndex) {
       return;
     }
-    baseTimeMillis = entry(index).timeMillis;
-    for (long i = baseIndex + 1; i <= index; i++) {
-      forget(i);
-    }
     configurations.headMap(configurations.floorKey(index), false).clear();
     terms.headMap(terms.floorKey(index), false).clear();
-    rows.removeFirst((int) (index - baseIndex));
-    pages.forget(index);
-    latest.forget(index);
+    latest.removeBefore(index + 1);
     baseIndex = index;
   }
 
   /**
-   * Entries from {@code from} on: at least one if there is one, otherwise at most {@code maxBytes}.
+   * Entries of {@code [from, to)}, which must be in the heap: at most {@code maxBytes}, but at
+   * least one unless the range is empty.
    */
-  List<Entry> entries(long from, long maxBytes) {
-    long to = from;
-    for (long total = 0; to <= lastIndex; to++) {
-      total += length(to);
-      if (total > maxBytes && to > from) {
+  List<Entry> entries(long from, long to, long maxBytes) {
+    long end = from;
+    for (long total = 0; end < to; end++) {
+      total += latest.get(end).length;
+      if (total > maxBytes && end > from) {
         break;
       }
     }
-    return list(from, to);
-  }
-
-  /**
-   * The highest index at or before {@code index} behind which entries up to it have {@code bytes}.
-   */
-  public long indexBehind(long index, long bytes) {
-    long behind = index;
-    for (long total = 0; behind > baseIndex && total < bytes; behind--) {
-      total += length(behind);
-    }
-    return behind;
-  }
-
-  /** Entries of {@code [from, to)}, which are committed. Removes them from the cache. */
-  List<Entry> range(long from, long to) {
-    List<Entry> entries = to - from > MANY_ENTRIES ? stretch(from, to) : list(from, to);
-    latest.forget(to - 1);
-    return entries;
-  }
-
-  private List<Entry> list(long from, long to) {
-    List<Entry> entries = new ArrayList<>((int) (to - from));
-    for (long next = from; next < to; next = from + entries.size()) {
-      Entry kept = latest.get(next);
-      if (kept != null) {
-        entries.add(kept);
-      } else {
-        addRun(next, to, entries);
-      }
+    List<Entry> entries = new ArrayList<>((int) (end - from));
+    for (long index = from; index < end; index++) {
+      entries.add(latest.get(index));
     }
     return entries;
-  }
-
-  /** Adds the entry at {@code from} and those that lie behind it, by one copy. */
-  private void addRun(long from, long to, List<Entry> entries) {
-    if (BytePages.isLarge(length(from))) {
-      entries.add(large.get(from));
-      return;
-    }
-    long start = place(from);
-    long end = start + length(from);
-    for (long next = from + 1; next < to && latest.get(next) == null; next++) {
-      if (BytePages.isLarge(length(next)) || place(next) != end) {
-        break;
-      }
-      end += length(next);
-    }
-    byte[] copy =
-        Arrays.copyOfRange(pages.array(start), BytePages.offset(start), BytePages.offset(end));
-    for (int at = 0; at < copy.length; ) {
-      Entry entry = Entry.at(copy, at);
-      entries.add(entry);
-      at += entry.length;
-    }
-  }
-
-  /** As {@link #range}, for many: its entries are made when they are asked for. */
-  private List<Entry> stretch(long from, long to) {
-    pages.lend();
-    int count = (int) (to - from);
-    byte[][] arrays = new byte[count][];
-    int[] starts = new int[count];
-    int[] lengths = new int[count];
-    for (int i = 0; i < count; i++) {
-      long index = from + i;
-      lengths[i] = length(index);
-      boolean isLarge = BytePages.isLarge(lengths[i]);
-      arrays[i] = isLarge ? large.get(index).array : pages.array(place(index));
-      starts[i] = isLarge ? large.get(index).from : BytePages.offset(place(index));
-    }
-    return new AbstractList<>() {
-      @Override
-      public Entry get(int i) {
-        return BytePages.isLarge(lengths[i])
-            ? Entry.at(arrays[i], starts[i])
-            : copy(arrays[i], starts[i], lengths[i]);
-      }
-
-      @Override
-      public int size() {
-        return count;
-      }
-    };
-  }
-
-  /** Stops counting unused memory, and lets the garbage collector take it. */
-  public void release() {
-    pages.release();
-    rows.trim();
   }
 
   /** Gives back the memory that is kept for later entries. */
   void trim() {
-    pages.trim();
-    rows.trim();
+    latest.trim();
   }
 
   /** The memory that this log takes, about. */
-  public long memoryBytes() {
-    return pages.allocatedBytes() + latest.arraysBytes() + largeBytes + rows.allocatedBytes();
+  long memoryBytes() {
+    return latest.memoryBytes();
   }
 
   /** The first index at or before {@code index} of the run of entries that share its term. */
@@ -359,26 +232,5 @@ public final class LogView {
   boolean mayBeVoter(Member node, long commitIndex) {
     return configurations.tailMap(configurations.floorKey(commitIndex), true).values().stream()
         .anyMatch(configuration -> configuration.votes(node));
-  }
-
-  private long place(long index) {
-    return rows.get(row(index), PLACE);
-  }
-
-  private int row(long index) {
-    if (index <= baseIndex || index > lastIndex) {
-      throw new IndexOutOfBoundsException(
-          "index " + index + " of a log of (" + baseIndex + ", " + lastIndex + "]");
-    }
-    return (int) (index - baseIndex - 1);
-  }
-
-  private void forget(long index) {
-    int length = length(index);
-    bytes -= length;
-    if (BytePages.isLarge(length)) {
-      large.remove(index);
-      largeBytes -= length;
-    }
   }
 }

@@ -1,7 +1,6 @@
 package io.quorate.consensus.raft.core;
 
 import io.quorate.consensus.raft.Role;
-import io.quorate.consensus.raft.core.Effect.Apply;
 import io.quorate.consensus.raft.core.Effect.Reconfigured;
 import io.quorate.core.NodeId;
 import java.util.List;
@@ -14,22 +13,32 @@ public final class NodeState {
           + " nodes whose data is not needed";
 
   final NodeId self;
+
   /** This node, in its present birth. */
   final Member member;
+
   final CoreOptions options;
   final LogView log;
   final Outbox out;
+  final ApplyWindow applying;
+
   /** The first term of a log that this node founds, see {@link LogIds}. */
   final long firstTerm;
+
   long nowNanos;
   long term;
+
   /** The candidate that this node votes for in {@link #term}, or null. */
   NodeId vote;
+
   Role role = Role.FOLLOWER;
+
   /** True if this node could do a leader's work. */
   boolean able = true;
+
   /** The leader of {@link #term}, or null while it is not known. */
   NodeId leader;
+
   long commitIndex;
   private long uncommittedBytes;
   private long reportedConfiguration = -1;
@@ -45,7 +54,8 @@ public final class NodeState {
     this.vote = vote;
     this.out = new Outbox(log.lastIndex());
     this.commitIndex = log.baseIndex();
-    this.uncommittedBytes = log.bytes();
+    this.uncommittedBytes = log.heapBytes();
+    this.applying = new ApplyWindow(options, log, out);
   }
 
   /** Everything up to {@code index} is committed. */
@@ -57,14 +67,24 @@ public final class NodeState {
     if (index == commitIndex) {
       return;
     }
-    long first = commitIndex + 1;
+    uncommittedBytes -= log.heapBytes(commitIndex + 1, index + 1);
     commitIndex = index;
-    long bytes = 0;
-    for (long i = first; i <= index; i++) {
-      bytes += log.length(i);
+    applying.advance(commitIndex);
+  }
+
+  /**
+   * Removes committed, durable entries from the heap. One window of entries stays for the state
+   * machine and for peers that need them: a reader of the files would otherwise never catch up.
+   *
+   * @param peersIndex the first entry that a peer will soon need
+   */
+  void evict(long peersIndex) {
+    long end = Math.min(commitIndex, out.storedIndex()) + 1;
+    log.evictBefore(Math.min(end, Math.min(applying.nextIndex(), peersIndex)));
+    while (log.heapIndex() < end
+        && log.heapBytes() - uncommittedBytes > options.maxInFlightBytes()) {
+      log.evictBefore(log.heapIndex() + 1);
     }
-    uncommittedBytes -= bytes;
-    out.add(new Apply(first, log.range(first, index + 1), bytes));
   }
 
   /** Appends to the log and has it made durable. */
@@ -81,12 +101,13 @@ public final class NodeState {
     requireNoDataOfSingleNode();
     if (index <= commitIndex) {
       throw new IllegalStateException(
-          "a leader contradicts the committed entry " + index + ", committed to " + commitIndex
+          "a leader contradicts the committed entry "
+              + index
+              + ", committed to "
+              + commitIndex
               + OTHER_LOG);
     }
-    for (long i = index; i <= log.lastIndex(); i++) {
-      uncommittedBytes -= log.length(i);
-    }
+    uncommittedBytes -= log.heapBytes(index, log.lastIndex() + 1);
     log.truncateFrom(index);
     out.truncatedFrom(index);
   }
@@ -97,9 +118,7 @@ public final class NodeState {
   void install(SnapshotMark mark) {
     if (log.termAt(mark.index()) == mark.term()) {
       out.covered(mark.index());
-      for (long i = commitIndex + 1; i <= mark.index(); i++) {
-        uncommittedBytes -= log.length(i);
-      }
+      uncommittedBytes -= log.heapBytes(commitIndex + 1, mark.index() + 1);
       log.compactTo(mark.index());
     } else {
       requireNoDataOfSingleNode();
@@ -108,31 +127,23 @@ public final class NodeState {
       uncommittedBytes = 0;
     }
     commitIndex = mark.index();
+    applying.installed(commitIndex);
   }
 
   /**
-   * Refuses a log that lacks the commands of this node while it is the only voter: such commands are
-   * committed, also after a restart. New nodes that were started with a list of several members form
-   * a group of their own, and its leader would delete them.
+   * Refuses a log that lacks the commands of this node while it is the only voter: such commands
+   * are committed, also after a restart. New nodes that were started with a list of several members
+   * form a group of their own, and its leader would delete them.
    */
   private void requireNoDataOfSingleNode() {
-    if (log.configuration().isOnly(self) && hasCommands()) {
+    if (log.configuration().isOnly(self) && log.hasCommands()) {
       throw new IllegalStateException(
           "this node was the only member, and other nodes have formed a new group without its data;"
               + " delete the new group, open it without members on new nodes, and call addMember");
     }
   }
 
-  private boolean hasCommands() {
-    for (long i = log.baseIndex() + 1; i <= log.lastIndex(); i++) {
-      if (log.entry(i).kind == Entry.COMMAND) {
-        return true;
-      }
-    }
-    return log.baseIndex() > 0;
-  }
-
-  /** Encoded bytes of the entries that are not known to be committed. */
+  /** Encoded bytes of the entries in the heap that are not known to be committed. */
   long uncommittedBytes() {
     return uncommittedBytes;
   }

@@ -24,6 +24,10 @@ public final class Progress {
   long matchIndex;
   long nextIndex;
   boolean probing;
+
+  /** True while entries for this peer are read from the log's files. */
+  boolean loading;
+
   boolean contacted;
   /** True if the group rests, or rested last, without this voter, which has been silent since. */
   boolean absent;

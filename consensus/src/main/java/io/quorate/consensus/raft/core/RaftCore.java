@@ -67,7 +67,7 @@ public final class RaftCore {
       Recovered recovered,
       long firstTerm,
       long nowNanos) {
-    LogView log = LogView.of(recovered.mark(), recovered.entries());
+    LogView log = recovered.log();
     this.state = new NodeState(self, options, log, recovered.term(), recovered.vote(), firstTerm);
     this.state.nowNanos = nowNanos;
     this.latestSnapshot = recovered.snapshot();
@@ -83,12 +83,15 @@ public final class RaftCore {
    *
    * @param term the term last made durable; 0 for a new node
    * @param vote whom it voted for in that term, or null
-   * @param mark where its log begins
+   * @param log its log, which the core takes over
    * @param snapshot the snapshot that covers what is before, or null if nothing is
-   * @param entries its log behind {@code mark}
    */
-  public record Recovered(
-      long term, NodeId vote, SnapshotMark mark, SnapshotId snapshot, List<Entry> entries) {}
+  public record Recovered(long term, NodeId vote, LogView log, SnapshotId snapshot) {}
+
+  /** The memory of the entries in the heap, including those that wait for the state machine. */
+  public long memoryBytes() {
+    return state.log.memoryBytes() + state.applying.awaitedBytes();
+  }
 
   /** This node with the id of its directory. */
   public Member member() {
@@ -131,6 +134,8 @@ public final class RaftCore {
         leadership.flush();
       }
     }
+    state.applying.advance(state.commitIndex);
+    state.evict(leadership == null ? Long.MAX_VALUE : leadership.replication().neededIndex());
     report();
     return state.out.drain(state);
   }
@@ -227,6 +232,10 @@ public final class RaftCore {
       }
     } else if (input instanceof Input.Stored i) {
       stored(i.persist());
+    } else if (input instanceof Input.Applied i) {
+      state.applying.applied(i.bytes());
+    } else if (input instanceof Input.Loaded i) {
+      loaded(i.load(), i.entries());
     } else if (input instanceof Input.Tick) {
       tick();
     } else if (input instanceof Input.Read i) {
@@ -253,7 +262,7 @@ public final class RaftCore {
       snapshotTaken(i.id(), i.compactTo());
     } else if (input instanceof Input.SnapshotPulled i) {
       if (leadership != null) {
-        leadership.snapshotPulled(i.peer());
+        leadership.replication().snapshotPulled(i.peer());
       }
     } else if (input instanceof Input.ChunkStored i) {
       following.chunkStored(i.id(), i.nextOffset());
@@ -289,6 +298,8 @@ public final class RaftCore {
     boolean disturbs =
         !(input instanceof Input.Tick
             || input instanceof Input.Stored
+            || input instanceof Input.Applied
+            || input instanceof Input.Loaded
             || input instanceof Input.Able);
     if (input instanceof Input.Receive i) {
       boolean asksForHelp = i.message() instanceof PreVote || i.message() instanceof Vote;
@@ -464,6 +475,15 @@ public final class RaftCore {
     }
   }
 
+  private void loaded(Effect.Load load, List<Entry> entries) {
+    if (load.peer().isEmpty()) {
+      state.applying.loaded(load.from(), entries);
+    } else if (leadership != null && load.term() == state.term) {
+      // In another term, other entries may have taken these places.
+      leadership.replication().loaded(load.peer().get(), load.from(), entries);
+    }
+  }
+
   private void leadIfElected() {
     if (!state.out.stateStored() || !election.elected()) {
       return;
@@ -516,10 +536,11 @@ public final class RaftCore {
       return;
     }
     latestSnapshot = id;
-    long index = Math.min(compactTo, id.index());
+    // A snapshot from a leader may be ahead of this node's state machine.
+    long index = Math.min(Math.min(compactTo, id.index()), state.applying.nextIndex() - 1);
     if (leadership != null) {
-      index = leadership.compactible(index);
-      leadership.snapshotTaken(id);
+      index = leadership.replication().compactible(index);
+      leadership.replication().snapshotTaken(id);
     }
     state.log.compactTo(index);
   }

@@ -1,92 +1,120 @@
 package io.quorate.consensus.raft.core;
 
 import io.quorate.core.NodeId;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Rebuilds what a node remembers from its durable units, in the order in which they were written.
  * Nothing is skipped in silence: what does not fit together is an {@link IllegalStateException}.
+ * The entries stay in the files, so a log may be larger than the heap.
  */
 public final class Replay {
+  private final SnapshotMark mark;
+
+  /** The entries behind the snapshot; empty unless {@link #joins}. */
+  private final LogView log;
+
   private long term;
   private NodeId vote;
-  /** The index of the first of {@link #entries}; 0 until anything is known of the log. */
+
+  /** The units hold {@code [firstIndex, nextIndex)}; both are 0 until a unit changes the log. */
   private long firstIndex;
-  private List<Entry> entries = new ArrayList<>();
-  private boolean mustReset;
+
+  private long nextIndex;
+
+  /** True if the entries continue the snapshot. */
+  private boolean joins;
+
+  private Entry firstCommand;
+
+  /** Begins with the mark of the newest snapshot, or of the beginning. */
+  public Replay(SnapshotMark mark) {
+    this.mark = mark;
+    this.log = new LogView(mark);
+  }
 
   /** Takes the next unit. */
-  void take(long unitTerm, NodeId unitVote, SnapshotMark reset, long fromIndex, List<Entry> added) {
-    if (unitTerm < term) {
-      throw new IllegalStateException("term " + unitTerm + " behind term " + term);
+  public void take(Effect.Persist unit) {
+    if (unit.term() < term) {
+      throw new IllegalStateException("term " + unit.term() + " behind term " + term);
     }
-    term = unitTerm;
-    vote = unitVote;
-    if (reset != null) {
-      firstIndex = reset.index() + 1;
-      entries = new ArrayList<>();
-    }
+    term = unit.term();
+    vote = unit.vote().orElse(null);
+    unit.reset().ifPresent(reset -> beginAt(reset.index() + 1));
+    long fromIndex = unit.fromIndex();
     if (fromIndex == 0) {
       return;
     }
     if (firstIndex == 0) {
-      firstIndex = fromIndex;
+      beginAt(fromIndex);
     }
-    long next = firstIndex + entries.size();
-    if (fromIndex < firstIndex || fromIndex > next) {
+    if (fromIndex < firstIndex || fromIndex > nextIndex) {
       throw new IllegalStateException(
-          "entries at " + fromIndex + " in a log of [" + firstIndex + ", " + next + ")");
+          "entries at " + fromIndex + " in a log of [" + firstIndex + ", " + nextIndex + ")");
     }
-    entries.subList((int) (fromIndex - firstIndex), entries.size()).clear();
-    entries.addAll(added);
+    if (joins && fromIndex <= mark.index()) {
+      beginAt(firstIndex);
+    } else if (joins && fromIndex < nextIndex) {
+      log.truncateFrom(fromIndex);
+    }
+    nextIndex = fromIndex;
+    unit.entries().forEach(this::add);
+    log.evictBefore(log.lastIndex() + 1);
   }
 
-  public long term() {
-    return term;
+  private void beginAt(long index) {
+    firstIndex = index;
+    nextIndex = index;
+    joins = index == mark.index() + 1;
+    log.reset(mark);
   }
 
-  public NodeId vote() {
-    return vote;
-  }
-
-  /**
-   * All that is remembered, given the newest snapshot.
-   *
-   * @param mark of the newest snapshot, or of the beginning
-   * @param snapshot its file, or null if there is none
-   */
-  public RaftCore.Recovered finish(SnapshotMark mark, SnapshotId snapshot) {
-    long next = firstIndex + entries.size();
-    List<Entry> behind = List.of();
-    if (firstIndex > 0) {
-      if (mark.index() + 1 < firstIndex) {
-        throw new IllegalStateException(
-            "the log begins at " + firstIndex + ", the snapshot ends at " + mark.index()
-                + "; restore the missing snapshot file or, if other members have the data, start"
-                + " this node with an empty directory");
-      }
-      boolean joins =
-          mark.index() + 1 == firstIndex
-              || mark.index() < next
-                  && entries.get((int) (mark.index() - firstIndex)).term == mark.term();
-      mustReset = !joins;
-      if (joins) {
-        behind = entries.subList((int) (mark.index() + 1 - firstIndex), entries.size());
+  private void add(Entry entry) {
+    if (joins) {
+      log.append(entry);
+      if (firstCommand == null && entry.kind == Entry.COMMAND) {
+        firstCommand = entry;
       }
     } else {
-      // After a repair a snapshot may be all that is left.
-      mustReset = mark.index() > 0;
-      term = Math.max(term, mark.term());
+      joins = nextIndex == mark.index() && entry.term == mark.term();
     }
-    return new RaftCore.Recovered(term, vote, mark, snapshot, List.copyOf(behind));
+    nextIndex++;
+  }
+
+  /** The first command that was written behind the snapshot. */
+  public Optional<Entry> firstCommand() {
+    return Optional.ofNullable(firstCommand);
   }
 
   /**
-   * Returns whether a reset must be made durable first, because the log ends before the snapshot
-   * does.
+   * All that is remembered, after the last unit.
+   *
+   * @param snapshot the file of the newest snapshot, or null if there is none
    */
-  public boolean mustReset() {
-    return mustReset;
+  public RaftCore.Recovered finish(SnapshotId snapshot) {
+    if (mark.index() + 1 < firstIndex) {
+      throw new IllegalStateException(
+          "the log begins at "
+              + firstIndex
+              + ", the snapshot ends at "
+              + mark.index()
+              + "; restore the missing snapshot file or, if other members have the data, start"
+              + " this node with an empty directory");
+    }
+    if (firstIndex == 0) {
+      // After a repair a snapshot may be all that is left.
+      term = Math.max(term, mark.term());
+    }
+    return new RaftCore.Recovered(term, vote, log, snapshot);
+  }
+
+  /** After {@link #finish}: the unit to write first if the log does not continue the snapshot. */
+  public Optional<Effect.Persist> reset() {
+    if (joins || mark.index() == 0) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        new Effect.Persist(0, term, Optional.ofNullable(vote), Optional.of(mark), 0, List.of()));
   }
 }

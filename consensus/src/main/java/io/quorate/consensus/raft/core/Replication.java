@@ -1,5 +1,6 @@
 package io.quorate.consensus.raft.core;
 
+import io.quorate.consensus.raft.core.Effect.Load;
 import io.quorate.consensus.raft.core.Effect.SendChunk;
 import io.quorate.consensus.raft.core.Message.Append;
 import io.quorate.consensus.raft.core.Message.AppendReply;
@@ -7,6 +8,7 @@ import io.quorate.consensus.raft.core.Message.ChunkReply;
 import io.quorate.core.NodeId;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Brings every peer's log in step with the leader's. Entries are sent ahead of their answers up to
@@ -21,10 +23,13 @@ public final class Replication {
 
   private final NodeState state;
   private final Rounds rounds;
+
   /** In the order of their ids. A group has few, so a search is faster than a map. */
   private Progress[] peers = {};
+
   private SnapshotId latestSnapshot;
   private long configurationIndex = -1;
+
   Replication(NodeState state, Rounds rounds, SnapshotId latestSnapshot) {
     this.state = state;
     this.rounds = rounds;
@@ -114,7 +119,8 @@ public final class Replication {
   }
 
   private boolean isAbsent(Progress peer, long awakeNanos) {
-    // The return of a learner with an older release would not be noticed, since it does not campaign.
+    // The return of a learner with an older release would not be noticed, since it does not
+    // campaign.
     return state.log.isVoter(peer.peer)
         && isSilent(peer)
         && (peer.absent || awakeNanos >= state.options.electionTimeoutNanos());
@@ -261,13 +267,62 @@ public final class Replication {
     }
     while (peer.nextIndex <= state.log.lastIndex()
         && peer.hasRoom(state.options.maxInFlightBytes())) {
-      List<Entry> entries = sendNext(peer);
-      long bytes = 0;
-      for (Entry entry : entries) {
-        bytes += entry.length;
+      if (peer.nextIndex < state.log.heapIndex()) {
+        load(peer);
+        return;
       }
-      peer.sent(peer.nextIndex + entries.size() - 1, bytes);
+      List<Entry> entries = sendNext(peer);
+      peer.sent(peer.nextIndex + entries.size() - 1, Entry.bytes(entries));
     }
+  }
+
+  private void load(Progress peer) {
+    if (!peer.loading) {
+      peer.loading = true;
+      long maxBytes = state.options.loadBytes();
+      long to = state.log.heapIndex();
+      state.out.add(new Load(peer.nextIndex, to, maxBytes, Optional.of(peer.peer), state.term));
+    }
+  }
+
+  /**
+   * Sends the entries that were read for {@code node}, if it still needs them. Otherwise its next
+   * answer continues the replication.
+   */
+  void loaded(NodeId node, long from, List<Entry> entries) {
+    Progress peer = peer(node);
+    if (peer == null) {
+      return;
+    }
+    peer.loading = false;
+    boolean needed = peer.mode == Progress.Mode.REPLICATE && peer.nextIndex == from;
+    if (!needed || from <= state.log.baseIndex() || entries.isEmpty()) {
+      return;
+    }
+    int first = 0;
+    long bytes = 0;
+    for (int end = 1; end <= entries.size(); end++) {
+      bytes += entries.get(end - 1).length;
+      if (end == entries.size()
+          || bytes + entries.get(end).length > state.options.maxAppendBytes()) {
+        sendAppend(peer, from + first - 1, entries.subList(first, end));
+        peer.sent(from + end - 1, bytes);
+        first = end;
+        bytes = 0;
+      }
+    }
+    replicate(peer);
+  }
+
+  /** The first entry that has not been sent to all peers that answer. */
+  long neededIndex() {
+    long needed = Long.MAX_VALUE;
+    for (Progress peer : peers) {
+      if (peer.mode != Progress.Mode.SNAPSHOT && !isSilent(peer)) {
+        needed = Math.min(needed, peer.nextIndex);
+      }
+    }
+    return needed;
   }
 
   /** Sends as many of the entries that the peer lacks as one message may hold. */
@@ -282,7 +337,9 @@ public final class Replication {
       state.out.sendNow(peer.peer, latest);
       return latest.entries();
     }
-    List<Entry> entries = state.log.entries(peer.nextIndex, state.options.maxAppendBytes());
+    // A probe may be rejected, so no file is read for it.
+    long to = peer.nextIndex < state.log.heapIndex() ? peer.nextIndex : state.log.lastIndex() + 1;
+    List<Entry> entries = state.log.entries(peer.nextIndex, to, state.options.maxAppendBytes());
     sendAppend(peer, prevIndex, entries);
     return entries;
   }

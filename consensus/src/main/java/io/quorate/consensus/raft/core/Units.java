@@ -5,6 +5,7 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * The form in which a node remembers: one record of its write-ahead log for each persist.
@@ -25,7 +26,7 @@ public final class Units {
 
   private Units() {}
 
-  static byte[] encode(Effect.Persist unit) {
+  public static byte[] encode(Effect.Persist unit) {
     return Entry.behind(head(unit), unit.entries());
   }
 
@@ -44,8 +45,8 @@ public final class Units {
     return head;
   }
 
-  /** Gives one unit back to {@code replay}. */
-  public static void decode(byte[] record, Replay replay) {
+  /** Decodes a unit, whose number is not stored and is 0. Its entries alias {@code record}. */
+  public static Effect.Persist decode(byte[] record) {
     ByteReader in = new ByteReader(record);
     in.expectVersion(VERSION, "log unit");
     long term = in.varint();
@@ -54,6 +55,7 @@ public final class Units {
     long fromIndex = in.varint();
     List<Entry> entries = Entry.readAll(in);
     in.expectEnd();
-    replay.take(term, vote.isEmpty() ? null : NodeId.of(vote), reset, fromIndex, entries);
+    Optional<NodeId> voted = vote.isEmpty() ? Optional.empty() : Optional.of(NodeId.of(vote));
+    return new Effect.Persist(0, term, voted, Optional.ofNullable(reset), fromIndex, entries);
   }
 }

@@ -91,7 +91,12 @@ final class GroupMemory {
     return Math.min(MAX_RETAINED_BYTES, limitOfLogs() / 2 / Math.max(1, groups));
   }
 
-  /** Returns whether logs should free memory that they keep for later use. */
+  /** The share of the logs while no other data needs memory. */
+  long largestShareBytes() {
+    return budget.limitBytes() / LARGEST_PART;
+  }
+
+  /** Returns whether logs should keep no entries for a slow transfer. */
   boolean isScarce() {
     return logs.useBytes() > limitOfLogs() / 2;
   }
@@ -108,6 +113,6 @@ final class GroupMemory {
   private long limitOfLogs() {
     long limitBytes = budget.limitBytes();
     long leftBytes = limitBytes - budget.usedBytes() + logs.useBytes();
-    return Math.max(limitBytes / SMALLEST_PART, Math.min(limitBytes / LARGEST_PART, leftBytes / 2));
+    return Math.max(limitBytes / SMALLEST_PART, Math.min(largestShareBytes(), leftBytes / 2));
   }
 }

@@ -165,7 +165,7 @@ final class GroupState<C, R> {
   /** Reports the sizes of the log and the state to the memory budget. */
   void countMemory() {
     if (!isStopped()) {
-      memory.set(core.log().memoryBytes(), applier.stateBytes());
+      memory.set(core.memoryBytes() + journal.memoryBytes(), applier.stateBytes());
     }
   }
 

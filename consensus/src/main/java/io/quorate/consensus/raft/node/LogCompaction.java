@@ -6,15 +6,19 @@ import io.quorate.core.wal.WriteAheadLog;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.Set;
+import java.util.function.ToLongFunction;
 
 /**
  * Chooses the groups of a node that replace their logs by snapshots. When the logs together exceed
- * their share of the memory, the group whose log has grown most takes a snapshot. {@link DiskSpace}
- * decides for the disk. Owned by the host's loop.
+ * their share of the memory, or would take too long to replay, the group whose log has grown most
+ * takes a snapshot. {@link DiskSpace} decides for a full disk. Owned by the host's loop.
  */
 final class LogCompaction implements NodeResources.Compaction {
   /** The least time between two searches for the longest log, which visit all groups. */
   private static final long SEARCH_PAUSE_NANOS = 2_000_000;
+
+  /** The log that is committed between two sums over all groups. */
+  private static final long SUM_BYTES = 1 << 20;
 
   private final Environment environment;
   private final GroupMemory memory;
@@ -24,6 +28,7 @@ final class LogCompaction implements NodeResources.Compaction {
   private DiskSpace disk;
 
   private long nextSearchNanos;
+  private long unsummedBytes;
 
   LogCompaction(Environment environment, GroupMemory memory) {
     this.environment = environment;
@@ -56,6 +61,7 @@ final class LogCompaction implements NodeResources.Compaction {
 
   @Override
   public void committed(long bytes) {
+    unsummedBytes += bytes;
     if (disk != null) {
       disk.committed(bytes);
     }
@@ -63,24 +69,38 @@ final class LogCompaction implements NodeResources.Compaction {
 
   @Override
   public void relieve() {
-    if (memory.logsExceedLimit()) {
-      truncateLongestLog();
+    long nowNanos = environment.clock().monotonicNanos();
+    if (nowNanos - nextSearchNanos >= 0) {
+      if (memory.logsExceedLimit()) {
+        truncateLongestLog(Snapshots::grownBytes, nowNanos);
+      } else if (logsAreTooLong()) {
+        truncateLongestLog(Snapshots::excessBytes, nowNanos);
+      }
     }
     if (disk != null) {
       disk.check();
     }
   }
 
-  /** Does nothing while another log is being truncated. */
-  private void truncateLongestLog() {
-    long nowNanos = environment.clock().monotonicNanos();
-    if (nowNanos - nextSearchNanos < 0) {
-      return;
+  /** Without this limit, each of many small groups would keep a log of {@code snapshotLogBytes}. */
+  private boolean logsAreTooLong() {
+    if (unsummedBytes < SUM_BYTES) {
+      return false;
     }
+    long excessBytes = groups.stream().mapToLong(Snapshots::excessBytes).sum();
+    if (excessBytes > memory.largestShareBytes()) {
+      return true;
+    }
+    unsummedBytes = 0;
+    return false;
+  }
+
+  /** Does nothing while another log is being truncated. */
+  private void truncateLongestLog(ToLongFunction<Snapshots<?, ?>> length, long nowNanos) {
     nextSearchNanos = nowNanos + SEARCH_PAUSE_NANOS;
     if (groups.stream().noneMatch(Snapshots::isTaking)) {
       groups.stream()
-          .max(Comparator.comparingLong(Snapshots::grownBytes))
+          .max(Comparator.comparingLong(length))
           .ifPresent(longest -> longest.takeIfDue(memory.retainedBytes(groups.size())));
     }
   }

@@ -2,7 +2,6 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.apply.Group;
 import io.quorate.consensus.raft.core.Entry;
-import io.quorate.consensus.raft.core.RaftCore;
 import io.quorate.consensus.raft.storage.SnapshotFiles;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.storage.Storage;
@@ -60,10 +59,11 @@ final class MachineKind {
    * Records the kind if it is certain: the group is new here, or a built-in state machine has
    * recognised the data.
    *
+   * @param command the first command of the log
    * @param restored whether the state machine has restored a snapshot
    */
-  void record(RaftCore.Recovered data, boolean restored) {
-    if (recorded || !belongsToKind(data, restored)) {
+  void record(Optional<Entry> command, boolean hasSnapshot, boolean restored) {
+    if (recorded || !belongsToKind(command, hasSnapshot, restored)) {
       return;
     }
     try {
@@ -73,10 +73,8 @@ final class MachineKind {
     }
   }
 
-  private boolean belongsToKind(RaftCore.Recovered data, boolean restored) {
-    Optional<Entry> command =
-        data.entries().stream().filter(entry -> entry.kind == Entry.COMMAND).findFirst();
-    boolean empty = command.isEmpty() && data.snapshot() == null;
+  private boolean belongsToKind(Optional<Entry> command, boolean hasSnapshot, boolean restored) {
+    boolean empty = command.isEmpty() && !hasSnapshot;
     if (!(group.machine() instanceof OwnMachine<?, ?> own)) {
       // The codec of a user may accept any bytes.
       return empty;
@@ -86,7 +84,7 @@ final class MachineKind {
     }
     try {
       command.ifPresent(entry -> own.checkCommand(entry.payloadReader()));
-      return data.snapshot() == null || restored;
+      return !hasSnapshot || restored;
     } catch (RuntimeException e) {
       return false;
     }

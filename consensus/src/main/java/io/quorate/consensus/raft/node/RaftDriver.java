@@ -53,6 +53,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   private final Contacts contacts;
   private final Sender sender;
   private final Snapshots<C, R> snapshots;
+  private final LogReader reader;
   private final StatusBoard<C, R> board;
   private final Removal removal;
   private final FullDisks fullDisks;
@@ -84,6 +85,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
         new Contacts(state.self(), group.name(), 4 * node.options().electionTimeout().toNanos());
     this.sender = new Sender(node, group.id(), contacts);
     this.snapshots = new Snapshots<>(state, sender);
+    this.reader = new LogReader(state, snapshots);
     this.board = new StatusBoard<>(environment, group, applier);
     this.removal = new Removal(state.scope(), environment, group.name());
     this.fullDisks = new FullDisks(environment, group.id());
@@ -108,7 +110,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
         .whenComplete(
             (recovered, error) -> {
               if (error != null) {
-                fail("cannot recover the stored state", error);
+                fail("cannot recover the stored state", Failures.cause(error));
               } else if (!state.isStopped()) {
                 begin(recovered);
               }
@@ -447,6 +449,10 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
       board.meters().committed(e.entries().size());
       snapshots.grew(e.bytes());
       schedule.committed(e.bytes());
+    } else if (effect instanceof Effect.AwaitApplied e) {
+      reader.awaitApplied(e.bytes());
+    } else if (effect instanceof Effect.Load e) {
+      reader.load(e);
     } else if (effect instanceof Effect.Accepted e) {
       proposals.accepted(e.firstIndex(), e.term());
     } else if (effect instanceof Effect.Refused e) {

@@ -18,7 +18,7 @@ final class Settings {
         Math.max(CommandRetries.MAX_BATCH_BYTES, options.maxCommandBytes()) + UNIT_RESERVE_BYTES;
     int segmentBytes = (int) Math.min(16L * MIB, Math.max(options.snapshotLogBytes(), 1));
     segmentBytes = Math.max(segmentBytes, 2 * maxUnitBytes + UNIT_RESERVE_BYTES);
-    // Units are only read at the start, so data on the disk need not be in memory too.
+    // The core keeps the entries that it will soon need, so the log needs no cache.
     return WalOptions.of(identity)
         .withSegmentBytes(segmentBytes)
         .withMaxRecordBytes(maxUnitBytes)

@@ -187,6 +187,11 @@ public final class Snapshots<C, R> {
     return written > LARGE_BYTES ? Math.max(everyBytes, written) : everyBytes;
   }
 
+  /** The size by which the log since the last snapshot exceeds that snapshot; at least 0. */
+  long excessBytes() {
+    return Math.max(0, grownBytes - (latest == null ? 0 : latest.id().bytes()));
+  }
+
   /** Takes a snapshot if the log has grown enough since the last one. */
   void takeIfDue(long everyBytes) {
     if (grownBytes >= everyBytes && !taking) {
@@ -289,9 +294,6 @@ public final class Snapshots<C, R> {
     if (latest == null || stored.mark().index() >= latest.mark().index()) {
       latest = stored;
       compact();
-      if (node.memory().isScarce()) {
-        state.log().release();
-      }
       deleteOlder();
       if (frozen instanceof OwnFrozen own) {
         blocking("cannot delete a snapshot", own::durable);
@@ -333,15 +335,14 @@ public final class Snapshots<C, R> {
   }
 
   private void compact(long retainedBytes) {
-    long index = state.log().indexBehind(latest.mark().index(), retainedBytes);
+    long index = journal.indexBehind(latest.mark().index(), retainedBytes);
     state.step(new Input.SnapshotTaken(latest.id(), index, state.nowNanos()));
   }
 
   /** Frees the log before the latest snapshot, except for {@code retainedBytes}. */
   void dropLog(long retainedBytes) {
     if (latest != null
-        && state.log().indexBehind(latest.mark().index(), retainedBytes)
-            > state.log().baseIndex()) {
+        && journal.indexBehind(latest.mark().index(), retainedBytes) > state.log().baseIndex()) {
       compact(retainedBytes);
     }
     journal.drop(state.log().baseIndex());

@@ -4,11 +4,10 @@ import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.LogView;
-import io.quorate.consensus.raft.core.RaftCore;
 import io.quorate.consensus.raft.core.Replay;
 import io.quorate.consensus.raft.core.SnapshotMark;
-import io.quorate.consensus.raft.core.Units;
 import io.quorate.consensus.raft.storage.Home;
+import io.quorate.consensus.raft.storage.JournalKeeper;
 import io.quorate.consensus.raft.storage.RecoveryOrders;
 import io.quorate.consensus.raft.storage.SnapshotFiles;
 import io.quorate.consensus.raft.storage.SnapshotParts;
@@ -90,11 +89,33 @@ public final class StoppedNode {
 
   private CompletableFuture<Report> read(String group) {
     return scope
-        .call(() -> journalOf(group).recover())
+        .blocking(environment.blockingExecutor("raft"), () -> checkSnapshot(group))
+        .thenCompose(newest -> scope.call(() -> replay(group, newest)))
         .thenCompose(
-            units ->
-                scope.blocking(environment.blockingExecutor("raft"), () -> describe(group, units)))
+            entries ->
+                scope.blocking(
+                    environment.blockingExecutor("raft"), () -> describe(group, entries)))
+        .exceptionallyCompose(StoppedNode::describeDamage)
         .thenApply(Report.of("group", group)::with);
+  }
+
+  private Optional<SnapshotFiles.Stored> checkSnapshot(String group) {
+    Optional<SnapshotFiles.Stored> newest = new SnapshotFiles(storage, group).newest();
+    newest.ifPresent(stored -> new SnapshotParts(storage, group).check(stored.parts()));
+    return newest;
+  }
+
+  private CompletableFuture<LogView> replay(String group, Optional<SnapshotFiles.Stored> newest) {
+    Replay replay =
+        new Replay(
+            newest
+                .map(SnapshotFiles.Stored::mark)
+                .orElse(SnapshotMark.initial(Electorate.of(List.of()))));
+    JournalKeeper journal = new JournalKeeper(() -> false);
+    journal.open(journalOf(group));
+    return journal
+        .recover(replay)
+        .thenApply(done -> replay.finish(newest.map(SnapshotFiles.Stored::id).orElse(null)).log());
   }
 
   /** The journal is only read, so no unit ever becomes durable. */
@@ -103,27 +124,21 @@ public final class StoppedNode {
     return new WalJournal(log.log(ClientService.idOf(group), loop), new WalJournal.Syncs(), null);
   }
 
-  private Report describe(String group, List<byte[]> units) {
-    try {
-      Optional<SnapshotFiles.Stored> newest = new SnapshotFiles(storage, group).newest();
-      newest.ifPresent(stored -> new SnapshotParts(storage, group).check(stored.parts()));
-      SnapshotMark mark =
-          newest
-              .map(SnapshotFiles.Stored::mark)
-              .orElse(SnapshotMark.initial(Electorate.of(List.of())));
-      Replay replay = new Replay();
-      units.forEach(unit -> Units.decode(unit, replay));
-      RaftCore.Recovered recovered =
-          replay.finish(mark, newest.map(SnapshotFiles.Stored::id).orElse(null));
-      LogView entries = LogView.of(mark, recovered.entries());
-      return Report.of("snapshotIndex", mark.index())
-          .with("lastIndex", entries.lastIndex())
-          .with("voters", entries.configuration().voters())
-          .with("learners", entries.configuration().learners())
-          .with("ordered", new RecoveryOrders(storage).groups().contains(group));
-    } catch (StorageException | MalformedException | IllegalStateException e) {
-      return Report.of("damage", Failures.reason(e));
-    }
+  private Report describe(String group, LogView entries) {
+    return Report.of("snapshotIndex", entries.baseIndex())
+        .with("lastIndex", entries.lastIndex())
+        .with("voters", entries.configuration().voters())
+        .with("learners", entries.configuration().learners())
+        .with("ordered", new RecoveryOrders(storage).groups().contains(group));
+  }
+
+  private static CompletableFuture<Report> describeDamage(Throwable failure) {
+    Throwable cause = Failures.cause(failure);
+    return cause instanceof StorageException
+            || cause instanceof MalformedException
+            || cause instanceof IllegalStateException
+        ? CompletableFuture.completedFuture(Report.of("damage", Failures.reason(cause)))
+        : CompletableFuture.failedFuture(cause);
   }
 
   /** Makes the node the only voter of {@code groups} when it next opens them. */

@@ -6,8 +6,14 @@ import java.util.concurrent.CompletableFuture;
 
 /** The memory of one group: units in the order in which they were written. Owned by its loop. */
 public interface Journal {
-  /** The units that were durable when the node stopped, read once before anything is appended. */
-  CompletableFuture<List<byte[]>> recover();
+  /** The number of the oldest unit; one more than {@link #lastUnit} if there is none. */
+  long firstUnit();
+
+  /** Reads the units from number {@code unit} on: at most {@code maxBytes}, but at least one. */
+  CompletableFuture<List<byte[]>> read(long unit, long maxBytes);
+
+  /** The heap that the units or their positions take. */
+  long memoryBytes();
 
   /**
    * Appends a unit; {@link Durable} tells when it is on disk.

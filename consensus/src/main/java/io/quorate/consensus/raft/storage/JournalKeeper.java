@@ -1,44 +1,36 @@
 package io.quorate.consensus.raft.storage;
 
-import io.quorate.consensus.memory.LongRows;
 import io.quorate.consensus.raft.core.Effect;
-import io.quorate.consensus.raft.core.RaftCore;
+import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.Replay;
-import io.quorate.consensus.raft.core.SnapshotMark;
+import io.quorate.consensus.raft.core.Units;
 import io.quorate.core.RefusedException;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 
 /**
  * Keeps the journal of a group: writes persists in their order, holds them back while there is no
- * room, and drops units that a snapshot has made useless.
+ * room, reads entries back, and drops units that a snapshot has made useless.
  */
 public final class JournalKeeper {
   public static final String FULL = "the disk is full";
   public static final String BEHIND = "the disk cannot keep up with the writes";
 
-  private static final int NUMBER = 0;
-  private static final int LAST_INDEX = 1;
+  private static final long REPLAY_BYTES = 1 << 20;
 
   private final BooleanSupplier reserved;
   private Journal journal;
-
-  /** The number of each unit, and the highest index that it still contributes to the log. */
-  private final LongRows units = new LongRows(2);
-
+  private UnitIndex units;
   private final Deque<Effect.Persist> waiting = new ArrayDeque<>();
 
   /** Unit number minus persist number: the same for all persists of this life. */
   private long offset;
 
   private long durablePersist;
-
-  /** Where the log ends, as written. */
-  private long lastIndex;
 
   /** {@code reserved} returns whether the free space of the disk is needed to free more. */
   public JournalKeeper(BooleanSupplier reserved) {
@@ -47,33 +39,64 @@ public final class JournalKeeper {
 
   public void open(Journal newJournal) {
     journal = newJournal;
+    units = new UnitIndex(journal.firstUnit());
   }
 
-  public CompletableFuture<List<byte[]>> recover() {
-    return journal.recover();
+  /** Passes all units to {@code replay}, a few at a time. Called once, before any append. */
+  public CompletableFuture<Void> recover(Replay replay) {
+    if (units.nextUnit() > journal.lastUnit()) {
+      return CompletableFuture.completedFuture(null);
+    }
+    return journal
+        .read(units.nextUnit(), REPLAY_BYTES)
+        .thenCompose(
+            records -> {
+              for (byte[] record : records) {
+                Effect.Persist unit = Units.decode(record);
+                replay.take(unit);
+                units.add(unit);
+              }
+              return recover(replay);
+            });
   }
 
   /** Takes up where the last life ended. */
-  public void begin(Replay replay, SnapshotMark mark, RaftCore.Recovered recovered) {
-    long last = mark.index() + recovered.entries().size();
+  public void begin(Replay finished) {
+    finished.reset().ifPresent(this::write);
     offset = journal.lastUnit();
-    if (offset > 0) {
-      // One stands for all that was recovered: they go together, once a snapshot covers the last.
-      units.add(offset, last);
-      lastIndex = last;
+  }
+
+  /** Reads the entries for {@code load}, except for those that are dropped meanwhile. */
+  public CompletableFuture<List<Entry>> read(Effect.Load load) {
+    long first = units.unitOf(load.from());
+    return journal.read(first, load.maxBytes()).thenApply(records -> select(load, first, records));
+  }
+
+  private List<Entry> select(Effect.Load load, long firstUnit, List<byte[]> records) {
+    List<Entry> entries = new ArrayList<>();
+    for (int i = 0; i < records.size(); i++) {
+      long next = load.from() + entries.size();
+      long end = Math.min(load.to(), units.lastIndex(firstUnit + i) + 1);
+      if (next < end) {
+        Effect.Persist unit = Units.decode(records.get(i));
+        long from = unit.fromIndex();
+        if (from == 0 || from > next) {
+          break;
+        }
+        entries.addAll(unit.entries().subList((int) (next - from), (int) (end - from)));
+      }
     }
-    if (replay.mustReset()) {
-      Effect.Persist reset =
-          new Effect.Persist(
-              0,
-              replay.term(),
-              Optional.ofNullable(replay.vote()),
-              Optional.of(mark),
-              0,
-              List.of());
-      offset = journal.append(reset);
-      units.add(offset, 0);
-    }
+    return entries;
+  }
+
+  /** The last index that can be dropped, so that about {@code bytes} stay up to {@code index}. */
+  public long indexBehind(long index, long bytes) {
+    return units.indexBehind(index, bytes);
+  }
+
+  /** The heap that the journal takes, which a snapshot frees. */
+  public long memoryBytes() {
+    return units.memoryBytes() + journal.memoryBytes();
   }
 
   public void append(Effect.Persist persist) {
@@ -92,13 +115,17 @@ public final class JournalKeeper {
 
   private boolean tryAppend(Effect.Persist persist) {
     try {
-      journal.append(persist);
+      write(persist);
     } catch (RefusedException e) {
       // No room now. Messages that depend on it wait; a leader that waits too long steps down.
       return false;
     }
-    note(persist);
     return true;
+  }
+
+  private void write(Effect.Persist persist) {
+    journal.append(persist);
+    units.add(persist);
   }
 
   /** Returns whether only what frees room should be written. */
@@ -131,35 +158,8 @@ public final class JournalKeeper {
 
   /** The log up to {@code index} is of no use any more. */
   public void drop(long index) {
-    long before = 0;
-    while (units.size() > 1 && units.get(0, LAST_INDEX) <= index) {
-      before = units.get(0, NUMBER) + 1;
-      units.removeFirst(1);
-    }
-    if (before > 0) {
-      journal.dropBefore(before);
-    }
-  }
-
-  private void note(Effect.Persist persist) {
-    long last = 0;
-    if (persist.reset().isPresent()) {
-      limitUnits(0);
-    }
-    if (persist.fromIndex() > 0) {
-      if (lastIndex >= persist.fromIndex()) {
-        limitUnits(persist.fromIndex() - 1);
-      }
-      last = persist.fromIndex() + persist.entries().size() - 1;
-      lastIndex = last;
-    }
-    units.add(persist.number() + offset, last);
-  }
-
-  /** Records that no earlier unit contributes entries behind {@code index}. */
-  private void limitUnits(long index) {
-    for (int row = 0; row < units.size(); row++) {
-      units.set(row, LAST_INDEX, Math.min(units.get(row, LAST_INDEX), index));
+    if (units.drop(index)) {
+      journal.dropBefore(units.firstUnit());
     }
   }
 }

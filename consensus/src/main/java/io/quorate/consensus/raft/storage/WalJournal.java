@@ -4,14 +4,14 @@ import io.quorate.consensus.raft.core.Effect;
 import io.quorate.consensus.raft.core.Units;
 import io.quorate.core.wal.LogicalLog;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /** Units as entries of one logical log of the node's write-ahead log. */
 public final class WalJournal implements Journal {
-  private static final long READ_BYTES = 8L << 20;
+  /** The heap that the write-ahead log needs to find one record. */
+  private static final int POSITION_BYTES = 16;
 
   /** Appends of all groups of a node in their order, so that one sync is told to all it covers. */
   public static final class Syncs {
@@ -44,10 +44,18 @@ public final class WalJournal implements Journal {
   }
 
   @Override
-  public CompletableFuture<List<byte[]>> recover() {
-    CompletableFuture<List<byte[]>> recovered = new CompletableFuture<>();
-    read(log.firstIndex(), new ArrayList<>(), recovered);
-    return recovered;
+  public long firstUnit() {
+    return log.firstIndex();
+  }
+
+  @Override
+  public CompletableFuture<List<byte[]>> read(long unit, long maxBytes) {
+    return log.read(unit, maxBytes);
+  }
+
+  @Override
+  public long memoryBytes() {
+    return (log.nextIndex() - log.firstIndex()) * POSITION_BYTES;
   }
 
   @Override
@@ -72,22 +80,5 @@ public final class WalJournal implements Journal {
   @Override
   public void dropBefore(long unit) {
     log.dropPrefix(unit);
-  }
-
-  private void read(long from, List<byte[]> units, CompletableFuture<List<byte[]>> recovered) {
-    if (from == log.nextIndex()) {
-      recovered.complete(units);
-      return;
-    }
-    log.read(from, READ_BYTES)
-        .whenComplete(
-            (read, error) -> {
-              if (error != null) {
-                recovered.completeExceptionally(error);
-              } else {
-                units.addAll(read);
-                read(from + read.size(), units, recovered);
-              }
-            });
   }
 }

@@ -6,6 +6,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteWriter;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
@@ -15,7 +16,9 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
+import java.util.stream.LongStream;
 import java.util.zip.CRC32C;
 
 /**
@@ -76,6 +79,10 @@ final class CoreNetwork {
     final List<Effect.Persist> durable = new ArrayList<>();
     final Deque<Effect.Persist> pending = new ArrayDeque<>();
     final Deque<Held> held = new ArrayDeque<>();
+
+    /** The entry that was written last at each index, durably or not. */
+    final Map<Long, Entry> written = new HashMap<>();
+
     final SortedMap<Long, Reading> asked = new TreeMap<>();
     final SortedMap<Long, List<Reading>> ready = new TreeMap<>();
     final SnapshotMark first;
@@ -158,23 +165,13 @@ final class CoreNetwork {
     }
 
     void start() {
-      Replay replay = new Replay();
-      durable.forEach(
-          unit ->
-              replay.take(
-                  unit.term(),
-                  unit.vote().orElse(null),
-                  unit.reset().orElse(null),
-                  unit.fromIndex(),
-                  unit.entries()));
       SnapshotMark mark = snapshot == null ? first : snapshot.mark;
-      RaftCore.Recovered recovered = replay.finish(mark, snapshot == null ? null : snapshot.id);
-      if (replay.mustReset()) {
-        durable.add(
-            new Effect.Persist(
-                0, replay.term(), Optional.ofNullable(replay.vote()), Optional.of(mark), 0,
-                List.of()));
-      }
+      Replay replay = new Replay(mark);
+      durable.forEach(replay::take);
+      RaftCore.Recovered recovered = replay.finish(snapshot == null ? null : snapshot.id);
+      replay.reset().ifPresent(durable::add);
+      written.clear();
+      durable.forEach(this::write);
       long firstTerm = LogIds.firstTerm(BEGUN_MILLIS + now() / MILLI);
       core = new RaftCore(member(), options, random, recovered, firstTerm, now());
       appliedIndex = mark.index();
@@ -243,6 +240,11 @@ final class CoreNetwork {
         }
       } else if (effect instanceof Effect.Persist e) {
         pending.addLast(e);
+        write(e);
+      } else if (effect instanceof Effect.Load e) {
+        load(e);
+      } else if (effect instanceof Effect.AwaitApplied e) {
+        answerLater(() -> new Input.Applied(e.bytes(), now()));
       } else if (effect instanceof Effect.Apply e) {
         apply(e.firstIndex(), e.entries());
       } else if (effect instanceof Effect.ReadReady e) {
@@ -266,6 +268,33 @@ final class CoreNetwork {
         appliedHash = hashOf(snapshot.bytes);
         serveReaders();
       }
+    }
+
+    private void write(Effect.Persist unit) {
+      for (int i = 0; i < unit.entries().size(); i++) {
+        written.put(unit.fromIndex() + i, unit.entries().get(i));
+      }
+    }
+
+    private void load(Effect.Load load) {
+      long last = load.to() - 1;
+      require(
+          load.from() > core.log().baseIndex()
+              && hasDurably(snapshot, durable, last, core.log().termAt(last)),
+          id + " reads entries that are not in its files: " + load);
+      long to = Math.min(load.to(), load.from() + 1 + random.nextInt(60));
+      List<Entry> entries = LongStream.range(load.from(), to).mapToObj(written::get).toList();
+      answerLater(() -> new Input.Loaded(load, entries, now()));
+    }
+
+    private void answerLater(Supplier<Input> answer) {
+      RaftCore alive = core;
+      later(
+          () -> {
+            if (core == alive) {
+              step(answer.get());
+            }
+          });
     }
 
     private void apply(long firstIndex, List<Entry> entries) {
@@ -303,7 +332,7 @@ final class CoreNetwork {
         return;
       }
       SnapshotMark mark =
-          core.log().markAt(appliedIndex, core.log().entry(appliedIndex).timeMillis);
+          core.log().markAt(appliedIndex, written.get(appliedIndex).timeMillis);
       byte[] bytes = ("state " + appliedHash).getBytes();
       SnapshotId snapshotId = new SnapshotId(mark.index(), mark.term(), bytes.length, crc(bytes));
       snapshot = new File(snapshotId, mark, bytes);
@@ -454,7 +483,7 @@ final class CoreNetwork {
       return false;
     }
     for (NodeId member : leader.core.log().configuration().members()) {
-      if (nodes.get(member).core.commitIndex() + 20 < leader.core.commitIndex()) {
+      if (nodes.get(member).appliedIndex + 20 < leader.core.commitIndex()) {
         return false;
       }
     }
@@ -746,7 +775,7 @@ final class CoreNetwork {
       boolean same = a.termAt(i) == b.termAt(i);
       require(same || !agreed, "logs of " + node.id + " and " + other.id + " part at " + i);
       require(
-          !same || java.util.Arrays.equals(a.entry(i).payload(), b.entry(i).payload()),
+          !same || Arrays.equals(node.written.get(i).payload(), other.written.get(i).payload()),
           "logs of " + node.id + " and " + other.id + " differ at " + i);
       agreed |= same;
     }

@@ -77,18 +77,17 @@ class FormatTest {
             1, 7, Optional.of(B), Optional.of(new SnapshotMark(8, 6, 5, 0, three)), 9,
             ENTRIES.subList(0, 1));
     byte[] bytes = Units.encode(unit);
-    Replay replay = new Replay();
+    Replay replay = new Replay(new SnapshotMark(8, 6, 5, 0, three));
 
-    Units.decode(bytes, replay);
+    replay.take(Units.decode(bytes));
 
     assertThat(HexFormat.of().formatHex(bytes))
         .isEqualTo("0107016201080605000103016101620163000009" + "01040007e807");
-    RaftCore.Recovered recovered =
-        replay.finish(new SnapshotMark(8, 6, 5, 0, three), new SnapshotId(8, 6, 1, 1));
+    RaftCore.Recovered recovered = replay.finish(new SnapshotId(8, 6, 1, 1));
     assertThat(recovered.term()).isEqualTo(7);
     assertThat(recovered.vote()).isEqualTo(B);
-    assertThat(recovered.entries()).hasSize(1);
-    assertThat(replay.mustReset()).isFalse();
+    assertThat(recovered.log().lastIndex()).isEqualTo(9);
+    assertThat(replay.reset()).isEmpty();
   }
 
   @Test

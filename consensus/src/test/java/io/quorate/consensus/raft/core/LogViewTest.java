@@ -46,15 +46,19 @@ class LogViewTest {
         append(random);
       } else if (dice < 64 && log.lastIndex() > log.baseIndex()) {
         truncate(log.lastIndex() - random.nextInt((int) (log.lastIndex() - log.baseIndex())));
+        append(random);
       } else if (dice == 64) {
         compact(log.baseIndex() + random.nextInt((int) (log.lastIndex() - log.baseIndex()) + 1));
       } else if (dice == 65) {
+        log.evictBefore(random.nextLong(log.heapIndex(), log.lastIndex() + 2));
         log.trim();
       } else if (log.lastIndex() > log.baseIndex()) {
         long from = log.baseIndex() + 1 + random.nextInt((int) (log.lastIndex() - log.baseIndex()));
-        check(from, log.entries(from, random.nextInt(100_000)));
-        check(from, List.of(log.entry(from)));
-        check(log.baseIndex() + 1, log.range(log.baseIndex() + 1, from + 1));
+        if (from >= log.heapIndex()) {
+          check(from, log.entries(from, log.lastIndex() + 1, random.nextInt(100_000)));
+          check(log.heapIndex(), log.entries(log.heapIndex(), from + 1, Long.MAX_VALUE));
+        }
+        assertThat(log.heapBytes()).isEqualTo(log.heapBytes(1, log.lastIndex() + 1));
         assertThat(log.termAt(from)).isEqualTo(terms.get((int) from));
         assertThat(log.firstOfTerm(from))
             .isEqualTo(Math.max(log.baseIndex() + 1, terms.indexOf(terms.get((int) from))));
@@ -75,7 +79,7 @@ class LogViewTest {
     while (log.lastIndex() < 3_000) {
       append(random);
     }
-    List<Entry> many = log.range(1, log.lastIndex() + 1);
+    List<Entry> many = log.entries(1, log.lastIndex() + 1, Long.MAX_VALUE);
     List<byte[]> payloads = List.copyOf(expected.subList(1, expected.size()));
     log.compactTo(log.lastIndex());
     while (log.lastIndex() < 9_000) {

@@ -145,7 +145,8 @@ class MembershipAndReadsTest {
     Entry birth = Entry.of(Proposal.configuration(founded), 1, 0);
     SnapshotMark mark = SnapshotMark.initial(first);
     OneCore one =
-        new OneCore(new RaftCore.Recovered(1, null, mark, null, List.of(birth))).awaitPreVote();
+        new OneCore(new RaftCore.Recovered(1, null, OneCore.log(mark, birth), null))
+            .awaitPreVote();
     one.receive(B, new Message.PreVoteReply(1, 2, true));
     one.receive(C, new Message.PreVoteReply(1, 2, true)).sync();
     one.receive(B, new Message.VoteReply(2, true));
@@ -220,7 +221,7 @@ class MembershipAndReadsTest {
 
   private static RaftCore.Recovered recoveredOf(Electorate configuration) {
     return new RaftCore.Recovered(
-        0, null, SnapshotMark.initial(configuration), null, List.of());
+        0, null, OneCore.log(SnapshotMark.initial(configuration)), null);
   }
 
   @Test

@@ -21,7 +21,7 @@ class MutantTest {
   private static final int SEEDS = Integer.getInteger("mutant.seeds", 100);
 
   private static final Class<?>[] ITEM_TESTS = {
-    ElectionTest.class, ReplicationTest.class, MembershipAndReadsTest.class
+    ElectionTest.class, ReplicationTest.class, MembershipAndReadsTest.class, LoadingTest.class
   };
 
   static final List<KnownBug> MUTANTS =
@@ -35,6 +35,14 @@ class MutantTest {
           new KnownBug("the vote is not stored (jgroups-raft before April 2026)", 2, "Outbox",
               "              Optional.ofNullable(state.vote),",
               "              Optional.empty(),"),
+          new KnownBug("entries leave the heap before they are durable", 1, "NodeState",
+              "Math.min(commitIndex, out.storedIndex()) + 1", "commitIndex + 1"),
+          new KnownBug("entries that were read in an earlier term are sent", 4, "RaftCore",
+              "leadership != null && load.term() == state.term", "leadership != null"),
+          new KnownBug("entries that are not applied are compacted", 4, "RaftCore",
+              "state.applying.nextIndex() - 1", "state.commitIndex"),
+          new KnownBug("entries are applied after the snapshot that has them", 4, "ApplyWindow",
+              "if (from != nextIndex) {", "if (false) {"),
           new KnownBug("two votes in one term", 3, "Election",
               "boolean free = state.vote == null || state.vote.equals(from);",
               "boolean free = true;"),

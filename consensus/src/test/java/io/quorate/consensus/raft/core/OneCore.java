@@ -55,7 +55,13 @@ final class OneCore {
   static RaftCore.Recovered recovered(
       long term, NodeId vote, Electorate configuration, Entry... entries) {
     return new RaftCore.Recovered(
-        term, vote, SnapshotMark.initial(inBirth(configuration)), null, List.of(entries));
+        term, vote, log(SnapshotMark.initial(inBirth(configuration)), entries), null);
+  }
+
+  static LogView log(SnapshotMark base, Entry... entries) {
+    LogView log = new LogView(base);
+    List.of(entries).forEach(log::append);
+    return log;
   }
 
   static Entry entry(long term, String command) {

@@ -35,8 +35,9 @@ class ReplicationTest {
   void item_10_a_leader_begins_its_term_with_a_no_op() {
     OneCore one = OneCore.ofThree().lead(B);
 
-    assertThat(one.core.log().entry(1).kind).isEqualTo(Entry.NOOP);
-    assertThat(one.core.log().entry(1).term).isEqualTo(one.core.term());
+    Entry first = one.core.log().entries(1, 2, 0).get(0);
+    assertThat(first.kind).isEqualTo(Entry.NOOP);
+    assertThat(first.term).isEqualTo(one.core.term());
   }
 
   @Test
@@ -180,7 +181,7 @@ class ReplicationTest {
     SnapshotMark mark = new SnapshotMark(10, 2, 0, 0, THREE);
     OneCore one =
         new OneCore(
-            new RaftCore.Recovered(2, null, mark, new SnapshotId(10, 2, 9, 9), List.of()));
+            new RaftCore.Recovered(2, null, OneCore.log(mark), new SnapshotId(10, 2, 9, 9)));
 
     one.receive(
         B, new Append(2, 8, 1, 9, 1, List.of(entry(1, "9"), entry(2, "10"), entry(2, "11"))));
