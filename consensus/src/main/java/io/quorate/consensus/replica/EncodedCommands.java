@@ -2,6 +2,7 @@ package io.quorate.consensus.replica;
 
 import io.quorate.consensus.raft.Applied;
 import io.quorate.core.codec.ByteReader;
+import java.util.List;
 
 /**
  * An {@link OwnMachine} that applies commands where they lie in the log. Decoding them first would
@@ -11,6 +12,15 @@ import io.quorate.core.codec.ByteReader;
  */
 public interface EncodedCommands<R> {
 
-  /** Applies {@code command}, whose bytes are valid until this method returns. */
-  R applyEncoded(Applied at, ByteReader command);
+  /**
+   * Applies {@code command}. The reader and its bytes are valid until this method returns. The
+   * other arguments are those of an {@link Applied}.
+   */
+  R applyEncoded(long index, long logId, long timeMillis, ByteReader command);
+
+  /**
+   * Announces commands that will probably be applied next, so that their data can be loaded
+   * together. Must not change the state, and must not throw if a command is malformed.
+   */
+  void expect(List<ByteReader> commands);
 }

@@ -114,11 +114,4 @@ public interface OwnMachine<C, R> extends ShrinkableStateMachine<C, R> {
   default boolean mayRest() {
     return true;
   }
-
-  /**
-   * Announces encoded commands that will probably be applied next, so that their data can be loaded
-   * together. Other kinds of entries are empty. Must not change the state, and must not throw if a
-   * command is malformed.
-   */
-  default void expect(List<ByteReader> commands) {}
 }

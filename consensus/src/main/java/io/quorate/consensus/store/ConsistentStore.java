@@ -202,7 +202,7 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
 
   /** Writes a value; returns its version. */
   public CompletableFuture<Long> put(K key, V value) {
-    return access.submit(single(List.of(), put(key, value, 0)), StoreResult::version);
+    return write(key, value, 0);
   }
 
   /**
@@ -211,7 +211,7 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
    * @param ttl log time, which passes only while the store has a leader; at least 1 ms
    */
   public CompletableFuture<Long> put(K key, V value, Duration ttl) {
-    return access.submit(single(List.of(), put(key, value, millis(ttl))), StoreResult::version);
+    return write(key, value, millis(ttl));
   }
 
   /** Writes a value if the key has none; returns its version, or empty if the key has one. */
@@ -516,6 +516,17 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
 
   Access access() {
     return access;
+  }
+
+  private CompletableFuture<Long> write(K key, V value, long ttlMillis) {
+    Change change = new Change(borrow(keys, key, "key"), borrow(values, value, "value"), ttlMillis);
+    return access.submit(single(List.of(), change), StoreResult::version);
+  }
+
+  /** Encodes {@code item}; the result may be the caller's array, and is valid during the call. */
+  private static <T> byte[] borrow(Codec<T> codec, T item, String name) {
+    Objects.requireNonNull(item, name);
+    return codec == Codec.BYTES ? (byte[]) item : codec.encode(item);
   }
 
   Change put(K key, V value, long ttlMillis) {

@@ -20,8 +20,8 @@ public final class ByteReader {
       MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
   private static final int MAX_VARINT_BYTES = 9;
 
-  private final byte[] array;
-  private final int end;
+  private byte[] array;
+  private int end;
   private int position;
 
   /** Reads all of {@code array}, which is not copied. */
@@ -31,10 +31,16 @@ public final class ByteReader {
 
   /** Reads {@code length} bytes of {@code array} from {@code from} on; they are not copied. */
   public ByteReader(byte[] array, int from, int length) {
+    reset(array, from, length);
+  }
+
+  /** Continues with other bytes, as a new reader would; for loops that must not allocate. */
+  public ByteReader reset(byte[] array, int from, int length) {
     Objects.checkFromIndexSize(from, length, array.length);
     this.array = array;
     this.position = from;
     this.end = from + length;
+    return this;
   }
 
   /** The array that is read; not a copy. */

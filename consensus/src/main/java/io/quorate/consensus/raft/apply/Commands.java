@@ -5,6 +5,7 @@ import io.quorate.consensus.raft.CommandFailedException;
 import io.quorate.consensus.raft.Frozen;
 import io.quorate.consensus.raft.StateMachine;
 import io.quorate.consensus.raft.core.Entry;
+import io.quorate.consensus.raft.core.LogIds;
 import io.quorate.consensus.replica.EncodedCommands;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.Metrics;
@@ -15,7 +16,7 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.storage.StorageException;
 import java.io.IOException;
 import java.io.InputStream;
-import java.util.AbstractList;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.OptionalLong;
@@ -37,31 +38,12 @@ public final class Commands<C, R> {
 
   private static final Logger log = LoggerFactory.getLogger(Commands.class);
   private static final int MAX_TRACES = 100;
+  private static final byte[] EMPTY = {};
 
   /** A failure that may affect only this replica. */
   static final class Accident extends RuntimeException {
     Accident(Throwable cause) {
       super(cause);
-    }
-  }
-
-  /** The commands of entries. Readers are made on demand, so the JIT compiler can remove them. */
-  private static final class Payloads extends AbstractList<ByteReader> {
-    private final List<Entry> entries;
-
-    Payloads(List<Entry> entries) {
-      this.entries = entries;
-    }
-
-    @Override
-    public ByteReader get(int i) {
-      Entry entry = entries.get(i);
-      return entry.kind == Entry.COMMAND ? entry.payloadReader() : new ByteReader(new byte[0]);
-    }
-
-    @Override
-    public int size() {
-      return entries.size();
     }
   }
 
@@ -79,6 +61,9 @@ public final class Commands<C, R> {
 
   /** Exceptions already logged with a stack trace; one for each origin is enough. */
   private final Set<String> traced = new HashSet<>();
+
+  /** Reused for all entries. They are empty between calls, so that they keep no batch in memory. */
+  private final List<ByteReader> readers = new ArrayList<>();
 
   private long timeMillis;
 
@@ -111,11 +96,30 @@ public final class Commands<C, R> {
     return machine.nextDeadlineMillis();
   }
 
-  /** Announces the entries that will be applied next, see {@link OwnMachine#expect}. */
+  /** Announces the entries that will be applied next, see {@link EncodedCommands#expect}. */
   void expect(List<Entry> entries) {
-    if (machine instanceof OwnMachine<C, R> ownMachine) {
-      ownMachine.expect(new Payloads(entries));
+    if (encoded == null) {
+      return;
     }
+    int count = 0;
+    for (int i = 0; i < entries.size(); i++) {
+      if (entries.get(i).kind == Entry.COMMAND) {
+        entries.get(i).payloadReader(reader(count++));
+      }
+    }
+    encoded.expect(readers.subList(0, count));
+    readers.forEach(Commands::clear);
+  }
+
+  private ByteReader reader(int number) {
+    if (number == readers.size()) {
+      readers.add(new ByteReader(EMPTY));
+    }
+    return readers.get(number);
+  }
+
+  private static void clear(ByteReader reader) {
+    reader.reset(EMPTY, 0, 0);
   }
 
   /** Applies {@code entry} and notifies {@code waiting}, which may be null. */
@@ -177,12 +181,11 @@ public final class Commands<C, R> {
 
   /** Returns the result, or a {@link Sessions.Failure}. */
   private Object carryOut(long index, Entry entry) {
-    Applied at = new Applied(index, entry.term, timeMillis);
     C command = encoded == null ? decode(entry) : null;
     try {
       return encoded == null
-          ? machine.apply(at, command)
-          : encoded.applyEncoded(at, entry.payloadReader());
+          ? machine.apply(new Applied(index, entry.term, timeMillis), command)
+          : applyEncoded(index, entry);
     } catch (StorageException e) {
       throw new Accident(e);
     } catch (MalformedException e) {
@@ -194,6 +197,13 @@ public final class Commands<C, R> {
     } catch (RuntimeException e) {
       return failed(index, e);
     }
+  }
+
+  private Object applyEncoded(long index, Entry entry) {
+    ByteReader command = entry.payloadReader(reader(0));
+    Object result = encoded.applyEncoded(index, LogIds.of(entry.term), timeMillis, command);
+    clear(command);
+    return result;
   }
 
   private C decode(Entry entry) {

@@ -1,5 +1,7 @@
 package io.quorate.consensus.raft.core;
 
+import static io.quorate.core.codec.ByteWriter.varintBytes;
+
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import java.nio.ByteBuffer;
@@ -41,8 +43,8 @@ public final class Entry {
   public static final int SESSION = 3;
 
   private static final int MIN_BYTES = 4;
-  /** Kind, term, time, session and its numbers, and the length. */
-  private static final int USUAL_HEADER_BYTES = 24;
+  /** The largest size of the fields before the payload. */
+  static final int MAX_HEADER_BYTES = 50;
 
   public final int kind;
   public final long term;
@@ -77,6 +79,39 @@ public final class Entry {
     in.skip(body - (payloadFrom - bodyFrom));
   }
 
+  /** Encodes {@code proposal} at the end of {@code out}, whose array must have room for it. */
+  private Entry(Proposal proposal, long term, long timeMillis, ByteWriter out) {
+    this.kind = proposal.kind();
+    this.term = term;
+    this.timeMillis = timeMillis;
+    this.session = kind == COMMAND ? proposal.session() : 0;
+    this.sequence = session == 0 ? 0 : proposal.sequence();
+    this.lowestPending = session == 0 ? 0 : proposal.lowestPending();
+    this.from = out.size();
+    out.varint(bodyBytes(proposal, term, timeMillis)).int8(kind).varint(term).varint(timeMillis);
+    if (kind == COMMAND) {
+      out.varint(session);
+    }
+    if (session != 0) {
+      out.varint(sequence).varint(sequence - lowestPending);
+    }
+    this.payloadFrom = out.size();
+    this.length = out.bytes(proposal.payload()).size() - from;
+    this.array = out.array();
+  }
+
+  private static int bodyBytes(Proposal proposal, long term, long timeMillis) {
+    int bytes = 1 + varintBytes(term) + varintBytes(timeMillis) + proposal.payload().length;
+    if (proposal.kind() == COMMAND) {
+      bytes += varintBytes(proposal.session());
+      if (proposal.session() != 0) {
+        bytes += varintBytes(proposal.sequence());
+        bytes += varintBytes(proposal.sequence() - proposal.lowestPending());
+      }
+    }
+    return bytes;
+  }
+
   int payloadLength() {
     return from + length - payloadFrom;
   }
@@ -89,44 +124,32 @@ public final class Entry {
     return new ByteReader(array, payloadFrom, payloadLength());
   }
 
-  /** The entry that {@code proposal} becomes in {@code term}. */
-  public static Entry of(Proposal proposal, long term, long timeMillis) {
-    return encode(List.of(proposal), term, timeMillis).get(0);
+  /** Resets {@code reused} to the payload, and returns it. */
+  public ByteReader payloadReader(ByteReader reused) {
+    return reused.reset(array, payloadFrom, payloadLength());
   }
 
-  /** Encodes a batch into one array that all of its entries share, without room to spare. */
-  static List<Entry> encode(List<Proposal> batch, long term, long timeMillis) {
-    ByteWriter headers = new ByteWriter(batch.size() * USUAL_HEADER_BYTES);
-    int[] lengthsAt = new int[batch.size()];
-    int[] ends = new int[batch.size()];
-    int total = 0;
-    for (int i = 0; i < ends.length; i++) {
-      Proposal proposal = batch.get(i);
-      int from = headers.size();
-      headers.int8(proposal.kind()).varint(term).varint(timeMillis);
-      if (proposal.kind() == COMMAND) {
-        headers.varint(proposal.session());
-        if (proposal.session() != 0) {
-          headers.varint(proposal.sequence());
-          headers.varint(proposal.sequence() - proposal.lowestPending());
-        }
-      }
-      // The length stands before the header, but is known behind it.
-      lengthsAt[i] = headers.size();
-      headers.varint(headers.size() - from + proposal.payload().length);
-      ends[i] = headers.size();
-      total += ends[i] - from + proposal.payload().length;
+  /** The entry that {@code proposal} becomes in {@code term}. */
+  public static Entry of(Proposal proposal, long term, long timeMillis) {
+    return encode(List.of(proposal), term, timeMillis, 0).get(0);
+  }
+
+  /**
+   * Encodes a batch into one array that all of its entries share.
+   *
+   * @param headBytes room before the first entry, see {@link #behind}
+   */
+  static List<Entry> encode(List<Proposal> batch, long term, long timeMillis, int headBytes) {
+    int total = headBytes;
+    for (int i = 0; i < batch.size(); i++) {
+      int body = bodyBytes(batch.get(i), term, timeMillis);
+      total += varintBytes(body) + body;
     }
     ByteWriter out = new ByteWriter(total);
-    for (int i = 0; i < ends.length; i++) {
-      int from = i == 0 ? 0 : ends[i - 1];
-      out.bytes(headers.array(), lengthsAt[i], ends[i] - lengthsAt[i]);
-      out.bytes(headers.array(), from, lengthsAt[i] - from).bytes(batch.get(i).payload());
-    }
-    ByteReader in = new ByteReader(out.array());
+    out.reserve(headBytes);
     List<Entry> entries = new ArrayList<>(batch.size());
-    for (int i = 0; i < ends.length; i++) {
-      entries.add(new Entry(out.array(), in.position(), in));
+    for (int i = 0; i < batch.size(); i++) {
+      entries.add(new Entry(batch.get(i), term, timeMillis, out));
     }
     return entries;
   }
@@ -147,10 +170,15 @@ public final class Entry {
   }
 
   /**
-   * Returns {@code head}, the number of entries and the entries, in an array without spare room.
+   * Returns {@code head}, the number of entries and the entries, in an array without spare room. A
+   * whole batch with unused room of exactly this size before it is not copied.
    */
   public static byte[] behind(ByteWriter head, List<Entry> entries) {
     List<ByteBuffer> pieces = piecesBehind(head, entries);
+    if (pieces.size() == 2 && hasUnusedRoom(pieces.get(1), head.size())) {
+      System.arraycopy(head.array(), 0, pieces.get(1).array(), 0, head.size());
+      return pieces.get(1).array();
+    }
     int size = 0;
     for (ByteBuffer piece : pieces) {
       size += piece.remaining();
@@ -158,6 +186,15 @@ public final class Entry {
     ByteWriter out = new ByteWriter(size);
     copy(pieces, out);
     return out.array();
+  }
+
+  /** No entry and no head consists of zeros, so zeros are unused. */
+  private static boolean hasUnusedRoom(ByteBuffer piece, int bytes) {
+    boolean unused = piece.position() == bytes && piece.limit() == piece.capacity();
+    for (int i = 0; unused && i < bytes; i++) {
+      unused = piece.array()[i] == 0;
+    }
+    return unused;
   }
 
   private static void copy(List<ByteBuffer> pieces, ByteWriter out) {

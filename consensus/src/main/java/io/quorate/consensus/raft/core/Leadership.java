@@ -179,9 +179,7 @@ public final class Leadership {
   void append(List<Proposal> batch) {
     appendedNanos = state.nowNanos;
     settledRound = 0;
-    state.append(Entry.encode(batch, state.term, timeMillis()));
-    replication.reconfigured();
-    replication.replicateAll();
+    replication.append(batch, timeMillis());
   }
 
   void read(NodeId from, long id, boolean lease) {

@@ -33,6 +33,9 @@ public final class MessageCodec implements Codec<Message> {
   private static final int READ_INDEX_REPLY = 11;
   private static final int REST = 12;
 
+  /** The ids of the group and of the sender's directory, which precede each message. */
+  private static final int ADDRESS_BYTES = 2 * Long.BYTES;
+
   private MessageCodec() {}
 
   @Override
@@ -71,6 +74,18 @@ public final class MessageCodec implements Codec<Message> {
     } else {
       throw new AssertionError("unhandled message " + message);
     }
+  }
+
+  /** The bytes before the first entry if {@code m} is sent with {@code count} entries. */
+  static int headBytes(Append m, int count) {
+    return ADDRESS_BYTES
+        + 1
+        + ByteWriter.varintBytes(m.term())
+        + ByteWriter.varintBytes(m.prevIndex())
+        + ByteWriter.varintBytes(m.prevTerm())
+        + ByteWriter.varintBytes(m.commitIndex())
+        + ByteWriter.varintBytes(m.round())
+        + ByteWriter.varintBytes(count);
   }
 
   /** Writes all that is before the count of the entries. */

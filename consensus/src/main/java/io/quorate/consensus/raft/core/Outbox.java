@@ -113,8 +113,9 @@ public final class Outbox {
   void appended(long index, List<Entry> added) {
     if (fromIndex == 0) {
       fromIndex = index;
-      entries = new ArrayList<>(added);
+      entries = added;
     } else if (fromIndex + entries.size() == index) {
+      entries = new ArrayList<>(entries);
       entries.addAll(added);
     } else {
       throw new IllegalStateException("append at " + index + " beside one at " + fromIndex);

@@ -9,6 +9,7 @@ import io.quorate.core.NodeId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.ToIntFunction;
 
 /**
  * Brings every peer's log in step with the leader's. Entries are sent ahead of their answers up to
@@ -171,7 +172,7 @@ public final class Replication {
   }
 
   /** Follows the configuration in force: new members become peers, former ones are forgotten. */
-  void reconfigured() {
+  private void reconfigured() {
     if (configurationIndex == state.log.configurationIndex()) {
       return;
     }
@@ -182,11 +183,38 @@ public final class Replication {
             .toArray(Progress[]::new);
   }
 
-  /** Sends to every peer what it may be sent now. */
-  void replicateAll() {
-    for (Progress peer : peers) {
-      replicate(peer);
+  /**
+   * Appends {@code batch} to the log and sends it. The entries of each message get an array of
+   * their own, which becomes the message to the peers that are in step.
+   */
+  void append(List<Proposal> batch, long timeMillis) {
+    for (List<Proposal> part : split(batch, p -> Entry.MAX_HEADER_BYTES + p.payload().length)) {
+      Append empty = message(state.log.lastIndex(), List.of());
+      int headBytes = MessageCodec.headBytes(empty, part.size());
+      state.append(Entry.encode(part, state.term, timeMillis, headBytes));
+      reconfigured();
+      for (Progress peer : peers) {
+        replicate(peer);
+      }
     }
+  }
+
+  /** Divides {@code items} into the parts for one message each. */
+  private <T> List<List<T>> split(List<T> items, ToIntFunction<T> size) {
+    List<List<T>> parts = new ArrayList<>(1);
+    int first = 0;
+    long bytes = 0;
+    for (int i = 0; i < items.size(); i++) {
+      int next = size.applyAsInt(items.get(i));
+      if (i > first && bytes + next > state.options.maxAppendBytes()) {
+        parts.add(items.subList(first, i));
+        first = i;
+        bytes = 0;
+      }
+      bytes += next;
+    }
+    parts.add(items.subList(first, items.size()));
+    return parts;
   }
 
   /** A sign of life to every peer, which also repairs what was lost on the way. */
@@ -299,17 +327,9 @@ public final class Replication {
     if (!needed || from <= state.log.baseIndex() || entries.isEmpty()) {
       return;
     }
-    int first = 0;
-    long bytes = 0;
-    for (int end = 1; end <= entries.size(); end++) {
-      bytes += entries.get(end - 1).length;
-      if (end == entries.size()
-          || bytes + entries.get(end).length > state.options.maxAppendBytes()) {
-        sendAppend(peer, from + first - 1, entries.subList(first, end));
-        peer.sent(from + end - 1, bytes);
-        first = end;
-        bytes = 0;
-      }
+    for (List<Entry> part : split(entries, entry -> entry.length)) {
+      sendAppend(peer, peer.nextIndex - 1, part);
+      peer.sent(peer.nextIndex + part.size() - 1, Entry.bytes(part));
     }
     replicate(peer);
   }
@@ -345,10 +365,13 @@ public final class Replication {
   }
 
   private void sendAppend(Progress peer, long prevIndex, List<Entry> entries) {
+    state.out.sendNow(peer.peer, message(prevIndex, entries));
+  }
+
+  private Append message(long prevIndex, List<Entry> entries) {
     long prevTerm = prevIndex == 0 ? 0 : state.log.termAt(prevIndex);
-    state.out.sendNow(
-        peer.peer,
-        new Append(state.term, prevIndex, prevTerm, state.commitIndex, rounds.current(), entries));
+    return new Append(
+        state.term, prevIndex, prevTerm, state.commitIndex, rounds.current(), entries);
   }
 
   private void offerSnapshot(Progress peer) {

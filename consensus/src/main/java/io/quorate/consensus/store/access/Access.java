@@ -32,6 +32,7 @@ public interface Access extends AutoCloseable {
    */
   RaftNode<?, ?, ?> node();
 
+  /** Encodes {@code command} before it returns, so its arrays may belong to the caller. */
   <T> CompletableFuture<T> submit(StoreCommand command, Function<StoreResult, T> answer);
 
   /** Submits a command of the library itself. The future completes on an event loop. */

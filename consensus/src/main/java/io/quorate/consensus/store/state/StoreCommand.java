@@ -111,19 +111,30 @@ public record StoreCommand(
     int otherwise = in.position();
     skipChanges(in);
     int from = held ? changes : otherwise;
-    ByteReader branch = new ByteReader(in.array(), from, in.position() - from);
+    in.reset(in.array(), from, in.position() - from);
     int effective = 0;
-    for (int count = branch.count(2, "changes"); count > 0; count--) {
-      int kind = branch.uint8();
-      byte[] key = branch.block();
+    for (int count = in.count(2, "changes"); count > 0; count--) {
+      int kind = in.uint8();
+      byte[] key = in.block();
       if (kind != DELETE) {
-        target.put(key, window(branch, "value"), kind == PUT ? 0 : branch.varint());
+        put(key, kind, in, target);
         effective++;
       } else if (target.delete(key)) {
         effective++;
       }
     }
     return new StoreResult(held, index, effective);
+  }
+
+  /** Narrows {@code in} to the value for {@code target}, and then continues behind the change. */
+  private static void put(byte[] key, int kind, ByteReader in, Target target) {
+    int length = in.varint(in.remaining(), "value");
+    int from = in.skip(length);
+    long ttlMillis = kind == PUT ? 0 : in.varint();
+    int next = in.position();
+    int remaining = in.remaining();
+    target.put(key, in.reset(in.array(), from, length), ttlMillis);
+    in.reset(in.array(), next, remaining);
   }
 
   private static void skipChanges(ByteReader in) {
@@ -147,21 +158,16 @@ public record StoreCommand(
     return kind;
   }
 
-  /** Reads a block without a copy. */
-  private static ByteReader window(ByteReader in, String what) {
-    int length = in.varint(in.remaining(), what);
-    return new ByteReader(in.array(), in.skip(length), length);
-  }
-
-  /** Returns the key of the first condition or change of an encoded command, without a copy. */
-  static ByteReader firstKey(ByteReader command) {
+  /** Narrows {@code command} to the key of its first condition or change, or to nothing. */
+  static void narrowToFirstKey(ByteReader command) {
     command.expectVersion(VERSION, "store command");
+    int length = 0;
     long conditions = command.varint();
-    if (conditions == 0 && command.varint() == 0) {
-      return new ByteReader(StoreMachine.lowest());
+    if (conditions > 0 || command.varint() > 0) {
+      command.int8();
+      length = command.varint(command.remaining(), "key");
     }
-    command.int8();
-    return window(command, "key");
+    command.reset(command.array(), command.skip(length), length);
   }
 
   /** Returns the encoded {@code command}, or one that does not hold if it is for another log. */
@@ -182,8 +188,9 @@ public record StoreCommand(
     if (evenIfFull) {
       return true;
     }
-    // No streams: this runs for every command.
-    for (Change change : changes) {
+    // No stream and no iterator: this runs for every command.
+    for (int i = 0; i < changes.size(); i++) {
+      Change change = changes.get(i);
       if (change.value() != null && !renews(change)) {
         return false;
       }

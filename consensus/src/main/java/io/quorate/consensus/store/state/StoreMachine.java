@@ -17,7 +17,6 @@ import io.quorate.core.lsm.RunReaders;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -181,31 +180,26 @@ public final class StoreMachine
 
   @Override
   public void expect(List<ByteReader> commands) {
-    List<ByteReader> firstKeys = new ArrayList<>(commands.size());
     try {
-      for (int i = 0; i < commands.size(); i++) {
-        ByteReader command = commands.get(i);
-        if (command.remaining() > 0) {
-          firstKeys.add(StoreCommand.firstKey(command));
-        }
-      }
+      commands.forEach(StoreCommand::narrowToFirstKey);
     } catch (MalformedException e) {
       // Applying that command reports it.
       return;
     }
-    records.prefetch(firstKeys);
+    records.prefetch(commands);
   }
 
   @Override
   public StoreResult apply(Applied at, StoreCommand command) {
-    return applyEncoded(at, new ByteReader(StoreCommand.CODEC.encode(command)));
+    ByteReader encoded = new ByteReader(StoreCommand.CODEC.encode(command));
+    return applyEncoded(at.index(), at.logId(), at.timeMillis(), encoded);
   }
 
   @Override
-  public StoreResult applyEncoded(Applied at, ByteReader command) {
-    index = at.index();
-    logId = at.logId();
-    timeMillis = at.timeMillis();
+  public StoreResult applyEncoded(long index, long logId, long timeMillis, ByteReader command) {
+    this.index = index;
+    this.logId = logId;
+    this.timeMillis = timeMillis;
     StoreResult result = StoreCommand.apply(command, index, target);
     settleLines();
     return result;

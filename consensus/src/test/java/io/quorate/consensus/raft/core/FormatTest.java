@@ -6,6 +6,7 @@ import static io.quorate.consensus.raft.core.OneCore.C;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -28,7 +29,8 @@ class FormatTest {
               Proposal.command(5, 300, 290, new byte[] {3}),
               Proposal.openSession()),
           7,
-          1_000);
+          1_000,
+          0);
 
   private static Map<String, Message> messages() {
     Map<String, Message> all = new TreeMap<>();
@@ -59,6 +61,26 @@ class FormatTest {
               assertThat(MessageCodec.INSTANCE.encode(MessageCodec.INSTANCE.decode(bytes)))
                   .isEqualTo(bytes);
             });
+  }
+
+  @Test
+  void a_batch_becomes_its_first_message_without_a_copy_and_later_messages_leave_it_alone() {
+    OneCore one = OneCore.ofThree().leadAndCommit(B).propose("x", "y");
+    Message.Append append = one.sent(Message.Append.class).get(0);
+    byte[] expected = MessageCodec.INSTANCE.encode(append);
+
+    byte[] first = addressed(1, append);
+    byte[] second = addressed(2, append);
+
+    assertThat(first).isSameAs(append.entries().get(0).array);
+    assertThat(first).isEqualTo(new ByteWriter().int64(1).int64(1).bytes(expected).toByteArray());
+    assertThat(second).isEqualTo(new ByteWriter().int64(2).int64(2).bytes(expected).toByteArray());
+  }
+
+  private static byte[] addressed(long id, Message.Append append) {
+    ByteWriter head = new ByteWriter().int64(id).int64(id);
+    MessageCodec.writeHead(head, append);
+    return Entry.behind(head, append.entries());
   }
 
   @Test

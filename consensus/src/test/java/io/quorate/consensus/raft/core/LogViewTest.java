@@ -102,7 +102,7 @@ class LogViewTest {
       terms.add(term);
       times.add(time);
     }
-    Entry.encode(batch, term, time).forEach(log::append);
+    Entry.encode(batch, term, time, 0).forEach(log::append);
   }
 
   private void truncate(long index) {

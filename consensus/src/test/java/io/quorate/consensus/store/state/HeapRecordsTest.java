@@ -66,7 +66,8 @@ class HeapRecordsTest {
   }
 
   private static byte[] firstKey(StoreCommand command) {
-    ByteReader key = StoreCommand.firstKey(new ByteReader(StoreCommand.CODEC.encode(command)));
+    ByteReader key = new ByteReader(StoreCommand.CODEC.encode(command));
+    StoreCommand.narrowToFirstKey(key);
     return key.bytes(key.remaining());
   }
 }

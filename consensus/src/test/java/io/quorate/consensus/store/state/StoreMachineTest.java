@@ -105,7 +105,7 @@ public class StoreMachineTest {
 
     for (int length = 0; length < command.length; length++) {
       ByteReader part = new ByteReader(command, 0, length);
-      assertThatThrownBy(() -> machine.applyEncoded(new Applied(1, 1, 0), part))
+      assertThatThrownBy(() -> machine.applyEncoded(1, 0, 0, part))
           .isInstanceOf(MalformedException.class);
       assertThat(machine.records().get(bytes("a"))).isNull();
     }
@@ -124,7 +124,7 @@ public class StoreMachineTest {
     // The first half fills the buffer of recent changes.
     for (int i = -puts; i < puts; i++) {
       before = i == 0 ? threads.getCurrentThreadAllocatedBytes() : before;
-      machine.applyEncoded(new Applied(++index, 1, 0), new ByteReader(command));
+      machine.applyEncoded(++index, 0, 0, new ByteReader(command));
     }
 
     assertThat((threads.getCurrentThreadAllocatedBytes() - before) / puts)
