@@ -170,7 +170,8 @@ public interface Environment extends AutoCloseable {
 
   /**
    * Ends the components that belong to this environment, the newest first, for up to two seconds
-   * together; then stops all that it gave out. Called on one of its event loops, it returns at once
+   * together, or twelve times as long as the renewal of a lock takes if that is longer. Then
+   * stops all that it gave out. Called on one of its event loops, it returns at once
    * if components take time to end, and does the rest on a thread of its own. A call on another
    * thread in the meantime waits until the components and the network have closed.
    */

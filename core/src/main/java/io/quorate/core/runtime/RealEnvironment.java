@@ -16,6 +16,7 @@ import io.quorate.core.callback.OpenReplies;
 import io.quorate.core.callback.OwnedComponents;
 import io.quorate.core.callback.Uninterrupted;
 import io.quorate.core.callback.Waits;
+import io.quorate.core.flow.ClosingTime;
 import io.quorate.core.peers.PeerFinder;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Datagrams;
@@ -47,7 +48,7 @@ public final class RealEnvironment implements Environment {
   private static final Logger log = LoggerFactory.getLogger(RealEnvironment.class);
 
   /** The time that components may take to close before the environment does. */
-  private static final long COMPONENTS_NANOS = TimeUnit.SECONDS.toNanos(2);
+  private final ClosingTime closingTime;
 
   private final EnvironmentOptions options;
   private final Clock clock = new SystemClock();
@@ -96,6 +97,7 @@ public final class RealEnvironment implements Environment {
         new Thread(null, this::close, "quorate-" + options.self() + "-close", 0, false);
     components.shared(MemoryShares.class, () -> shares);
     components.shared(MemoryBudget.class, () -> budget);
+    this.closingTime = ClosingTime.of(this);
     this.storage = options.dataDirectory().map(Storage::directory);
     String threadPrefix = "quorate-" + options.self() + "-";
     this.network =
@@ -285,11 +287,11 @@ public final class RealEnvironment implements Environment {
     if (!closing.compareAndSet(false, true)) {
       // A shutdown hook that returned now would end the process in the middle of the first close.
       if (!inEventLoop() && Thread.currentThread() != closingThread) {
-        Waits.await(disconnected, 2 * COMPONENTS_NANOS);
+        Waits.await(disconnected, 2 * closingTime.totalNanos());
       }
       return;
     }
-    long endNanos = clock.monotonicNanos() + COMPONENTS_NANOS;
+    long endNanos = clock.monotonicNanos() + closingTime.totalNanos();
     if (inEventLoop() && !components.isDone()) {
       // Components need this very thread to end.
       Thread closer = new Thread(() -> close(endNanos), "quorate-" + self() + "-close");

@@ -3,6 +3,7 @@ package io.quorate.consensus.raft.client;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
+import io.quorate.core.flow.Timeouts;
 import io.quorate.core.transport.Endpoint;
 import java.time.Duration;
 import java.util.Collection;
@@ -14,15 +15,17 @@ import java.util.concurrent.ConcurrentSkipListMap;
 
 /** Asks single nodes for their zones and for their views of a group. Thread-safe. */
 public final class NodeQueries {
-  private static final Duration TIMEOUT = Duration.ofSeconds(2);
+  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(2);
 
   private final NodeId self;
   private final Endpoint endpoint;
+  private final Timeouts timeouts;
 
   /** Creates queries whose results complete on the loop of Raft. */
   public NodeQueries(Environment environment) {
     this.self = environment.self();
     this.endpoint = ClientService.of(environment).endpoint();
+    this.timeouts = new Timeouts(environment.clock(), MIN_TIMEOUT);
   }
 
   /** The members and the leader that {@code node} knows; fails if it has not opened the group. */
@@ -32,9 +35,7 @@ public final class NodeQueries {
 
   /** The voters, if {@code node} leads and no change is in progress; fails if it does not lead. */
   public CompletableFuture<Optional<SortedSet<NodeId>>> committedVoters(long group, NodeId node) {
-    return endpoint
-        .request(node, MemberRequest.query(group), TIMEOUT)
-        .thenApply(MemberRequest::readCommitted);
+    return request(node, MemberRequest.query(group)).thenApply(MemberRequest::readCommitted);
   }
 
   /** Returns whether {@code node} follows this node in {@code group}, and could lead instead. */
@@ -62,6 +63,10 @@ public final class NodeQueries {
   }
 
   private CompletableFuture<byte[]> request(NodeId node, int kind, long group) {
-    return endpoint.request(node, ClientService.header(kind, group).toByteArray(), TIMEOUT);
+    return request(node, ClientService.header(kind, group).toByteArray());
+  }
+
+  private CompletableFuture<byte[]> request(NodeId node, byte[] payload) {
+    return timeouts.ask(node, timeout -> endpoint.request(node, payload, timeout));
   }
 }

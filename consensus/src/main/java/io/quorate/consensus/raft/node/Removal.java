@@ -1,6 +1,7 @@
 package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.client.ClientService;
+import io.quorate.consensus.raft.client.NodeQueries;
 import io.quorate.consensus.raft.client.Roster;
 import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.core.Environment;
@@ -8,7 +9,6 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
-import java.time.Duration;
 import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -23,13 +23,13 @@ import org.slf4j.LoggerFactory;
  */
 final class Removal {
   private static final long WARNING_NANOS = 10_000_000_000L;
-  private static final Duration TIMEOUT = Duration.ofSeconds(1);
   private static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(2);
   private static final Logger log = LoggerFactory.getLogger(Removal.class);
 
   private final Scope scope;
   private final Environment environment;
   private final String group;
+  private final NodeQueries queries;
 
   /** The voters that have answered the latest query with a list that lacks this node. */
   private final SortedSet<NodeId> witnesses = new TreeSet<>();
@@ -48,6 +48,7 @@ final class Removal {
     this.scope = scope;
     this.environment = environment;
     this.group = group;
+    this.queries = new NodeQueries(environment);
   }
 
   /** Returns whether a majority of the members that this node knows have removed it. */
@@ -103,12 +104,9 @@ final class Removal {
   }
 
   private void ask(NodeId voter, Electorate known) {
-    byte[] request =
-        ClientService.header(ClientService.HOSTS, ClientService.idOf(group)).toByteArray();
-    ClientService.of(environment)
-        .endpoint()
-        .request(voter, request, TIMEOUT)
-        .thenAccept(answer -> answered(voter, Roster.read(answer), known))
+    queries
+        .roster(ClientService.idOf(group), voter)
+        .thenAccept(roster -> answered(voter, roster, known))
         .exceptionally(
             error -> {
               if (Failures.cause(error) instanceof RefusedException refused) {

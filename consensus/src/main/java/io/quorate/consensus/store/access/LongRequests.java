@@ -1,9 +1,11 @@
 package io.quorate.consensus.store.access;
 
+import io.quorate.core.Clock;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.flow.Timeouts;
 import io.quorate.core.transport.Endpoint;
 import java.time.Duration;
 import java.util.LinkedHashSet;
@@ -23,20 +25,22 @@ public final class LongRequests {
   public static final int MAX_PER_MEMBER = 8_192;
 
   private static final long PROBE_NANOS = 2_000_000_000L;
-  private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(2);
+  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(2);
 
   /** Names no store, so every member that runs refuses it at once. */
   private static final byte[] PROBE = StoreService.header(StoreService.LOG, 0).toByteArray();
 
   private final Endpoint endpoint;
   private final Scope scope;
+  private final Timeouts timeouts;
 
   /** The pending requests by member. A member is probed while it has an entry. */
   private final Map<NodeId, Set<CompletableFuture<byte[]>>> pending = new TreeMap<>();
 
-  LongRequests(Endpoint endpoint, Scope scope) {
+  LongRequests(Endpoint endpoint, Scope scope, Clock clock) {
     this.endpoint = endpoint;
     this.scope = scope;
+    this.timeouts = new Timeouts(clock, MIN_TIMEOUT);
   }
 
   /** Returns whether more requests to {@code member} would crowd out commands and reads. */
@@ -99,12 +103,13 @@ public final class LongRequests {
       return;
     }
     long sentNanos = scope.nowNanos();
-    endpoint
-        .request(member, PROBE, PROBE_TIMEOUT)
+    long timeoutNanos = timeouts.timeoutNanos(member);
+    timeouts
+        .ask(member, timeout -> endpoint.request(member, PROBE, timeout))
         .whenComplete(
             (bytes, error) -> {
               // A member that runs refuses the probe at once, so only a late failure means a hang.
-              if (error != null && scope.nowNanos() - sentNanos >= PROBE_TIMEOUT.toNanos()) {
+              if (error != null && scope.nowNanos() - sentNanos >= timeoutNanos) {
                 Throwable cause = Failures.cause(error);
                 RefusedException refused = new RefusedException(cause.getMessage(), cause);
                 requestsTo(member).forEach(answer -> answer.completeExceptionally(refused));

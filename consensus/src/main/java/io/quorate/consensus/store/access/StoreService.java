@@ -71,8 +71,8 @@ public final class StoreService {
               }
             });
     Scope scope = new Scope(environment.eventLoop(LOOP), environment.clock(), SERVICE);
-    this.longRequests = new LongRequests(endpoint, scope);
-    this.callers = new LongRequests(endpoint, scope);
+    this.longRequests = new LongRequests(endpoint, scope, environment.clock());
+    this.callers = new LongRequests(endpoint, scope, environment.clock());
   }
 
   /** Returns the service of {@code environment}; opens it if necessary. */

@@ -15,6 +15,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.flow.ClosingTime;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -354,7 +355,7 @@ public final class LeaseRenewal implements Kept {
   private void renewLater(long givenNanos) {
     // Counted from the request, since the answer may have taken a good part of the time to live.
     long sinceNanos = scope.nowNanos() - givenNanos;
-    Handover.written(access.environment(), sinceNanos);
+    ClosingTime.of(access.environment()).answered(sinceNanos);
     goOn(Math.max(ttlNanos / ATTEMPTS_PER_TTL, ttlNanos / RENEWALS_PER_TTL - sinceNanos));
   }
 
