@@ -7,7 +7,9 @@ import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
+import io.quorate.consensus.raft.client.NodeQueries;
 import io.quorate.consensus.raft.node.NodeHost;
+import io.quorate.consensus.store.lease.Handover;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
@@ -26,6 +28,7 @@ import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -228,5 +231,71 @@ class RegionsTest {
                 writeUntil(done, millis);
               }
             });
+  }
+
+  @Test
+  void a_far_node_waits_for_the_deletion_of_its_kept_values() {
+    Duration election = Duration.ofSeconds(4);
+    start(
+        RaftOptions.defaults()
+            .withLeaderZone("us")
+            .withElectionTimeout(election)
+            .withOperationTimeout(LIMIT),
+        false);
+    await(store(2).ready());
+    simulation.run(Duration.ofSeconds(10));
+    distances(1, 1_800, 1_800);
+    simulation.run(Duration.ofSeconds(30));
+    Kept kept = await(store(2).keep("owner", new byte[1], Duration.ofMinutes(1)));
+
+    simulation.run(Duration.ofSeconds(1));
+    kept.close();
+    CompletableFuture<Void> deleted = Handover.of(kept);
+    await(Handover.limit(nodes.get(2).environment(), deleted));
+
+    assertThat(deleted).isCompleted();
+  }
+
+  @Test
+  void a_far_node_answers_a_repeated_query() {
+    start(RaftOptions.defaults(), false);
+    await(store(0).ready());
+    distances(1, 2_500, 2_500);
+    NodeQueries queries = new NodeQueries(nodes.get(0).environment());
+    List<NodeId> far = IDS.subList(2, 3);
+
+    await(queries.zones(far));
+    await(queries.zones(far));
+
+    assertThat(await(queries.zones(far))).containsValue("asia");
+  }
+
+  @Tag("slow")
+  @ParameterizedTest
+  @ValueSource(ints = {2, 12})
+  void a_download_outlasts_pauses_while_newer_snapshots_appear(int pauseSeconds) {
+    start(RaftOptions.defaults().withLeaderZone("us"), false);
+    int values = 20;
+    for (int i = 0; i < values; i++) {
+      await(store(0).put("key-" + i, new byte[500_000]));
+    }
+    simulation.run(Duration.ofSeconds(5));
+    await(store(0).node().snapshot());
+    distances(1, 150, 150);
+    simulation.network().bandwidth("us", "asia", 4_000_000);
+    long index = status(0).appliedIndex();
+    nodes.get(2).wipe();
+    nodes.get(2).restart();
+
+    // The link needs 20 s for the snapshot, and each round gives it 8 s.
+    for (int round = 0; round < 4; round++) {
+      simulation.run(Duration.ofSeconds(8));
+      await(store(0).put("small", new byte[1]));
+      await(store(0).node().snapshot());
+      nodes.get(2).pause(Duration.ofSeconds(pauseSeconds));
+      simulation.run(Duration.ofSeconds(pauseSeconds));
+    }
+
+    assertThat(status(2).appliedIndex()).isGreaterThanOrEqualTo(index);
   }
 }

@@ -5,6 +5,7 @@ import io.quorate.consensus.raft.core.Message;
 import io.quorate.consensus.raft.core.SnapshotId;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.flow.RoundTrip;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -16,10 +17,15 @@ import java.util.function.Consumer;
  * SnapshotDownload}. Owned by the group's loop.
  */
 final class SnapshotPush {
-  /** The time without a request after which a transfer has ended. */
+  /** The least time without a request after which a transfer has ended. */
   static final long SILENCE_NANOS = 10_000_000_000L;
 
-  private record Transfer(SnapshotId id, long lastNanos) {}
+  /** The last request of a node, and the silence that is expected of that node. */
+  private record Transfer(SnapshotId id, long lastNanos, RoundTrip gaps) {
+    boolean isActive(long nowNanos) {
+      return nowNanos - lastNanos <= gaps.timeoutNanos();
+    }
+  }
 
   /** A chunk that is read in advance. */
   private static final class Ahead {
@@ -48,6 +54,9 @@ final class SnapshotPush {
   private final Sender sender;
   private final Source source;
 
+  /** Hears of nodes whose transfer continues, so that they are not offered a newer snapshot. */
+  private final Consumer<NodeId> continuing;
+
   /** The size of chunks for each node. */
   private final Map<NodeId, Pace> paces = new TreeMap<>();
 
@@ -55,15 +64,16 @@ final class SnapshotPush {
 
   private final Map<NodeId, Transfer> transfers = new TreeMap<>();
 
-  private final Map<NodeId, SnapshotId> offered = new TreeMap<>();
+  private final Map<NodeId, Effect.SendChunk> offered = new TreeMap<>();
 
   /** The last snapshot that each node was sent up to its end, or has begun to download. */
   private final Map<NodeId, SnapshotId> sent = new TreeMap<>();
 
-  SnapshotPush(Scope scope, Sender sender, Source source) {
+  SnapshotPush(Scope scope, Sender sender, Source source, Consumer<NodeId> continuing) {
     this.scope = scope;
     this.sender = sender;
     this.source = source;
+    this.continuing = continuing;
   }
 
   /** Returns whether {@code effect} begins a snapshot that its receiver was sent completely. */
@@ -73,24 +83,47 @@ final class SnapshotPush {
 
   /** The snapshots of which some node has received a part, and is still receiving more. */
   List<SnapshotId> inProgress() {
-    transfers.values().removeIf(each -> scope.nowNanos() - each.lastNanos > SILENCE_NANOS);
-    return transfers.values().stream().map(Transfer::id).toList();
+    return transfers.values().stream()
+        .filter(each -> each.isActive(scope.nowNanos()))
+        .map(Transfer::id)
+        .toList();
+  }
+
+  private boolean isReceiving(NodeId node, SnapshotId id) {
+    Transfer last = transfers.get(node);
+    return last != null && last.id.equals(id) && last.isActive(scope.nowNanos());
+  }
+
+  private void requested(NodeId node, SnapshotId id) {
+    Transfer last = transfers.get(node);
+    RoundTrip gaps = last == null ? new RoundTrip(SILENCE_NANOS) : last.gaps;
+    if (last != null && !last.isActive(scope.nowNanos())) {
+      // The node may only have been slow, so its next transfer gets more time.
+      gaps.timedOut();
+    }
+    transfers.put(node, new Transfer(id, scope.nowNanos(), gaps));
   }
 
   /** Notes that {@code node} downloads the snapshot that it was offered last. */
   void pulled(NodeId node) {
-    SnapshotId id = offered.get(node);
-    if (id != null) {
-      transfers.put(node, new Transfer(id, scope.nowNanos()));
+    Effect.SendChunk offer = offered.get(node);
+    if (offer != null) {
+      SnapshotId id = offer.id();
+      requested(node, id);
       sent.put(node, id);
       ahead.remove(node);
     }
   }
 
   void send(Effect.SendChunk effect) {
-    offered.put(effect.to(), effect.id());
-    if (effect.offset() > 0) {
-      transfers.put(effect.to(), new Transfer(effect.id(), scope.nowNanos()));
+    boolean repeated = effect.equals(offered.put(effect.to(), effect));
+    if (repeated && isReceiving(effect.to(), effect.id())) {
+      // A whole chunk would take the link from the transfer. The read shows that the file exists.
+      source.read(effect.id(), effect.offset(), 1, bytes -> probe(effect, bytes));
+      return;
+    }
+    if (effect.offset() > 0 && !repeated) {
+      requested(effect.to(), effect.id());
     }
     int length =
         paces
@@ -105,6 +138,12 @@ final class SnapshotPush {
     } else {
       transmit(effect, known.bytes);
     }
+  }
+
+  private void probe(Effect.SendChunk effect, byte[] bytes) {
+    sender.transmit(
+        effect.to(), new Message.Chunk(effect.term(), effect.id(), effect.offset(), bytes));
+    continuing.accept(effect.to());
   }
 
   private void transmit(Effect.SendChunk effect, byte[] bytes) {

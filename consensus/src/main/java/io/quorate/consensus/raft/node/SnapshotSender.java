@@ -5,6 +5,7 @@ import io.quorate.consensus.raft.core.Input;
 import io.quorate.consensus.raft.core.SnapshotId;
 import io.quorate.consensus.raft.storage.SnapshotFiles;
 import io.quorate.consensus.raft.storage.SnapshotParts;
+import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -43,7 +44,7 @@ final class SnapshotSender {
     this.blocking = state.node().blocking();
     this.files = files;
     this.parts = new SnapshotParts(state.node().storage(), state.name());
-    this.push = new SnapshotPush(scope, sender, this::readChunk);
+    this.push = new SnapshotPush(scope, sender, this::readChunk, this::continues);
     this.audit = new SnapshotAudit(scope, state.name(), state.node().storage(), blocking);
     this.latest = latest;
   }
@@ -55,7 +56,7 @@ final class SnapshotSender {
     int maxBytes = in.varint(SnapshotDownload.MAX_PIECE_BYTES, "bytes");
     if (state.leads()) {
       push.pulled(request.from());
-      state.step(new Input.SnapshotPulled(request.from(), state.nowNanos()));
+      continues(request.from());
     }
     blocking.execute(
         () -> {
@@ -71,6 +72,12 @@ final class SnapshotSender {
             request.refuse(e.toString());
           }
         });
+  }
+
+  private void continues(NodeId member) {
+    if (state.leads()) {
+      state.step(new Input.SnapshotPulled(member, state.nowNanos()));
+    }
   }
 
   /** Pushes a chunk. A member that needs a whole snapshot again may have found it damaged. */
