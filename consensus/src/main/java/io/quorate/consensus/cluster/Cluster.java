@@ -21,11 +21,13 @@ import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.transport.Address;
+import io.quorate.core.transport.TransportOptions;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -110,10 +112,12 @@ public final class Cluster implements AutoCloseable {
   public static Cluster open(Environment environment, ClusterOptions options) {
     Raft raft = Raft.open(environment, options.raft());
     Coordination coordination = Coordination.open(raft, List.of());
-    List<Address> peers = options.environment().transport().peers().orElse(List.of());
+    TransportOptions transport = options.environment().transport();
+    List<Address> peers = transport.peers().orElse(List.of());
+    int known = 1 + (int) peers.stream().distinct().filter(peer -> !isOwn(peer, transport)).count();
     SortedSet<NodeId> founders = options.founders();
     Founding.Start start =
-        new Founding.Start(founders, founders.size(), () -> nodesAt(peers, environment));
+        new Founding.Start(founders, founders.size(), known, () -> nodesAt(peers, environment));
     Cluster cluster = new Cluster(raft, coordination, start);
     cluster.parts.addLast(coordination::close);
     cluster.parts.addLast(environment::close);
@@ -125,6 +129,12 @@ public final class Cluster implements AutoCloseable {
         .removalAfter()
         .ifPresent(silence -> SilentNodes.removeAfter(silence, coordination, cluster.scope));
     return cluster;
+  }
+
+  private static boolean isOwn(Address address, TransportOptions transport) {
+    return address.equals(transport.listen())
+        || address.port() == transport.listen().port()
+            && transport.advertise().equals(Optional.of(address.host()));
   }
 
   private static CompletableFuture<List<NodeId>> nodesAt(List<Address> peers, Environment node) {
@@ -154,7 +164,9 @@ public final class Cluster implements AutoCloseable {
     SortedSet<NodeId> first = new TreeSet<>(founders);
     CompletableFuture<List<NodeId>> others = CompletableFuture.completedFuture(List.copyOf(nodes));
     return new Cluster(
-        raft, coordination, new Founding.Start(first, first.size() / 2 + 1, () -> others));
+        raft,
+        coordination,
+        new Founding.Start(first, first.size() / 2 + 1, first.size(), () -> others));
   }
 
   /**

@@ -13,10 +13,11 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.NotListeningException;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.flow.RoundTrip;
+import io.quorate.core.flow.Timeouts;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -24,9 +25,9 @@ import java.util.Collection;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.SortedSet;
-import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -37,7 +38,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Gives new Raft groups their first members. Every node opens every group without members, and
  * receives the log if the group exists. A node founds a group only after enough other nodes have
- * reported that they have no log either, and no node has reported one.
+ * reported that they have no log either, and no node has reported one. Silence proves nothing,
+ * however long it lasts: while any known node is silent, a majority of the known nodes must report
+ * an empty log.
  *
  * <p>The first voters of a later group are agreed in the coordination, under {@code first/GROUP},
  * as names separated by commas. The key {@code begun/GROUP} exists once the group has committed an
@@ -45,7 +48,7 @@ import org.slf4j.LoggerFactory;
  */
 final class Founding {
   private static final Logger log = LoggerFactory.getLogger(Cluster.class);
-  private static final long MIN_TIMEOUT_NANOS = 3_000_000_000L;
+  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(3);
   private static final Duration PATIENCE = Duration.ofMinutes(1);
   private static final long WARNING_NANOS = 15_000_000_000L;
 
@@ -54,11 +57,12 @@ final class Founding {
   private final Coordination coordination;
   private final ConsistentStore<String, String> firstVoters;
   private final ConsistentStore<String, String> begunGroups;
-  private final SortedMap<NodeId, RoundTrip> roundTrips = new TreeMap<>();
+  private final Timeouts timeouts;
 
   Founding(Environment environment, Scope scope, Coordination coordination) {
     this.environment = environment;
     this.scope = scope;
+    this.timeouts = new Timeouts(environment.clock(), MIN_TIMEOUT);
     this.coordination = coordination;
     this.firstVoters =
         coordination.all().view(Codec.STRING.encode("first/"), Codec.STRING, Codec.STRING);
@@ -83,11 +87,13 @@ final class Founding {
    * The conditions on which a new cluster begins.
    *
    * @param expected the number of founders that must run
+   * @param known the number of nodes that the settings name at least, this one included
    * @param witnesses finds further nodes that may have the data of an existing cluster
    */
   record Start(
       SortedSet<NodeId> founders,
       int expected,
+      int known,
       Supplier<CompletableFuture<List<NodeId>>> witnesses) {}
 
   /** Completes when this node is in the cluster. */
@@ -111,7 +117,7 @@ final class Founding {
     return start
         .witnesses()
         .get()
-        .thenCompose(others -> requireNew(group, start.founders(), start.expected(), others))
+        .thenCompose(others -> requireNew(group, start, others))
         .thenCompose(fresh -> found(group, start.founders()));
   }
 
@@ -152,7 +158,7 @@ final class Founding {
       throw new RefusedException("it has no leader yet");
     }
     SortedSet<NodeId> all = members();
-    return requireNew(group, all, begun ? all.size() : all.size() / 2 + 1, List.of())
+    return requireNew(group, all, begun ? all.size() : all.size() / 2 + 1)
         .thenCompose(fresh -> found(group, voters))
         .thenRun(
             () -> {
@@ -206,12 +212,15 @@ final class Founding {
 
   private CompletableFuture<Void> requireNew(RaftNode<?, ?, ?> group) {
     SortedSet<NodeId> all = members();
-    return requireNew(group, all, all.size() / 2 + 1, List.of());
+    return requireNew(group, all, all.size() / 2 + 1);
   }
 
   /** The state of a group on another node. */
   private enum Replica {
+    /** The node cannot be asked, and may be running. */
     SILENT,
+    /** The host has answered that the node does not run. */
+    ABSENT,
     NOT_OPEN,
     /** The node is slow to answer, is still reading its files, or cannot read them. */
     UNKNOWN,
@@ -219,73 +228,96 @@ final class Founding {
     HAS_LOG
   }
 
+  private CompletableFuture<Void> requireNew(
+      RaftNode<?, ?, ?> group, SortedSet<NodeId> nodes, int expected) {
+    return replicas(group, nodes.stream())
+        .thenAccept(answers -> requireEmpty(group, nodes, expected, answers));
+  }
+
+  private CompletableFuture<Void> requireNew(
+      RaftNode<?, ?, ?> group, Start start, List<NodeId> others) {
+    return replicas(group, Stream.concat(start.founders().stream(), others.stream()))
+        .thenAccept(
+            answers -> {
+              requireEmpty(group, start.founders(), start.expected(), answers);
+              int known = Math.max(start.known(), answers.size());
+              List<NodeId> silent = having(Replica.SILENT, answers);
+              boolean allHeard = silent.isEmpty() && answers.size() == known;
+              if (!allHeard && having(Replica.EMPTY, answers).size() <= known / 2) {
+                throw new RefusedException(
+                    "it begins once "
+                        + (known / 2 + 1)
+                        + " of the "
+                        + known
+                        + " nodes in its settings run, since the silent ones may have its data"
+                        + (silent.isEmpty() ? "" : ": " + silent));
+              }
+            });
+  }
+
+  private CompletableFuture<SortedMap<NodeId, Replica>> replicas(
+      RaftNode<?, ?, ?> group, Stream<NodeId> nodes) {
+    SortedMap<NodeId, Replica> answers = new ConcurrentSkipListMap<>();
+    return CompletableFuture.allOf(
+            nodes
+                .distinct()
+                .map(
+                    node ->
+                        replicaOn(node, group.group())
+                            .thenAccept(state -> answers.put(node, state)))
+                .toArray(CompletableFuture<?>[]::new))
+        .thenApply(all -> answers);
+  }
+
   /**
    * Fails unless {@code expected} of {@code nodes} have an empty log of the group, and no other
    * node that answers may have entries.
    */
-  private CompletableFuture<Void> requireNew(
-      RaftNode<?, ?, ?> group, SortedSet<NodeId> nodes, int expected, List<NodeId> others) {
-    SortedMap<NodeId, CompletableFuture<Replica>> answers = new TreeMap<>();
-    Stream.concat(nodes.stream(), others.stream())
-        .forEach(node -> answers.computeIfAbsent(node, asked -> replicaOn(asked, group.group())));
-    return CompletableFuture.allOf(answers.values().toArray(CompletableFuture<?>[]::new))
-        .thenRun(
-            () -> {
-              List<NodeId> holders = having(Replica.HAS_LOG, answers);
-              SortedSet<NodeId> missing = new TreeSet<>(nodes);
-              having(Replica.EMPTY, answers).forEach(missing::remove);
-              boolean enough = nodes.size() - missing.size() >= expected;
-              List<NodeId> unknown = new ArrayList<>(having(Replica.UNKNOWN, answers));
-              if (group.equals(coordination.node())) {
-                // Each node opens this group soon, while others may be new in its next version.
-                unknown.addAll(having(Replica.NOT_OPEN, answers));
-              }
-              if (!holders.isEmpty()) {
-                throw new RefusedException("this node waits for the data that " + holders + " has");
-              } else if (!enough || !unknown.isEmpty()) {
-                throw new RefusedException(
-                    "it begins once " + (enough ? unknown : missing) + " have opened it");
-              }
-            });
+  private void requireEmpty(
+      RaftNode<?, ?, ?> group,
+      SortedSet<NodeId> nodes,
+      int expected,
+      SortedMap<NodeId, Replica> answers) {
+    List<NodeId> holders = having(Replica.HAS_LOG, answers);
+    SortedSet<NodeId> missing = new TreeSet<>(nodes);
+    having(Replica.EMPTY, answers).forEach(missing::remove);
+    boolean enough = nodes.size() - missing.size() >= expected;
+    List<NodeId> unknown = new ArrayList<>(having(Replica.UNKNOWN, answers));
+    if (group.equals(coordination.node())) {
+      // Each node opens this group soon, while others may be new in its next version.
+      unknown.addAll(having(Replica.NOT_OPEN, answers));
+    }
+    if (!holders.isEmpty()) {
+      throw new RefusedException("this node waits for the data that " + holders + " has");
+    } else if (!enough || !unknown.isEmpty()) {
+      throw new RefusedException(
+          "it begins once " + (enough ? unknown : missing) + " have opened it");
+    }
   }
 
-  private static List<NodeId> having(
-      Replica state, SortedMap<NodeId, CompletableFuture<Replica>> answers) {
-    return answers.keySet().stream().filter(node -> answers.get(node).join() == state).toList();
+  private static List<NodeId> having(Replica state, SortedMap<NodeId, Replica> answers) {
+    return answers.keySet().stream().filter(node -> answers.get(node) == state).toList();
   }
 
   private CompletableFuture<Replica> replicaOn(NodeId node, String group) {
     long askedNanos = scope.nowNanos();
-    Duration timeout = timeout(node);
-    return Admin.of(environment)
-        .ask(node, "report", Report.EMPTY, timeout)
+    long timeoutNanos = timeouts.timeoutNanos(node);
+    return timeouts
+        .ask(node, timeout -> Admin.of(environment).ask(node, "report", Report.EMPTY, timeout))
         .handle(
             (report, failure) -> {
-              long tookNanos = scope.nowNanos() - askedNanos;
               if (failure == null) {
-                answered(node, tookNanos);
                 return stateOf(group, report);
-              } else if (tookNanos >= timeout.toNanos()
-                  || Failures.cause(failure) instanceof IndeterminateException) {
-                // Only the transport decides that a node is unreachable.
-                timedOut(node);
-                return Replica.UNKNOWN;
               }
-              return Replica.SILENT;
+              Throwable cause = Failures.cause(failure);
+              if (cause instanceof NotListeningException) {
+                return Replica.ABSENT;
+              }
+              boolean slow =
+                  cause instanceof IndeterminateException
+                      || scope.nowNanos() - askedNanos >= timeoutNanos;
+              return slow ? Replica.UNKNOWN : Replica.SILENT;
             });
-  }
-
-  private synchronized Duration timeout(NodeId node) {
-    return Duration.ofNanos(
-        roundTrips.computeIfAbsent(node, its -> new RoundTrip(MIN_TIMEOUT_NANOS)).timeoutNanos());
-  }
-
-  private synchronized void answered(NodeId node, long nanos) {
-    roundTrips.get(node).answered(nanos);
-  }
-
-  private synchronized void timedOut(NodeId node) {
-    roundTrips.get(node).timedOut();
   }
 
   private static Replica stateOf(String group, Report node) {

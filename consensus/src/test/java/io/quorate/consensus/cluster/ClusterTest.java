@@ -195,14 +195,10 @@ class ClusterTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {1, 2_000})
+  @ValueSource(ints = {1, 2_000, 3_500, 20_000})
   void a_single_founder_with_a_new_disk_asks_the_nodes_that_it_knows(int roundTripMillis) {
     List<NodeId> all = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
-    Function<Environment, Cluster> boot =
-        environment -> {
-          Raft raft = Raft.open(environment);
-          return Cluster.open(raft, Coordination.open(raft, List.of()), all.subList(0, 1), all);
-        };
+    Function<Environment, Cluster> boot = firstOf(all);
     List<SimNode<Cluster>> grown = all.stream().map(id -> simulation.node(id, boot)).toList();
     simulation.run(Duration.ofSeconds(10));
     await(grown.get(0).service().coordination().counter("orders").add(7));
@@ -219,6 +215,35 @@ class ClusterTest {
     simulation.run(MINUTE);
 
     assertThat(await(grown.get(0).service().coordination().counter("orders").get())).isEqualTo(7);
+  }
+
+  @Test
+  void a_single_founder_waits_for_silent_addresses_of_its_peers() {
+    options = ClusterOptions.of("n1", "n1=127.0.0.1:1");
+    start("n2");
+    options = options.withEnvironment(its -> its.withPeers(nodes.get("n2").address()));
+    nodes.put("n1", simulation.node(NodeId.of("n1"), this::boot));
+    simulation.network().isolate(NodeId.of("n2"));
+    simulation.run(MINUTE);
+    assertThat(on("n1").cluster().coordination().node().status().lastIndex()).isZero();
+
+    simulation.network().heal();
+    await(on("n1").cluster().coordination().ready());
+  }
+
+  @Test
+  void a_single_founder_begins_alone_if_the_other_hosts_refuse_connections() {
+    List<NodeId> all = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
+    all.subList(1, 3).forEach(id -> simulation.node(id, environment -> id).stop());
+
+    await(simulation.node(all.get(0), firstOf(all)).service().ready());
+  }
+
+  private static Function<Environment, Cluster> firstOf(List<NodeId> all) {
+    return environment -> {
+      Raft raft = Raft.open(environment);
+      return Cluster.open(raft, Coordination.open(raft, List.of()), all.subList(0, 1), all);
+    };
   }
 
   @Test

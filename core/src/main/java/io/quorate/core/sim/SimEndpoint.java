@@ -5,6 +5,7 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.NoServiceException;
+import io.quorate.core.callback.NotListeningException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import java.nio.charset.StandardCharsets;
@@ -86,8 +87,11 @@ final class SimEndpoint implements Endpoint {
             ? SimTransport.Outgoing.not("the endpoint is closed")
             : transport.outgoing(to, payload.length, true);
     if (!way.isPossible()) {
+      String reason = "request to " + to + " was not sent: " + way.whyNot();
       RefusedException refused =
-          new RefusedException("request to " + to + " was not sent: " + way.whyNot());
+          transport.isNotListening(to)
+              ? new NotListeningException(reason)
+              : new RefusedException(reason);
       if (transport.owner().isAlive()) {
         loop.execute(() -> answer.completeExceptionally(refused));
       } else {

@@ -247,6 +247,12 @@ final class SimTransport implements Transport {
     return peer == null || peer.dialled == null ? 1 : peer.dialled.level();
   }
 
+  /** Returns whether the machine of {@code to} has refused the last connection. */
+  boolean isNotListening(NodeId to) {
+    Peer peer = peers.get(to);
+    return peer != null && peer.dialled == null && peer.notListening;
+  }
+
   boolean isWritable(NodeId to) {
     Peer peer = peer(to);
     return peer != null && (peer.dialled == null || !peer.dialled.congested);
@@ -371,6 +377,7 @@ final class SimTransport implements Transport {
     private long backoffNanos = MIN_BACKOFF_NANOS;
     private boolean waiting;
     private boolean forgotten;
+    private boolean notListening;
 
     /** Why it was not let in, or empty. */
     private String refusal = "";
@@ -389,6 +396,7 @@ final class SimTransport implements Transport {
     }
 
     private void dial() {
+      notListening = false;
       SimNode<?> target = network.host(address.host());
       if (target == null) {
         retryLater();
@@ -432,10 +440,10 @@ final class SimTransport implements Transport {
           owner.node(),
           connection.dialer.incoming.streamArrivalNanos(simulation.timeNanos(), 1),
           0,
-          () -> helloAnswered(connection, isWanted));
+          () -> helloAnswered(connection, isWanted, accepting != null));
     }
 
-    private void helloAnswered(Connection connection, boolean accepted) {
+    private void helloAnswered(Connection connection, boolean accepted, boolean listens) {
       if (!connection.dialer.open
           || connection.dialer.incoming.isBlocked(simulation.timeNanos())) {
         return;
@@ -445,6 +453,7 @@ final class SimTransport implements Transport {
         backoffNanos = MIN_BACKOFF_NANOS;
         count(id, 1);
       } else {
+        notListening = !listens;
         connection.dialer.shut();
       }
     }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.NotListeningException;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
@@ -17,6 +18,20 @@ class TcpTransportTest extends RealTransportConformance {
   @Override
   protected Environment start(NodeId node, String cluster, TransportOptions options) {
     return Environment.real(EnvironmentOptions.of(node, cluster).withTransport(options));
+  }
+
+  @Test
+  void a_refused_connection_shows_that_the_peer_does_not_listen() {
+    Pair pair = pair();
+    pair.envB.close();
+
+    CompletableFuture<Throwable> failure;
+    long endNanos = System.nanoTime() + LONG.toNanos();
+    do {
+      failure = pair.a.request(B, bytes("echo:"), LONG).handle((answer, e) -> e);
+    } while (!(await(failure) instanceof NotListeningException) && System.nanoTime() < endNanos);
+
+    assertThat(failure.join()).isInstanceOf(NotListeningException.class);
   }
 
   @Test

@@ -80,7 +80,8 @@ public final class OutgoingRequest extends CompletableFuture<byte[]> {
     }
   }
 
-  private void failWith(OperationException failure) {
+  /** Fails it on its endpoint's loop. */
+  public void failWith(OperationException failure) {
     onLoop(() -> completeExceptionally(failure));
   }
 

@@ -1,6 +1,8 @@
 package io.quorate.core.transport.tcp;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.NotListeningException;
 import io.quorate.core.callback.Wakeup;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.rpc.OutgoingRequest;
@@ -72,6 +74,9 @@ final class Link {
   /** Why the peer cannot be reached; written on the loop. */
   private volatile String lastFailure = "";
 
+  /** True if the peer's host has refused the last connection; written on the loop. */
+  private volatile boolean notListening;
+
   /** True if the peer has said goodbye: then it is dialled only if there is something to send. */
   private boolean departed;
 
@@ -103,7 +108,8 @@ final class Link {
 
     /** Told on the link's loop why no connection was made. */
     interface Failed {
-      void failed(String why);
+      /** {@code refused} is true if the host has answered that nothing listens at the port. */
+      void failed(String why, boolean refused);
     }
   }
 
@@ -172,7 +178,9 @@ final class Link {
       Address last = dialled;
       String where = last == null ? "" : " at " + last;
       String why = lastFailure.isEmpty() ? "" : ": " + lastFailure;
-      request.refuse("cannot reach " + peer + where + why);
+      String reason = "cannot reach " + peer + where + why;
+      request.failWith(
+          notListening ? new NotListeningException(reason) : new RefusedException(reason));
     } else if (inFlight.incrementAndGet() > shared.limits().maxRequestsInFlight()) {
       inFlight.decrementAndGet();
       request.refuse("too many requests in flight to " + peer);
@@ -438,7 +446,7 @@ final class Link {
     connection = dialed;
     Address to = addresses.next();
     dialled = to;
-    dialer.dial(to, attempts++, loop, dialed, why -> down(dialed, false, why));
+    dialer.dial(to, attempts++, loop, dialed, (why, refused) -> down(dialed, false, why, refused));
   }
 
   /** The handshake is done. */
@@ -465,6 +473,10 @@ final class Link {
 
   /** {@code ended} has ended, or was never made. */
   void down(DialedConnection ended, boolean wasUp, String why) {
+    down(ended, wasUp, why, false);
+  }
+
+  private void down(DialedConnection ended, boolean wasUp, String why, boolean refused) {
     if (wasUp) {
       shared.services().disconnected(peer);
     }
@@ -473,6 +485,7 @@ final class Link {
     }
     forgetConnection();
     lastFailure = why;
+    notListening = refused;
     if (state == State.CLOSED) {
       return;
     }

@@ -7,6 +7,7 @@ import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.ChannelPipeline;
+import io.netty.channel.ConnectTimeoutException;
 import io.netty.channel.WriteBufferWaterMark;
 import io.quorate.core.Clock;
 import io.quorate.core.EventLoop;
@@ -25,6 +26,7 @@ import io.quorate.core.transport.rpc.Carrier;
 import io.quorate.core.transport.rpc.OutgoingRequest;
 import io.quorate.core.transport.rpc.ServiceEndpoint;
 import io.quorate.core.transport.rpc.Services;
+import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Instant;
@@ -292,7 +294,7 @@ public final class TcpTransport
               outcome.accept(other.orElse(null));
               found.complete(other);
             });
-    connect(to, loop, visit, visit::failed);
+    connect(to, loop, visit, (why, refused) -> visit.failed(why));
   }
 
   @Override
@@ -454,7 +456,7 @@ public final class TcpTransport
           if (trouble.isEmpty()) {
             connect(new InetSocketAddress(host, to.port()), loop, connection, failed);
           } else {
-            failed.failed(trouble);
+            failed.failed(trouble, false);
           }
         });
   }
@@ -481,8 +483,11 @@ public final class TcpTransport
     connected.addListener(
         done -> {
           if (!done.isSuccess()) {
+            Throwable cause = done.cause();
+            boolean refused =
+                cause instanceof ConnectException && !(cause instanceof ConnectTimeoutException);
             // Without a channel, for want of descriptors say, another thread tells of it.
-            onLoop(loop, () -> failed.failed(String.valueOf(done.cause().getMessage())));
+            onLoop(loop, () -> failed.failed(String.valueOf(cause.getMessage()), refused));
           }
         });
   }
