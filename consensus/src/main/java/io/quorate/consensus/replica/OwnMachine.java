@@ -70,6 +70,14 @@ public interface OwnMachine<C, R> extends ShrinkableStateMachine<C, R> {
     return false;
   }
 
+  /**
+   * As {@link #answer}, if {@link #readsBlock}: other threads may read the files. The result
+   * describes the state at this call.
+   */
+  default CompletableFuture<byte[]> answerAsync(byte[] question) {
+    return CompletableFuture.completedFuture(answer(question));
+  }
+
   /** The size by which the log may grow before a snapshot, at most {@code configured}. */
   default long snapshotLogBytes(long configured) {
     return configured;

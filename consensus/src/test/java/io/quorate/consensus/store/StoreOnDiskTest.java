@@ -30,6 +30,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class StoreOnDiskTest {
   private static final List<NodeId> IDS = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
@@ -130,19 +131,25 @@ class StoreOnDiskTest {
   }
 
   @Tag("slow")
-  @Test
-  void reads_wait_for_the_disk_in_parallel_and_return_the_value_of_their_moment() {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void reads_wait_for_the_disk_in_parallel_and_return_the_value_of_their_moment(boolean remote) {
     simulation.close();
     Duration quick = Duration.ofMillis(1);
     DiskOptions disk = DiskOptions.defaults().withLatency(Duration.ofMillis(100), quick, quick);
     simulation = Simulation.of(SimulationOptions.seeded(5).withDisk(disk));
     start();
     fill(0, 300);
+    SimNode<ConsistentStore<String, String>> client =
+        simulation.node(
+            NodeId.of("client"),
+            outside -> ConsistentStore.remote(outside, "big", IDS, Codec.STRING, Codec.STRING));
+    ConsistentStore<String, String> reader = remote ? client.service() : store(0);
     simulation.run(Duration.ofSeconds(60));
     List<CompletableFuture<String>> reads = new ArrayList<>();
 
     for (int i = 0; i < 32; i++) {
-      reads.add(store(0).get(key(i)).thenApply(found -> found.orElseThrow().value()));
+      reads.add(reader.get(key(i)).thenApply(found -> found.orElseThrow().value()));
     }
     simulation.run(Duration.ofMillis(20));
     CompletableFuture<Long> write = store(0).put(key(31), "later");

@@ -1,5 +1,6 @@
 package io.quorate.core.lsm;
 
+import io.quorate.core.RefusedException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.StorageException;
@@ -7,6 +8,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * A sorted map that may be larger than memory: a log-structured merge tree. Changes are kept in
@@ -39,6 +42,9 @@ public final class LsmTree<V> implements AutoCloseable {
 
   /** The runs in which the last search found too few dead entries. */
   private List<SortedRun<V>> searched = List.of();
+
+  /** The bytes to merge before the next flush, see {@link MergePolicy#owedBytes}. */
+  private final AtomicLong owedBytes = new AtomicLong();
 
   private volatile boolean closed;
 
@@ -97,15 +103,22 @@ public final class LsmTree<V> implements AutoCloseable {
     if (candidates.isEmpty()) {
       return CompletableFuture.completedFuture(recent == format.deleted() ? null : recent);
     }
-    return readers.submit(
-        buffer -> {
-          try {
-            V found = getFrom(candidates, key, buffer);
-            return found == format.deleted() ? null : found;
-          } finally {
-            candidates.forEach(SortedRun::release);
-          }
-        });
+    try {
+      return readers.submit(buffer -> getAndRelease(candidates, key, buffer));
+    } catch (RejectedExecutionException e) {
+      candidates.forEach(SortedRun::release);
+      return CompletableFuture.failedFuture(
+          new RefusedException("cannot read " + folder.directory + ": " + e.getMessage(), e));
+    }
+  }
+
+  private V getAndRelease(List<SortedRun<V>> files, byte[] key, RunBlock buffer) {
+    try {
+      V found = getFrom(files, key, buffer);
+      return found == format.deleted() ? null : found;
+    } finally {
+      files.forEach(SortedRun::release);
+    }
   }
 
   private V getFrom(List<SortedRun<V>> files, byte[] key, RunBlock buffer) {
@@ -407,6 +420,7 @@ public final class LsmTree<V> implements AutoCloseable {
     List<SortedRun<V>> all = new ArrayList<>(runs);
     all.add(0, run);
     runs = List.copyOf(all);
+    owedBytes.set(MergePolicy.owedBytes(sizes()));
     mergeIfDue();
   }
 
@@ -453,7 +467,7 @@ public final class LsmTree<V> implements AutoCloseable {
   }
 
   private void begin(Merge<V> merge) {
-    merge.begin(run -> merged(merge.inputs(), run), () -> notMerged(merge.inputs()));
+    merge.begin(owedBytes, run -> merged(merge.inputs(), run), () -> notMerged(merge.inputs()));
   }
 
   private void endMerge(boolean replaced, Runnable next) {

@@ -4,6 +4,7 @@ import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.StorageException;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
@@ -33,6 +34,7 @@ final class Merge<V> {
   /** The runs whose keys are left out, because they replace those of the inputs. */
   private List<SortedRun<V>> newer = List.of();
 
+  private AtomicLong owedBytes;
   private Consumer<SortedRun<V>> merged;
   private Runnable failed;
   private RunWriter<V> writer;
@@ -80,8 +82,13 @@ final class Merge<V> {
     return inputs;
   }
 
-  /** Begins the merge. The owner of the folder runs one of the arguments at its end. */
-  void begin(Consumer<SortedRun<V>> merged, Runnable failed) {
+  /**
+   * Begins the merge. At its end, the owner of the folder runs {@code merged} or {@code failed}.
+   *
+   * @param owedBytes while this is positive, slices follow each other without a pause
+   */
+  void begin(AtomicLong owedBytes, Consumer<SortedRun<V>> merged, Runnable failed) {
+    this.owedBytes = owedBytes;
     this.merged = merged;
     this.failed = failed;
     inputs.forEach(SortedRun::retain);
@@ -117,8 +124,12 @@ final class Merge<V> {
       }
       if (writer.bytes() >= end || skipped == SLICE_ENTRIES) {
         requireRoom();
-        folder.write(() -> attempt(this::slice));
-        return;
+        if (owedBytes.addAndGet(-SLICE_BYTES) <= 0) {
+          folder.write(() -> attempt(this::slice));
+          return;
+        }
+        end = writer.bytes() + SLICE_BYTES;
+        skipped = 0;
       }
     }
     if (cancelled.getAsBoolean()) {

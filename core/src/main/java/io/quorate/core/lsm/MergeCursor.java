@@ -1,15 +1,27 @@
 package io.quorate.core.lsm;
 
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.PriorityQueue;
 
-/** Reads several cursors as one. If a key is in more than one of them, the newest value counts. */
+/**
+ * Reads several cursors as one. If a key is in more than one of them, the newest value counts. An
+ * entry takes logarithmic time in the number of cursors.
+ */
 final class MergeCursor<V> implements Cursor<V> {
-  /** Sources that have an entry left, the newest first. */
-  private final List<Cursor<V>> sources;
+  /** Ordered by the present key, and then the newest first. */
+  private record Source<V>(Cursor<V> entries, int age) implements Comparable<Source<V>> {
+    @Override
+    public int compareTo(Source<V> other) {
+      int order = Arrays.compareUnsigned(entries.key(), other.entries.key());
+      return order != 0 ? order : Integer.compare(age, other.age);
+    }
+  }
 
-  private Cursor<V> current;
+  /** The sources besides {@link #current} that have an entry left. */
+  private final PriorityQueue<Source<V>> waiting = new PriorityQueue<>();
+
+  private Source<V> current;
 
   /**
    * Creates a cursor.
@@ -17,38 +29,36 @@ final class MergeCursor<V> implements Cursor<V> {
    * @param newestFirst cursors before their first entry
    */
   MergeCursor(List<? extends Cursor<V>> newestFirst) {
-    this.sources = new ArrayList<>(newestFirst);
-    sources.removeIf(source -> !source.next());
+    for (int age = 0; age < newestFirst.size(); age++) {
+      advance(new Source<>(newestFirst.get(age), age));
+    }
   }
 
   @Override
   public boolean next() {
     if (current != null) {
-      byte[] done = current.key();
-      for (int i = sources.size() - 1; i >= 0; i--) {
-        Cursor<V> source = sources.get(i);
-        boolean same = source == current || Arrays.equals(source.key(), done);
-        if (same && !source.next()) {
-          sources.remove(i);
-        }
+      while (!waiting.isEmpty() && Arrays.equals(waiting.peek().entries.key(), key())) {
+        advance(waiting.poll());
       }
+      advance(current);
     }
-    current = null;
-    for (Cursor<V> source : sources) {
-      if (current == null || Arrays.compareUnsigned(source.key(), current.key()) < 0) {
-        current = source;
-      }
-    }
+    current = waiting.poll();
     return current != null;
+  }
+
+  private void advance(Source<V> source) {
+    if (source.entries.next()) {
+      waiting.add(source);
+    }
   }
 
   @Override
   public byte[] key() {
-    return current.key();
+    return current.entries.key();
   }
 
   @Override
   public V value() {
-    return current.value();
+    return current.entries.value();
   }
 }

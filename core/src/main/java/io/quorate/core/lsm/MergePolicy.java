@@ -14,6 +14,12 @@ final class MergePolicy {
   /** All runs are merged when so many deletions are known for each key of the oldest run. */
   private static final double MAX_DELETIONS = 0.3;
 
+  /** With more runs than this, merges have fallen behind. */
+  private static final int USUAL_RUNS = 8;
+
+  /** Limits the wait of a flush for a merge, in multiples of the time for the previous flush. */
+  private static final int MAX_MERGED_PER_FLUSHED = 6;
+
   /** The runs with the numbers {@code [from, to)}. */
   record Window(int from, int to) {}
 
@@ -39,6 +45,15 @@ final class MergePolicy {
       }
     }
     return similar(sizes);
+  }
+
+  /**
+   * Returns the bytes to merge before the next flush, after the newest run was flushed. An entry is
+   * merged several times, so runs would pile up if flushes always came first.
+   */
+  static long owedBytes(List<Size> sizes) {
+    int excess = Math.max(0, sizes.size() - USUAL_RUNS);
+    return Math.min(excess, MAX_MERGED_PER_FLUSHED) * sizes.get(0).bytes();
   }
 
   /**

@@ -13,7 +13,7 @@ import org.slf4j.LoggerFactory;
 /** Writes a {@link SortedRun}. All methods block; belongs to one thread at a time. */
 final class RunWriter<V> {
   private static final Logger log = LoggerFactory.getLogger(RunWriter.class);
-  private static final int BLOCK_BYTES = 8 << 10;
+  private static final int BLOCK_BYTES = 4 << 10;
   private static final byte[] NO_KEY = {};
 
   private final Storage storage;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
@@ -13,6 +14,8 @@ import io.quorate.core.storage.FaultyStorage;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageFile;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
@@ -23,6 +26,9 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -260,6 +266,82 @@ class LsmTreeTest {
     }
 
     assertThat(runs()).hasSizeLessThan(15);
+  }
+
+  @Test
+  void merges_keep_up_with_flushes_that_follow_each_other_without_a_pause() {
+    LsmTree<byte[]> tree = new LsmTree<>(folder(memory), FORMAT);
+    byte[] value = new byte[100_000];
+
+    for (int flush = 0; flush < 40; flush++) {
+      for (int i = 0; i < 15; i++) {
+        tree.put(bytes(i + "/" + flush), value);
+      }
+      CompletableFuture<List<RunFile>> files =
+          CompletableFuture.supplyAsync(tree.flush()::write, writer::add);
+      while (!files.isDone() || !owner.isEmpty()) {
+        (owner.isEmpty() ? writer : owner).poll().run();
+      }
+      assertThat(files.join()).hasSizeLessThan(18);
+    }
+  }
+
+  private LsmTree<byte[]> oneKeyInAFile(Storage storage) {
+    LsmTree<byte[]> tree = new LsmTree<>(folder(storage), FORMAT);
+    tree.put(bytes("key"), bytes("value"));
+    tree.flush().write();
+    finishAll();
+    return tree;
+  }
+
+  @Test
+  void a_read_that_its_executor_refuses_leaves_no_file_open() {
+    List<StorageFile> opened = new ArrayList<>();
+    InvocationHandler recording =
+        (proxy, method, arguments) -> {
+          Object result = method.invoke(memory, arguments);
+          if (method.getName().equals("openToRead")) {
+            opened.add((StorageFile) result);
+          }
+          return result;
+        };
+    Class<?>[] types = {Storage.class};
+    LsmTree<byte[]> tree =
+        oneKeyInAFile(
+            (Storage) Proxy.newProxyInstance(Storage.class.getClassLoader(), types, recording));
+    Executor full =
+        task -> {
+          throw new RejectedExecutionException("too many tasks");
+        };
+
+    CompletableFuture<byte[]> read = tree.get(bytes("key"), new RunReaders(name -> full, () -> 0));
+    tree.close();
+
+    assertThatThrownBy(read::join).hasCauseInstanceOf(RefusedException.class);
+    assertThatThrownBy(opened.get(0)::size).isInstanceOf(StorageException.class);
+  }
+
+  @Test
+  void quick_reads_share_an_executor_and_slow_reads_spread_over_all() {
+    LsmTree<byte[]> tree = oneKeyInAFile(memory);
+    List<String> used = new ArrayList<>();
+    AtomicLong clock = new AtomicLong();
+    AtomicLong readNanos = new AtomicLong(5_000);
+    RunReaders readers =
+        new RunReaders(
+            name ->
+                task -> {
+                  used.add(name);
+                  task.run();
+                },
+            () -> clock.addAndGet(readNanos.get()));
+
+    IntStream.range(0, 1_000).forEach(i -> tree.get(bytes("key"), readers).join());
+    readNanos.set(1_000_000);
+    IntStream.range(0, 200).forEach(i -> tree.get(bytes("key"), readers).join());
+
+    assertThat(used.subList(984, 1_000).stream().distinct()).hasSizeLessThan(3);
+    assertThat(used.subList(1_184, 1_200)).doesNotHaveDuplicates();
   }
 
   @Test

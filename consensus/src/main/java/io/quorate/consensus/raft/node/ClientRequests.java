@@ -2,12 +2,12 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftClient;
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.raft.StateMachine;
 import io.quorate.consensus.raft.apply.Reader;
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.client.MemberRequest;
 import io.quorate.consensus.raft.client.Questions;
 import io.quorate.consensus.raft.client.Roster;
+import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.transport.Request;
 import java.util.concurrent.CompletableFuture;
@@ -74,16 +74,32 @@ final class ClientRequests implements ClientService.Server {
     }
     byte[] question = in.bytes(in.remaining());
     CompletableFuture<RaftClient.Answer> reply = new CompletableFuture<>();
-    driver
-        .callers()
-        .read(
-            new Reader<StateMachine<C, R>, RaftClient.Answer>(
-                reply,
-                state.group().machine(),
-                machine ->
-                    new RaftClient.Answer(state.applier().appliedIndex(), machine.answer(question)),
-                mode));
+    driver.callers().read(reader(state, question, mode, reply));
     reply.whenComplete((answer, error) -> Questions.respond(request, answer, error));
+  }
+
+  private static <C, R> Reader<?, RaftClient.Answer> reader(
+      GroupState<C, R> state,
+      byte[] question,
+      Read mode,
+      CompletableFuture<RaftClient.Answer> reply) {
+    if (state.group().machine() instanceof OwnMachine<C, R> own && own.readsBlock()) {
+      return Reader.async(
+          reply,
+          own,
+          machine -> {
+            long index = state.applier().appliedIndex();
+            return machine
+                .answerAsync(question)
+                .thenApply(bytes -> new RaftClient.Answer(index, bytes));
+          },
+          mode);
+    }
+    return new Reader<>(
+        reply,
+        state.group().machine(),
+        machine -> new RaftClient.Answer(state.applier().appliedIndex(), machine.answer(question)),
+        mode);
   }
 
   private static void changeMembers(Relay<?, ?> relay, Request request, ByteReader in) {

@@ -1,10 +1,12 @@
 package io.quorate.consensus.store.state;
 
+import io.quorate.consensus.replica.OwnKeys;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * A query from a process outside the store's group to a replica.
@@ -102,11 +104,30 @@ public final class Question {
     int kind = in.uint8();
     return switch (kind) {
       case RECORD -> record(machine.records().get(in.block()));
-      case RANGE -> range(machine, in);
+      case RANGE -> page(machine, readRange(in));
       case CHANGES -> write(machine.recent().after(in.varint(), filter(in), machine.index()));
       case TIME -> new ByteWriter().int64(machine.timeMillis()).toByteArray();
       default -> throw in.malformed("a question of kind " + kind);
     };
+  }
+
+  /** As {@link #answer}, but other threads look up single keys in the files. */
+  static CompletableFuture<byte[]> answerAsync(
+      StoreMachine machine, OwnKeys keys, byte[] question) {
+    ByteReader in = new ByteReader(question);
+    in.expectVersion(VERSION, "question");
+    int kind = in.uint8();
+    if (kind == RECORD) {
+      return machine.records().getAsync(in.block()).thenApply(Question::record);
+    }
+    if (kind == RANGE) {
+      Range range = readRange(in);
+      List<byte[]> few = range.to() == null ? List.of() : keys.enumerate(range.from(), range.to());
+      if (!few.isEmpty()) {
+        return pageOfKeys(machine, few, range.limit());
+      }
+    }
+    return CompletableFuture.completedFuture(answer(machine, question));
   }
 
   public static KeyFilter filter(ByteReader in) {
@@ -128,32 +149,59 @@ public final class Question {
     return in.bool() ? Record.CODEC.read(in) : null;
   }
 
-  private static byte[] range(StoreMachine machine, ByteReader in) {
+  private static Range readRange(ByteReader in) {
     int limit = in.varint(Integer.MAX_VALUE, "limit");
-    byte[] from = in.block();
-    byte[] to = in.bool() ? in.block() : null;
-    ByteWriter records = new ByteWriter();
-    int[] count = new int[1];
-    boolean[] full = new boolean[1];
-    machine.visit(
-        from,
-        to,
-        (key, record) -> {
-          int bytes = key.length + record.value().length + RECORD_OVERHEAD_BYTES;
-          full[0] = count[0] > 0 && records.size() + bytes > MAX_PAGE_BYTES;
-          if (full[0]) {
-            return false;
-          }
-          records.block(key);
-          Record.CODEC.write(records, record);
-          return ++count[0] < limit;
-        });
-    return new ByteWriter()
-        .bool(!full[0])
-        .varint(machine.index())
-        .varint(count[0])
-        .bytes(records.toByteArray())
-        .toByteArray();
+    return new Range(in.block(), in.bool() ? in.block() : null, limit);
+  }
+
+  private static byte[] page(StoreMachine machine, Range range) {
+    PageWriter page = new PageWriter(machine.index(), range.limit());
+    machine.records().visit(range.from(), range.to(), page::add);
+    return page.finish();
+  }
+
+  private static CompletableFuture<byte[]> pageOfKeys(
+      StoreMachine machine, List<byte[]> keys, int limit) {
+    PageWriter page = new PageWriter(machine.index(), limit);
+    CompletableFuture<Boolean> hasRoom = CompletableFuture.completedFuture(true);
+    for (byte[] key : keys) {
+      hasRoom =
+          hasRoom.thenCombine(
+              machine.records().getAsync(key),
+              (room, record) -> room && (record == null || page.add(key, record)));
+    }
+    return hasRoom.thenApply(room -> page.finish());
+  }
+
+  /** Encodes a {@link Page}. */
+  private static final class PageWriter {
+    private final ByteWriter records = new ByteWriter();
+    private final long index;
+    private final int limit;
+    private int count;
+    private boolean full;
+
+    PageWriter(long index, int limit) {
+      this.index = index;
+      this.limit = limit;
+    }
+
+    /** Adds a record if it fits, and returns whether another one may follow. */
+    boolean add(byte[] key, Record record) {
+      int bytes = key.length + record.value().length + RECORD_OVERHEAD_BYTES;
+      full = count > 0 && records.size() + bytes > MAX_PAGE_BYTES;
+      if (full) {
+        return false;
+      }
+      records.block(key);
+      Record.CODEC.write(records, record);
+      return ++count < limit;
+    }
+
+    byte[] finish() {
+      ByteWriter out = new ByteWriter().bool(!full).varint(index).varint(count);
+      return out.bytes(records.array(), 0, records.size()).finish();
+    }
   }
 
   public static Page readPage(byte[] answer) {

@@ -6,6 +6,7 @@ import io.quorate.consensus.replica.EncodedCommands;
 import io.quorate.consensus.replica.OwnKeys;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.consensus.replica.Replica;
+import io.quorate.core.Environment;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -130,9 +131,12 @@ public final class StoreMachine
                         replica.writer(),
                         replica.environment().random("runs/" + replica.group())::nextLong));
     folder.ifPresent(files -> files.onDamage(replica::damaged));
+    Environment environment = replica.environment();
     records =
         executor.isPresent() && folder.isPresent()
-            ? new DiskRecords(folder.get(), new RunReaders(replica.environment()::blockingExecutor))
+            ? new DiskRecords(
+                folder.get(),
+                new RunReaders(environment::blockingExecutor, environment.clock()::monotonicNanos))
             : new HeapRecords(folder);
   }
 
@@ -226,6 +230,11 @@ public final class StoreMachine
   }
 
   @Override
+  public CompletableFuture<byte[]> answerAsync(byte[] question) {
+    return Question.answerAsync(this, keys, question);
+  }
+
+  @Override
   public void timePassed(Applied at) {
     logId = at.logId();
     timeMillis = at.timeMillis();
@@ -302,20 +311,6 @@ public final class StoreMachine
         };
     records.visit(prefix, Range.endOf(prefix), report);
     records.visitBookmarks(report);
-  }
-
-  /** As {@link Records#visit}, but looks up single keys on disk where that is possible. */
-  public void visit(byte[] from, byte[] to, ByteTree.Visitor<? super Record> visitor) {
-    List<byte[]> few = executor.isEmpty() || to == null ? List.of() : keys.enumerate(from, to);
-    if (few.isEmpty()) {
-      records.visit(from, to, visitor);
-    }
-    for (byte[] key : few) {
-      Record record = records.get(key);
-      if (record != null && !visitor.visit(key, record)) {
-        return;
-      }
-    }
   }
 
   @Override
