@@ -37,7 +37,10 @@ public final class ByteReader {
   /** Continues with other bytes, as a new reader would; for loops that must not allocate. */
   public ByteReader reset(byte[] array, int from, int length) {
     Objects.checkFromIndexSize(from, length, array.length);
-    this.array = array;
+    if (this.array != array) {
+      // Storing a reference in a long-lived object makes the garbage collector work.
+      this.array = array;
+    }
     this.position = from;
     this.end = from + length;
     return this;

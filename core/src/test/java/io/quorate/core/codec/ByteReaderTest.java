@@ -172,4 +172,14 @@ class ByteReaderTest {
       }
     }
   }
+
+  @Test
+  void a_reader_that_is_reset_reads_only_the_new_range() {
+    ByteReader in = new ByteReader(new byte[] {1}).reset(new byte[] {2, 3, 4}, 1, 1);
+
+    assertThat(in.uint8()).isEqualTo(3);
+    assertThatThrownBy(in::uint8).isInstanceOf(MalformedException.class);
+    assertThatThrownBy(() -> in.reset(new byte[2], 1, 2))
+        .isInstanceOf(IndexOutOfBoundsException.class);
+  }
 }

@@ -473,6 +473,7 @@ public final class Applier<C, R> {
           break;
         }
       }
+      commands.release();
       noteState();
       serveQueries();
       return next == entries.size() ? Progress.ENDED : Progress.GOES_ON;

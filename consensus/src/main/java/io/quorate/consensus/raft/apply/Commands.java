@@ -62,7 +62,7 @@ public final class Commands<C, R> {
   /** Exceptions already logged with a stack trace; one for each origin is enough. */
   private final Set<String> traced = new HashSet<>();
 
-  /** Reused for all entries. They are empty between calls, so that they keep no batch in memory. */
+  /** Reused for all entries. Those that were used since {@link #release} come first. */
   private final List<ByteReader> readers = new ArrayList<>();
 
   private long timeMillis;
@@ -108,7 +108,6 @@ public final class Commands<C, R> {
       }
     }
     encoded.expect(readers.subList(0, count));
-    readers.forEach(Commands::clear);
   }
 
   private ByteReader reader(int number) {
@@ -118,8 +117,11 @@ public final class Commands<C, R> {
     return readers.get(number);
   }
 
-  private static void clear(ByteReader reader) {
-    reader.reset(EMPTY, 0, 0);
+  /** Forgets the last entries, so that an idle group keeps no batch in memory. */
+  void release() {
+    for (int i = 0; i < readers.size() && readers.get(i).array() != EMPTY; i++) {
+      readers.get(i).reset(EMPTY, 0, 0);
+    }
   }
 
   /** Applies {@code entry} and notifies {@code waiting}, which may be null. */
@@ -185,7 +187,8 @@ public final class Commands<C, R> {
     try {
       return encoded == null
           ? machine.apply(new Applied(index, entry.term, timeMillis), command)
-          : applyEncoded(index, entry);
+          : encoded.applyEncoded(
+              index, LogIds.of(entry.term), timeMillis, entry.payloadReader(reader(0)));
     } catch (StorageException e) {
       throw new Accident(e);
     } catch (MalformedException e) {
@@ -197,13 +200,6 @@ public final class Commands<C, R> {
     } catch (RuntimeException e) {
       return failed(index, e);
     }
-  }
-
-  private Object applyEncoded(long index, Entry entry) {
-    ByteReader command = entry.payloadReader(reader(0));
-    Object result = encoded.applyEncoded(index, LogIds.of(entry.term), timeMillis, command);
-    clear(command);
-    return result;
   }
 
   private C decode(Entry entry) {
