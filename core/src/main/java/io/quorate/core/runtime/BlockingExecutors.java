@@ -93,6 +93,7 @@ final class BlockingExecutors {
   /** The tasks of one name. */
   private final class Lane implements Executor, Runnable {
     private final String name;
+    private final String threadName;
     private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
 
     /** Tasks that wait or run. A thread works for this lane, or is due to, while there are any. */
@@ -100,6 +101,7 @@ final class BlockingExecutors {
 
     private Lane(String name) {
       this.name = name;
+      this.threadName = prefix + name;
     }
 
     @Override
@@ -123,7 +125,6 @@ final class BlockingExecutors {
     /** Runs tasks until none is left, or until it is the turn of another executor. */
     @Override
     public void run() {
-      String threadName = prefix + name;
       if (!Thread.currentThread().getName().equals(threadName)) {
         Thread.currentThread().setName(threadName);
       }

@@ -175,20 +175,25 @@ final class ElasticThreads implements Executor {
 
   /** Adds a thread that takes tasks, if tasks wait and the width allows it. */
   private void summon() {
-    synchronized (this) {
-      if (waiting.isEmpty()) {
-        return;
-      }
-      Worker next = idle.peekLast();
-      if (next != null) {
-        if (next.beginToTake()) {
-          idle.removeLast();
-          next.wake.release();
-        }
-      } else if (!starting && hasRoom()) {
-        start();
-      }
+    Worker next = enlist();
+    // Outside the monitor: the thread often runs at once, and would then wait for the monitor.
+    if (next != null) {
+      next.wake.release();
     }
+  }
+
+  /** Returns the idle worker that the caller must wake; null if there is none. */
+  private synchronized Worker enlist() {
+    if (waiting.isEmpty()) {
+      return null;
+    }
+    if (!idle.isEmpty()) {
+      return idle.peekLast().beginToTake() ? idle.removeLast() : null;
+    }
+    if (!starting && hasRoom()) {
+      start();
+    }
+    return null;
   }
 
   private boolean hasRoom() {
@@ -392,12 +397,12 @@ final class ElasticThreads implements Executor {
           workers.remove(this);
           return false;
         }
-        if (!woken) {
-          // A task arrived while the thread was about to end.
-          wake.drainPermits();
-        }
-        return true;
       }
+      if (!woken) {
+        // A task arrived while the thread was about to end, and its permit follows.
+        wake.acquireUninterruptibly();
+      }
+      return true;
     }
 
     /** Returns the number of tasks completed since the last look. */

@@ -40,7 +40,7 @@ final class SharedLog implements WriteAheadLog {
    * The time for which the end of the log may lack its MARKER: the next batch, if it comes sooner,
    * brings one.
    */
-  private static final long MARKER_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+  static final long MARKER_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
   final ReentrantLock lock = new ReentrantLock();
   final WalWorld world;
@@ -66,6 +66,10 @@ final class SharedLog implements WriteAheadLog {
   private boolean markerDue;
 
   private boolean markerPlanned;
+
+  /** The time at which the writer last became idle. */
+  private long idleNanos;
+
   private boolean closing;
   private boolean released;
   private int tableBytes;
@@ -362,6 +366,7 @@ final class SharedLog implements WriteAheadLog {
         return Optional.of(staging.takeMarker());
       }
       writing = false;
+      idleNanos = scope.nowNanos();
       finished = closing;
       planMarker = unmarked && !markerPlanned;
       markerPlanned |= planMarker;
@@ -369,7 +374,7 @@ final class SharedLog implements WriteAheadLog {
       lock.unlock();
     }
     if (planMarker) {
-      scope.schedule(MARKER_NANOS, this::markNow);
+      scope.schedule(MARKER_NANOS, this::markIfIdle);
     }
     if (finished) {
       writer.finish();
@@ -378,11 +383,16 @@ final class SharedLog implements WriteAheadLog {
     return Optional.empty();
   }
 
-  private void markNow() {
+  /** Waits again while batches follow each other, since each of them brings a MARKER. */
+  private void markIfIdle() {
     lock.lock();
-    markerPlanned = false;
-    markerDue = true;
+    long leftNanos = MARKER_NANOS - (scope.nowNanos() - idleNanos);
+    markerPlanned = leftNanos > 0;
+    markerDue = !markerPlanned;
     unlockAndWake();
+    if (leftNanos > 0) {
+      scope.schedule(leftNanos, this::markIfIdle);
+    }
   }
 
   @Override

@@ -28,6 +28,7 @@ final class ManualEnvironment implements Environment {
   private final TreeMap<String, ArrayDeque<Runnable>> queues = new TreeMap<>();
   private final TreeMap<String, ManualLoop> loops = new TreeMap<>();
   private final List<Runnable> timers = new ArrayList<>();
+  private long nowNanos;
   private String running = "";
 
   ManualEnvironment(Storage storage) {
@@ -64,6 +65,7 @@ final class ManualEnvironment implements Environment {
 
   /** Time passes: all that was scheduled is due. */
   void fireTimers() {
+    nowNanos += SharedLog.MARKER_NANOS;
     List<Runnable> due = List.copyOf(timers);
     timers.clear();
     due.forEach(Runnable::run);
@@ -80,7 +82,7 @@ final class ManualEnvironment implements Environment {
     return new Clock() {
       @Override
       public long monotonicNanos() {
-        return 0;
+        return nowNanos;
       }
 
       @Override
