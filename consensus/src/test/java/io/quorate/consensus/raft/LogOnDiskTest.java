@@ -41,9 +41,13 @@ class LogOnDiskTest {
   private static final class Digest implements StateMachine<byte[], Long> {
     long value;
     boolean restored;
+    boolean broken;
 
     @Override
     public Long apply(Applied at, byte[] command) {
+      if (broken) {
+        throw new LinkageError("a class is missing");
+      }
       CRC32C sum = new CRC32C();
       sum.update(command);
       value = 31 * value + sum.getValue();
@@ -122,6 +126,46 @@ class LogOnDiskTest {
 
     assertCatchesUp(true);
     assertThat(leader.service().status().role()).isEqualTo(Role.LEADER);
+  }
+
+  @Test
+  void a_leader_continues_if_neither_its_log_nor_a_snapshot_can_serve_a_follower() {
+    start(RaftOptions.defaults(), 256);
+    follower.crash();
+    write(2);
+    leader.disk().flipBit(RepairTest.LOG, 8L * MIB / 2);
+    leader.disk().freeBytes(0);
+    follower.restart();
+    simulation.run(Duration.ofSeconds(20));
+
+    leader.disk().restoreCapacity();
+    simulation.run(Duration.ofSeconds(20));
+
+    write(1);
+    assertCatchesUp(true);
+  }
+
+  @Test
+  void a_local_read_sees_no_intermediate_state_of_a_replay() {
+    start(RaftOptions.defaults(), 256);
+    write(6);
+    follower.crash();
+    follower.restart();
+    simulation.runUntil(() -> follower.service().status().appliedIndex() > 0, LIMIT);
+
+    long seen = simulation.await(follower.service().read(all -> all.value, Read.LOCAL), LIMIT);
+    assertThat(seen).isEqualTo(expected.value);
+  }
+
+  @Test
+  void the_log_of_a_stopped_state_machine_leaves_the_heap_too() {
+    start(RaftOptions.defaults(), 256);
+    simulation.await(follower.service().read(all -> all.broken = true, Read.LOCAL), LIMIT);
+
+    write(16);
+
+    assertThat(follower.service().status().appliedIndex()).isLessThan(10);
+    assertThat(MemoryBudget.of(follower.environment()).usedBytes()).isLessThan(10 * MIB);
   }
 
   @Test

@@ -117,7 +117,7 @@ public final class Commands<C, R> {
     return readers.get(number);
   }
 
-  /** Forgets the last entries, so that an idle group keeps no batch in memory. */
+  /** Clears the readers, so that an idle group keeps no batch in memory. */
   void release() {
     for (int i = 0; i < readers.size() && readers.get(i).array() != EMPTY; i++) {
       readers.get(i).reset(EMPTY, 0, 0);

@@ -5,7 +5,8 @@ import java.util.Optional;
 
 /**
  * Passes committed entries to the state machine, no faster than it applies them. The other entries
- * wait in the log, so a slow state machine or a long replay needs little memory.
+ * wait in the log, so a slow follower or a long replay needs little memory. One commit may exceed
+ * the window.
  */
 final class ApplyWindow {
   private final CoreOptions options;
@@ -20,6 +21,9 @@ final class ApplyWindow {
 
   /** The bytes that were passed on since the last {@link Effect.AwaitApplied}. */
   private long recentBytes;
+
+  /** The bytes that this node has committed as the leader and not passed on; at least 0. */
+  private long backlogBytes;
 
   private boolean loading;
 
@@ -36,6 +40,15 @@ final class ApplyWindow {
 
   long awaitedBytes() {
     return awaitedBytes;
+  }
+
+  /** The callers of these entries still hold their commands, so a leader must limit this size. */
+  long backlogBytes() {
+    return backlogBytes;
+  }
+
+  void committedAsLeader(long bytes) {
+    backlogBytes += bytes;
   }
 
   /** Passes on or loads the entries up to {@code commitIndex}, if the window has room. */
@@ -73,12 +86,14 @@ final class ApplyWindow {
   /** Skips the entries up to {@code index}, since a snapshot replaces the state. */
   void installed(long index) {
     nextIndex = index + 1;
+    backlogBytes = 0;
   }
 
   private void pass(List<Entry> entries) {
     long bytes = Entry.bytes(entries);
     out.add(new Effect.Apply(nextIndex, entries, bytes));
     nextIndex += entries.size();
+    backlogBytes = Math.max(0, backlogBytes - bytes);
     recentBytes += bytes;
     if (recentBytes >= options.maxAppendBytes()) {
       out.add(new Effect.AwaitApplied(recentBytes));

@@ -7,7 +7,8 @@ package io.quorate.consensus.raft.core;
  * @param heartbeatNanos time between signs of life
  * @param maxAppendBytes encoded entries in one message, unless one entry alone is larger
  * @param maxInFlightBytes entries sent to one peer and not yet answered
- * @param maxUncommittedBytes entries a leader holds that no majority has; more are refused
+ * @param maxUncommittedBytes entries a leader holds that no majority has, or that wait for its
+ *     state machine; more are refused
  * @param priority 0 to 10; lower ones campaign later, 0 never does
  */
 public record CoreOptions(

@@ -156,7 +156,7 @@ public final class Leadership {
   }
 
   void propose(List<Proposal> batch) {
-    long bytes = 0;
+    long bytes = state.applying.backlogBytes();
     for (Proposal proposal : batch) {
       bytes += proposal.payload().length;
     }

@@ -67,7 +67,11 @@ public final class NodeState {
     if (index == commitIndex) {
       return;
     }
-    uncommittedBytes -= log.heapBytes(commitIndex + 1, index + 1);
+    long bytes = log.heapBytes(commitIndex + 1, index + 1);
+    uncommittedBytes -= bytes;
+    if (role == Role.LEADER) {
+      applying.committedAsLeader(bytes);
+    }
     commitIndex = index;
     applying.advance(commitIndex);
   }

@@ -90,7 +90,13 @@ public final class RaftCore {
 
   /** The memory of the entries in the heap, including those that wait for the state machine. */
   public long memoryBytes() {
-    return state.log.memoryBytes() + state.applying.awaitedBytes();
+    long callersBytes = leadership == null ? 0 : state.applying.backlogBytes();
+    return state.log.memoryBytes() + state.applying.awaitedBytes() + callersBytes;
+  }
+
+  /** Returns whether committed entries wait in the log for the state machine, as in a replay. */
+  public boolean hasBacklog() {
+    return state.applying.nextIndex() <= state.commitIndex;
   }
 
   /** This node with the id of its directory. */

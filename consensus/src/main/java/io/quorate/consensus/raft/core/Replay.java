@@ -88,7 +88,7 @@ public final class Replay {
   }
 
   /**
-   * All that is remembered, after the last unit.
+   * Returns the recovered state, after the last unit.
    *
    * @param snapshot the file of the newest snapshot, or null if there is none
    */

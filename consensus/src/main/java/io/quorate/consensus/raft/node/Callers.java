@@ -76,8 +76,7 @@ public final class Callers<C, R> implements CommandRetries.Routes<R>, ReadQueue.
   private boolean mayServeHere(Reader<?, ?> reader) {
     return reader.usesLease()
         ? board.mayRead(nowNanos())
-        : reader.mode instanceof Read.AtLeast atLeast
-            && atLeast.index() <= state.applier().appliedIndex();
+        : reader.mode instanceof Read.AtLeast atLeast && board.hasApplied(atLeast.index());
   }
 
   ReadQueue reads() {
@@ -144,7 +143,9 @@ public final class Callers<C, R> implements CommandRetries.Routes<R>, ReadQueue.
 
   @Override
   public void serve(long index, Applier.Query readers) {
-    state.applier().read(index, readers);
+    // Even a local read sees all that this node knows to be committed, and no state of a replay.
+    long commitIndex = state.core() == null ? 0 : state.core().commitIndex();
+    state.applier().read(Math.max(index, commitIndex), readers);
   }
 
   @Override

@@ -29,13 +29,13 @@ final class DiskSpace {
   /** The time from a write to the sweep that follows it. */
   private static final long SWEEP_NANOS = 120_000_000_000L;
 
-  /** A node whose groups have committed less since the last sweep counts as idle. */
+  /** A node whose groups have appended less since the last sweep counts as idle. */
   private static final long IDLE_BYTES = 4L << 20;
 
   /** The files of all groups together may take this much without any sweep. */
   private static final long NEGLIGIBLE_BYTES = 8L << 20;
 
-  /** The log that is committed between two measurements of the free space. */
+  /** The log that is appended between two measurements of the free space. */
   private static final long MEASURE_BYTES = 1L << 20;
 
   /** The log claims space in files of up to this size, which the reserve must survive. */
@@ -94,8 +94,8 @@ final class DiskSpace {
     return !scope.isClosed() && (low || wal.isFull());
   }
 
-  /** Counts log that a group has committed, or has read at its start. */
-  void committed(long bytes) {
+  /** Counts log that a group has written, and schedules a sweep. */
+  void appended(long bytes) {
     unsweptBytes += bytes;
     unmeasuredBytes += bytes;
     if (unmeasuredBytes >= MEASURE_BYTES) {
@@ -187,7 +187,7 @@ final class DiskSpace {
     unsweptBytes = 0;
     if (!idle || sweeping) {
       // The sweep after the last writes must find the node idle.
-      committed(0);
+      appended(0);
     }
     long stored = running().stream().mapToLong(Snapshots::storedBytes).sum();
     if (stored >= NEGLIGIBLE_BYTES || wal.sizeBytes() > 2 * LOG_FILE_BYTES) {
@@ -246,7 +246,7 @@ final class DiskSpace {
           group.takeAgain(
               notTaken -> {
                 if (notTaken.isPresent() || left == 1) {
-                  committed(0);
+                  appended(0);
                 }
                 rewrite(group, notTaken.isPresent() ? 0 : left - 1, idle, next);
               });

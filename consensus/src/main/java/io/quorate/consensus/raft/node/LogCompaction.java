@@ -17,7 +17,7 @@ final class LogCompaction implements NodeResources.Compaction {
   /** The least time between two searches for the longest log, which visit all groups. */
   private static final long SEARCH_PAUSE_NANOS = 2_000_000;
 
-  /** The log that is committed between two sums over all groups. */
+  /** The log that is appended between two sums over all groups. */
   private static final long SUM_BYTES = 1 << 20;
 
   private final Environment environment;
@@ -60,10 +60,10 @@ final class LogCompaction implements NodeResources.Compaction {
   }
 
   @Override
-  public void committed(long bytes) {
+  public void appended(long bytes) {
     unsummedBytes += bytes;
     if (disk != null) {
-      disk.committed(bytes);
+      disk.appended(bytes);
     }
   }
 

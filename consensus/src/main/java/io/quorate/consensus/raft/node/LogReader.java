@@ -15,8 +15,14 @@ import org.slf4j.LoggerFactory;
 final class LogReader {
   private static final Logger log = LoggerFactory.getLogger(LogReader.class);
 
+  /** The pause before an unreadable entry is tried again. */
+  private static final long RETRY_NANOS = 5_000_000_000L;
+
   private final GroupState<?, ?> state;
   private final Snapshots<?, ?> snapshots;
+
+  /** The start of the last failed read for which a snapshot was taken. */
+  private long replacedFrom;
 
   LogReader(GroupState<?, ?> state, Snapshots<?, ?> snapshots) {
     this.state = state;
@@ -45,7 +51,7 @@ final class LogReader {
       answer(load, entries);
     } else if (state.isStopped() || load.from() <= state.log().baseIndex()) {
       answer(load, List.of());
-    } else if (load.from() > state.applier().appliedIndex()) {
+    } else if (load.peer().isEmpty()) {
       state.fail("cannot read the log", Failures.cause(failure));
     } else {
       replaceBySnapshot(load, Failures.cause(failure));
@@ -54,20 +60,27 @@ final class LogReader {
 
   /** The state contains the unreadable entries, so a snapshot serves the peer instead. */
   private void replaceBySnapshot(Effect.Load load, Throwable cause) {
-    if (snapshots.isTaking()) {
-      answer(load, List.of());
+    if (snapshots.isTaking()
+        || load.from() == replacedFrom
+        || load.from() > state.applier().appliedIndex()) {
+      dropLog(load);
       return;
     }
-    log.warn("log unreadable, replaced by a snapshot group={}", state.name(), cause);
+    log.warn("log unreadable, a snapshot replaces it group={}", state.name(), cause);
     snapshots.take(
         notTaken -> {
-          if (notTaken.isPresent()) {
-            state.fail("cannot read the log", cause);
-          } else if (state.isRunning()) {
-            snapshots.dropLog(0);
-            answer(load, List.of());
-          }
+          replacedFrom = notTaken.isEmpty() ? load.from() : 0;
+          dropLog(load);
         });
+  }
+
+  /** The entries may stay for a while: the disk is full, or another peer gets an older snapshot. */
+  private void dropLog(Effect.Load load) {
+    if (state.isRunning()) {
+      snapshots.dropLog(0);
+      long pauseNanos = load.from() > state.log().baseIndex() ? RETRY_NANOS : 0;
+      state.scope().later(pauseNanos, () -> answer(load, List.of()));
+    }
   }
 
   private void answer(Effect.Load load, List<Entry> entries) {

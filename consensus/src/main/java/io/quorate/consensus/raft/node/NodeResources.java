@@ -35,8 +35,8 @@ final class NodeResources {
     /** The size of the log that a group keeps after its snapshot. */
     long retainedLogBytes();
 
-    /** As {@link DiskSpace#committed}. */
-    void committed(long bytes);
+    /** As {@link DiskSpace#appended}. */
+    void appended(long bytes);
 
     /** Makes groups truncate their logs if these take too much memory, or the disk is full. */
     void relieve();

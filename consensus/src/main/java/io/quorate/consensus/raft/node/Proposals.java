@@ -14,8 +14,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The commands that this node puts into the log as a leader, from their admission until they are
- * committed. Owned by the group's loop.
+ * The commands that this node puts into the log as a leader, from their admission until the applier
+ * gets them. Owned by the group's loop.
  */
 final class Proposals<C, R> {
   private final GroupState<C, R> state;

@@ -6,6 +6,7 @@ import io.quorate.consensus.raft.apply.Applier;
 import io.quorate.consensus.raft.apply.Group;
 import io.quorate.consensus.raft.core.Effect;
 import io.quorate.consensus.raft.core.Electorate;
+import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.Input;
 import io.quorate.consensus.raft.core.Member;
 import io.quorate.consensus.raft.core.Message;
@@ -228,6 +229,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     if (state.isStopped()) {
       return;
     }
+    long committedBefore = core.commitIndex();
     List<Effect> effects;
     try {
       effects = core.step(input);
@@ -237,7 +239,10 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     }
     // Before any message leaves: nobody may learn of more than readers here wait for, nor of the
     // end of a lease later than they do.
-    board.lease(core.lease());
+    board.stepped(core);
+    if (core.commitIndex() > committedBefore && !(input instanceof Input.SnapshotReceived)) {
+      board.meters().committed(core.commitIndex() - committedBefore);
+    }
     for (int i = 0; i < effects.size() && !state.isStopped(); i++) {
       perform(effects.get(i));
     }
@@ -446,7 +451,6 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
       persist(e);
     } else if (effect instanceof Effect.Apply e) {
       applier.apply(e.firstIndex(), e.entries(), proposals.committed(e.firstIndex(), e.entries()));
-      board.meters().committed(e.entries().size());
       snapshots.grew(e.bytes());
       schedule.committed(e.bytes());
     } else if (effect instanceof Effect.AwaitApplied e) {
@@ -488,6 +492,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   private void persist(Effect.Persist unit) {
     try {
       journal.append(unit);
+      node.compaction().appended(Entry.bytes(unit.entries()));
     } catch (RuntimeException e) {
       fail("cannot append to the log", e);
     }

@@ -80,7 +80,7 @@ public final class RaftMeters {
     term = now.term();
   }
 
-  void committed(int entries) {
+  void committed(long entries) {
     committed.add(entries);
   }
 

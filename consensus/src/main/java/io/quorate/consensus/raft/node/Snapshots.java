@@ -115,7 +115,7 @@ public final class Snapshots<C, R> {
           scope.execute(
               () -> {
                 latest = newest.orElse(null);
-                node.compaction().committed(0);
+                node.compaction().appended(0);
                 then.accept(newest);
               });
         });
@@ -126,13 +126,13 @@ public final class Snapshots<C, R> {
     return applier.failure() == null;
   }
 
-  /** So many bytes of the log are committed. */
+  /** Counts log that was passed to the applier. */
   void grew(long bytes) {
     grownBytes += bytes;
-    node.compaction().committed(bytes);
+    node.compaction().appended(0);
   }
 
-  /** The size of the log that has been committed since the last snapshot. */
+  /** The size of the log that was passed to the applier since the last snapshot. */
   long grownBytes() {
     return grownBytes;
   }
@@ -163,7 +163,7 @@ public final class Snapshots<C, R> {
         && uncoveredBytes() + dead >= Math.max(0, written - SMALL_BYTES) / 4;
   }
 
-  /** The size of the committed log that no durable snapshot covers. */
+  /** The size of the applied log that no durable snapshot covers. */
   private long uncoveredBytes() {
     return grownBytes + capturedBytes;
   }

@@ -36,6 +36,9 @@ public final class StatusBoard<C, R> {
   /** Null while this node has none. */
   private volatile Lease lease;
 
+  /** The commit index at the end of the last backlog, see {@link RaftCore#hasBacklog}. */
+  private volatile long backlogIndex;
+
   /** The digest of the {@link Roster} of {@link #status}; empty until it is needed. */
   private OptionalInt rosterDigest = OptionalInt.empty();
 
@@ -97,8 +100,17 @@ public final class StatusBoard<C, R> {
     return held != null && held.holds(nowNanos) && applier.appliedIndex() >= held.index();
   }
 
+  /** Returns whether the state contains {@code index} and is not within a replay. Any thread. */
+  boolean hasApplied(long index) {
+    return applier.appliedIndex() >= Math.max(index, backlogIndex);
+  }
+
   /** To be called before anybody is told what the last step decided. */
-  void lease(Lease next) {
+  void stepped(RaftCore core) {
+    if (core.hasBacklog()) {
+      backlogIndex = core.commitIndex();
+    }
+    Lease next = core.lease();
     Lease last = lease;
     boolean changed =
         next == null || last == null

@@ -74,6 +74,18 @@ class LoadingTest {
         .containsExactly(entries);
   }
 
+  @Test
+  void a_leader_refuses_commands_while_too_many_wait_for_its_state_machine() {
+    OneCore one = OneCore.ofThree().leadAndCommit(B);
+    for (int i = 0; i < 200; i++) {
+      one.propose(LARGE).sync().acknowledgeAll(B);
+    }
+
+    assertThat(one.propose(LARGE).effect(Effect.Refused.class)).isPresent();
+    assertThat(one.core.commitIndex()).isEqualTo(one.core.log().lastIndex()).isLessThan(120);
+    assertThat(one.core.memoryBytes()).isGreaterThan(OneCore.OPTIONS.maxUncommittedBytes());
+  }
+
   /** Commits 100 entries on a follower, and returns the bytes that its state machine has got. */
   private static long commitMany(OneCore one) {
     long awaited = 0;
