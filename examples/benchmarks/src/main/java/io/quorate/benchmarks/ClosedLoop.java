@@ -10,6 +10,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
@@ -20,6 +21,7 @@ import java.util.function.Supplier;
  */
 final class ClosedLoop {
   private static final int MOST_TIMES = 1 << 22;
+  private static final int PATIENCE_SECONDS = 60;
 
   private final long[] nanos = new long[MOST_TIMES];
   private final AtomicInteger done = new AtomicInteger();
@@ -39,7 +41,12 @@ final class ClosedLoop {
       Usage before = Usage.now();
       long begin = System.nanoTime();
       Callable<Void> caller = () -> loop.call(depth, begin + (long) (seconds * 1e9));
-      for (Future<Void> ended : threads.invokeAll(Collections.nCopies(callers, caller))) {
+      long limit = (long) seconds + PATIENCE_SECONDS;
+      for (Future<Void> ended :
+          threads.invokeAll(Collections.nCopies(callers, caller), limit, TimeUnit.SECONDS)) {
+        if (ended.isCancelled()) {
+          throw new IllegalStateException("operations have not completed within " + limit + " s");
+        }
         ended.get();
       }
       return loop.outcome((System.nanoTime() - begin) / 1e9, before, Usage.now());

@@ -48,6 +48,7 @@ record RemoteMap(
   private static final int ETCD_PORT = 25_730;
   private static final int ETCD_PEER_PORT = 25_740;
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
+  private static final Duration START = Duration.ofMinutes(2);
 
   /** Runs one member until it is killed: {@code RemoteMap PRODUCT DIRECTORY NUMBER}. */
   public static void main(String[] arguments) throws Exception {
@@ -77,6 +78,10 @@ record RemoteMap(
           .redirectErrorStream(true)
           .redirectOutput(directory.resolve(i + ".log").toFile())
           .start();
+      if (i == 0 && product.equals("hazelcast")) {
+        // Members that start together may form separate clusters, which merge only minutes later.
+        hazelcastClient().shutdown();
+      }
     }
     RemoteMap map =
         switch (product) {
@@ -91,7 +96,7 @@ record RemoteMap(
 
   /** Repeats a call while the members start. */
   private static <T> T patiently(Callable<T> call) throws Exception {
-    long end = System.nanoTime() + TimeUnit.MINUTES.toNanos(2);
+    long end = System.nanoTime() + START.toNanos();
     while (true) {
       try {
         return call.call();
@@ -141,7 +146,7 @@ record RemoteMap(
             Codec.STRING,
             Codec.BYTES,
             QuorumOptions.in("quorum").withLocal(synced))
-        .get(2, TimeUnit.MINUTES);
+        .get(START.toSeconds(), TimeUnit.SECONDS);
   }
 
   /** The client is a node outside the placement, which holds no keys. */
@@ -153,11 +158,20 @@ record RemoteMap(
         key -> store.get(key, reads), (key, value) -> store.put(key, value, writes));
   }
 
-  private static RemoteMap hazelcast() throws Exception {
+  /** Waits for the first member. */
+  private static HazelcastInstance hazelcastClient() {
     ClientConfig config = new ClientConfig().setClusterName("peers");
     config.getNetworkConfig().getAutoDetectionConfig().setEnabled(false);
     config.getNetworkConfig().addAddress(HOST + ":" + HazelcastMap.FIRST_PORT);
-    HazelcastInstance client = HazelcastClient.newHazelcastClient(config);
+    config
+        .getConnectionStrategyConfig()
+        .getConnectionRetryConfig()
+        .setClusterConnectTimeoutMillis(START.toMillis());
+    return HazelcastClient.newHazelcastClient(config);
+  }
+
+  private static RemoteMap hazelcast() throws Exception {
+    HazelcastInstance client = hazelcastClient();
     IMap<String, byte[]> map = client.getMap("map");
     return patiently(
         () -> {

@@ -104,7 +104,7 @@ public final class SpeedTable {
     int steps = 2 * rows.size();
     for (int step = 0; step < steps; step++) {
       int row = subject.rows().indexOf(rows.get(step % rows.size()));
-      process.measure(row, seconds * subject.warmUp() / steps, step == steps - 1);
+      process.measure(row, seconds * subject.warmUp(product) / steps, step == steps - 1);
     }
   }
 

@@ -76,9 +76,13 @@ enum Subject {
     return this == DISK ? "512m" : "1500m";
   }
 
-  /** The length of the warm-up, in rounds of one row. Four JVMs need longer to compile. */
-  int warmUp() {
-    return this == YCSB_CONSISTENT || this == YCSB_QUORUM ? 10 : 5;
+  /** The length of the warm-up, in rounds of one row. More code and more JVMs compile longer. */
+  int warmUp(String product) {
+    return switch (this) {
+      case YCSB_CONSISTENT, YCSB_QUORUM -> product.equals("etcd") ? 8 : 18;
+      case SHARDS, STORE, TOPICS -> 8;
+      default -> 5;
+    };
   }
 
   private static void add(List<SpeedRow> rows, SpeedRow.What what, int bytes, int... depths) {
