@@ -17,8 +17,8 @@ final class MergePolicy {
   /** With more runs than this, merges have fallen behind. */
   private static final int USUAL_RUNS = 8;
 
-  /** Limits the wait of a flush for a merge, in multiples of the time for the previous flush. */
-  private static final int MAX_MERGED_PER_FLUSHED = 6;
+  /** Limits the wait of a flush for a merge, since writes stop once the memory is full. */
+  private static final long MAX_OWED_BYTES = 64L << 20;
 
   /** The runs with the numbers {@code [from, to)}. */
   record Window(int from, int to) {}
@@ -53,7 +53,7 @@ final class MergePolicy {
    */
   static long owedBytes(List<Size> sizes) {
     int excess = Math.max(0, sizes.size() - USUAL_RUNS);
-    return Math.min(excess, MAX_MERGED_PER_FLUSHED) * sizes.get(0).bytes();
+    return Math.min(excess * sizes.get(0).bytes(), MAX_OWED_BYTES);
   }
 
   /**
