@@ -29,8 +29,8 @@ public interface OwnKeys extends Codec<byte[]> {
     return key;
   }
 
-  /** Reports that {@code key} has a new value. */
-  default void written(byte[] key, byte[] value, long version) {}
+  /** Reports that {@code key} has a new value, which can be read only during this call. */
+  default void written(byte[] key, ByteReader value, long version) {}
 
   /** Reports that {@code key} has no value any more. */
   default void deleted(byte[] key) {}

@@ -3,6 +3,7 @@ package io.quorate.consensus.sharded;
 import io.quorate.consensus.replica.OwnKeys;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.codec.ByteReader;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -88,8 +89,9 @@ final class LockSweeper implements OwnKeys {
   }
 
   @Override
-  public void written(byte[] key, byte[] value, long version) {
-    if (StoredKey.isLock(key) || StoredKey.isTransaction(key) && Verdict.isCommit(value)) {
+  public void written(byte[] key, ByteReader value, long version) {
+    if (StoredKey.isLock(key)
+        || StoredKey.isTransaction(key) && Verdict.isCommit(value.bytes(value.remaining()))) {
       pending.put(key, new Entry(version, scope.nowNanos()));
       sweepAfter(SUSPECT_NANOS);
     }

@@ -7,7 +7,6 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.codec.Codec;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,7 +25,8 @@ final class ShardClients {
   /** The shortest time between two searches for one shard. */
   private static final long SEARCH_NANOS = 2_000_000_000L;
 
-  private static final OwnKeys KEYS = new OwnKeys() {};
+  /** Copies neither keys nor values, which {@link StoreCodecs} has encoded already. */
+  private static final OwnKeys ENCODED = new OwnKeys() {};
 
   private final Environment environment;
   private final ShardMembers members;
@@ -93,7 +93,7 @@ final class ShardClients {
           new Client(
               owners,
               ConsistentStore.remote(
-                  environment, ShardHost.group(name, shard), owners, KEYS, Codec.BYTES, options),
+                  environment, ShardHost.group(name, shard), owners, ENCODED, ENCODED, options),
               nowNanos);
       open.put(shard, client);
     } else if (!owners.equals(client.owners)) {

@@ -94,22 +94,31 @@ final class StoredKey {
   }
 
   private static byte[] ended(byte[] key, int end) {
-    byte[] prefix = prefix(key);
-    byte[] ended = Arrays.copyOf(prefix, prefix.length + END_BYTES);
-    ended[prefix.length + 1] = (byte) end;
+    byte[] ended = escape(key, END_BYTES);
+    ended[ended.length - 1] = (byte) end;
     return ended;
   }
 
   /** The beginning of the stored keys of all keys that begin with {@code prefix}. */
   static byte[] prefix(byte[] prefix) {
-    ByteWriter out = new ByteWriter(prefix.length + END_BYTES);
-    for (byte next : prefix) {
-      out.int8(next);
+    return escape(prefix, 0);
+  }
+
+  /** Returns the stored form of {@code key}, followed by {@code spareBytes} zeros. */
+  private static byte[] escape(byte[] key, int spareBytes) {
+    int zeros = 0;
+    for (byte next : key) {
+      zeros += next == 0 ? 1 : 0;
+    }
+    byte[] escaped = new byte[key.length + zeros + spareBytes];
+    int at = 0;
+    for (byte next : key) {
+      escaped[at++] = next;
       if (next == 0) {
-        out.int8(ESCAPED);
+        escaped[at++] = (byte) ESCAPED;
       }
     }
-    return out.finish();
+    return escaped;
   }
 
   static byte[] transaction(byte[] id) {

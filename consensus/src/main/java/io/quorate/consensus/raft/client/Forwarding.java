@@ -38,9 +38,17 @@ public final class Forwarding {
   private static final int LARGE_BYTES = 1_024;
   private static final byte[] NOTHING = {};
 
+  /** An estimate for the numbers before a command. */
+  private static final int USUAL_HEAD_BYTES = 28;
+
   private Forwarding() {}
 
   public static void writeBatch(ByteWriter out, List<Proposal> batch) {
+    int bytes = 0;
+    for (Proposal proposal : batch) {
+      bytes += USUAL_HEAD_BYTES + proposal.payload().length;
+    }
+    out.ensureRoom(bytes);
     out.varint(batch.size());
     for (Proposal proposal : batch) {
       out.int8(proposal.kind()).varint(proposal.session()).varint(proposal.sequence());
@@ -114,7 +122,7 @@ public final class Forwarding {
     }
 
     public List<Completion<R>> completions() {
-      List<Completion<R>> completions = new ArrayList<>();
+      List<Completion<R>> completions = new ArrayList<>(outcomes.length);
       for (int i = 0; i < outcomes.length; i++) {
         completions.add(new One(i));
       }

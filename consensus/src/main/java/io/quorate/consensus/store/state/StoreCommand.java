@@ -30,6 +30,7 @@ public record StoreCommand(
   private static final int PUT = 0;
   private static final int PUT_FOR_A_TIME = 1;
   private static final int DELETE = 2;
+  private static final List<Condition.Kind> CONDITIONS = List.of(Condition.Kind.values());
 
   /**
    * A version byte, then each list behind its count: a kind, the key, and what the kind needs. A
@@ -62,7 +63,7 @@ public record StoreCommand(
           List<Condition> conditions = readConditions(in);
           List<Change> changes = readChanges(in);
           List<Change> otherwise = readChanges(in);
-          long extras = in.remaining() == 0 ? 0 : in.varint();
+          long extras = readExtras(in);
           return new StoreCommand(
               conditions, changes, otherwise, (extras >>> 1) - 1, (extras & 1) == 1);
         }
@@ -100,10 +101,10 @@ public record StoreCommand(
   /** Applies the encoded command {@code in} as the entry {@code index}. Copies no value. */
   static StoreResult apply(ByteReader in, long index, Target target) {
     in.expectVersion(VERSION, "store command");
-    List<Condition> conditions = readConditions(in);
     boolean held = true;
-    for (int i = 0; i < conditions.size(); i++) {
-      held &= conditions.get(i).holds(target.get(conditions.get(i).key()));
+    for (int count = in.count(2, "conditions"); count > 0; count--) {
+      Condition condition = readCondition(in);
+      held &= condition.holds(target.get(condition.key()));
     }
     // Both lists are checked first, since a command of a later release must change nothing.
     int changes = in.position();
@@ -135,6 +136,20 @@ public record StoreCommand(
     int remaining = in.remaining();
     target.put(key, in.reset(in.array(), from, length), ttlMillis);
     in.reset(in.array(), next, remaining);
+  }
+
+  /** Throws if {@link #CODEC} cannot read all of {@code in}. Copies no value. */
+  static void check(ByteReader in) {
+    in.expectVersion(VERSION, "store command");
+    readConditions(in);
+    skipChanges(in);
+    skipChanges(in);
+    readExtras(in);
+    in.expectEnd();
+  }
+
+  private static long readExtras(ByteReader in) {
+    return in.remaining() == 0 ? 0 : in.varint();
   }
 
   private static void skipChanges(ByteReader in) {
@@ -228,16 +243,18 @@ public record StoreCommand(
     }
     List<Condition> conditions = new ArrayList<>(count);
     for (int i = 0; i < count; i++) {
-      int kind = in.uint8();
-      if (kind >= Condition.Kind.values().length) {
-        throw in.malformed("a condition of kind " + kind);
-      }
-      byte[] key = in.block();
-      boolean versioned = kind == Condition.Kind.VERSION.ordinal();
-      conditions.add(
-          new Condition(key, Condition.Kind.values()[kind], versioned ? in.varint() : 0));
+      conditions.add(readCondition(in));
     }
     return conditions;
+  }
+
+  private static Condition readCondition(ByteReader in) {
+    int number = in.uint8();
+    if (number >= CONDITIONS.size()) {
+      throw in.malformed("a condition of kind " + number);
+    }
+    Condition.Kind kind = CONDITIONS.get(number);
+    return new Condition(in.block(), kind, kind == Condition.Kind.VERSION ? in.varint() : 0);
   }
 
   private static void writeChanges(ByteWriter out, List<Change> changes) {

@@ -112,8 +112,7 @@ public final class StoreMachine
 
   @Override
   public void checkCommand(ByteReader command) {
-    StoreCommand.CODEC.read(command);
-    command.expectEnd();
+    StoreCommand.check(command);
   }
 
   @Override
@@ -306,7 +305,7 @@ public final class StoreMachine
   private void reportKeys(byte[] prefix) {
     ByteTree.Visitor<Record> report =
         (key, record) -> {
-          keys.written(key, record.value(), record.version());
+          keys.written(key, new ByteReader(record.value()), record.version());
           return true;
         };
     records.visit(prefix, Range.endOf(prefix), report);
@@ -333,9 +332,7 @@ public final class StoreMachine
       }
       records.put(key, value, index, ttlMillis == 0 ? 0 : timeMillis + ttlMillis);
       recent.add(index, key, value, false);
-      if (keys != USER_KEYS) {
-        keys.written(key, value.bytes(value.remaining()), index);
-      }
+      keys.written(key, value, index);
     }
 
     @Override
