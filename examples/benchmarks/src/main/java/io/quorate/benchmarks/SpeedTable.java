@@ -77,7 +77,7 @@ public final class SpeedTable {
       for (int round = 1; round <= rounds; round++) {
         System.err.printf("%s: round %d of %d%n", subject.word(), round, rounds);
         for (SpeedRow row : subject.rows()) {
-          for (String product : subject.productsOf(row)) {
+          for (String product : subject.products) {
             outcomes
                 .computeIfAbsent(new Cell(row, product), cell -> new ArrayList<>())
                 .add(processes.get(product).measure(subject.rows().indexOf(row), seconds, true));
@@ -99,12 +99,10 @@ public final class SpeedTable {
 
   /** Runs the rows twice, since a new row makes the compiler discard some code. */
   private void warmUp(String product, ProductProcess process, double seconds) throws IOException {
-    List<SpeedRow> rows =
-        subject.rows().stream().filter(row -> subject.productsOf(row).contains(product)).toList();
-    int steps = 2 * rows.size();
+    int rows = subject.rows().size();
+    int steps = 2 * rows;
     for (int step = 0; step < steps; step++) {
-      int row = subject.rows().indexOf(rows.get(step % rows.size()));
-      process.measure(row, seconds * subject.warmUp(product) / steps, step == steps - 1);
+      process.measure(step % rows, seconds * subject.warmUp(product) / steps, step == steps - 1);
     }
   }
 
@@ -121,7 +119,7 @@ public final class SpeedTable {
     List<Outcome> ours = outcomes.get(new Cell(row, subject.products.get(0)));
     Function<String, Ratio> ratio = peer -> Ratio.of(ours, outcomes.get(new Cell(row, peer)));
     List<String> peers =
-        subject.productsOf(row).stream()
+        subject.products.stream()
             .skip(1)
             .sorted(
                 Comparator.comparing((String peer) -> peer.equals("bare"))

@@ -6,7 +6,8 @@ import java.util.Locale;
 
 /** A table of {@link SpeedTable}. The first product is compared with each of the others. */
 enum Subject {
-  RAFT("Raft", "quorate", "jgroups-raft", "sofa-jraft", "bare"),
+  SINGLE("Raft", "quorate", "jgroups-raft", "sofa-jraft", "bare"),
+  RAFT("Raft", "quorate", "jgroups-raft", "sofa-jraft"),
   READS("Raft", "quorate", "microraft-netty", "sofa-jraft"),
   SHARDS("ShardedStore", "sharded", "one-group"),
   LARGE_HEAP("5,000,000 keys in the heap", "5,000,000 keys", "20,000 keys"),
@@ -36,11 +37,12 @@ enum Subject {
   List<SpeedRow> rows() {
     List<SpeedRow> rows = new ArrayList<>();
     switch (this) {
+      case SINGLE -> add(rows, SpeedRow.What.PUT, 100, 1);
       case RAFT -> {
-        add(rows, SpeedRow.What.PUT, 100, 1, 64, 1024);
+        add(rows, SpeedRow.What.PUT, 100, 64, 1024);
         add(rows, SpeedRow.What.PUT, 1024, 64, 1024);
       }
-      case READS -> add(rows, SpeedRow.What.READ, 100, 1, 256);
+      case READS -> add(rows, SpeedRow.What.READ, 100, 256);
       case SHARDS -> add(rows, SpeedRow.What.PUT, 100, 64, 1024);
       case LARGE_HEAP, LARGE_DISK -> add(rows, SpeedRow.What.PUT, 200, 256);
       case DISK -> add(rows, SpeedRow.What.READ, 100, 256);
@@ -63,11 +65,6 @@ enum Subject {
     return rows;
   }
 
-  /** The bare program does not batch, so it is comparable only with one put in flight. */
-  List<String> productsOf(SpeedRow row) {
-    return products.stream().filter(name -> row.depth() == 1 || !name.equals("bare")).toList();
-  }
-
   /** The fixed heap of a product's JVM. */
   String heap(String product) {
     if (this == LARGE_HEAP && product.equals(products.get(0))) {
@@ -80,8 +77,10 @@ enum Subject {
   int warmUp(String product) {
     return switch (this) {
       case YCSB_CONSISTENT, YCSB_QUORUM -> product.equals("etcd") ? 8 : 18;
-      case SHARDS, STORE, TOPICS -> 8;
-      default -> 5;
+      case SINGLE -> product.equals("bare") ? 4 : 15;
+      case SHARDS -> 12;
+      case DISK -> 4;
+      default -> 8;
     };
   }
 

@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongFunction;
 import java.util.stream.IntStream;
 
@@ -31,7 +32,7 @@ final class Workloads {
     byte[] value = subject.rows().get(0).value();
     long keys = product.equals(subject.products.get(0)) ? MANY_KEYS : FEW_KEYS;
     return switch (subject) {
-      case RAFT, SHARDS -> raft(Products.all().get(product).start(directory), FEW_KEYS);
+      case SINGLE, RAFT, SHARDS -> raft(Products.all().get(product).start(directory), FEW_KEYS);
       case READS -> filled(product, directory, FEW_KEYS, value);
       case LARGE_HEAP -> filled("quorate", directory, keys, value);
       case LARGE_DISK -> filled("quorate-disk", directory, keys, value);
@@ -53,10 +54,14 @@ final class Workloads {
   static void fill(long keys, int depth, LongFunction<CompletableFuture<?>> put)
       throws InterruptedException {
     long[] next = {0};
-    long failed =
-        Load.runWhile(depth, () -> next[0] < keys, slot -> put.apply(next[0]++)).failures();
-    if (failed > 0) {
-      throw new IllegalStateException(failed + " of the initial puts failed");
+    AtomicReference<Throwable> failure = new AtomicReference<>();
+    Load.runWhile(
+        depth,
+        () -> next[0] < keys && failure.get() == null,
+        slot ->
+            put.apply(next[0]++).whenComplete((done, error) -> failure.compareAndSet(null, error)));
+    if (failure.get() != null) {
+      throw new IllegalStateException("an initial put failed after " + next[0], failure.get());
     }
   }
 
