@@ -290,7 +290,7 @@ public final class NodeHost {
     }
     LogicalLog log = node.wal().get().log(ClientService.idOf(group), loop);
     // The next sweep frees the files of the log.
-    compaction.committed(0);
+    compaction.appended(0);
     return log.durable(log.delete());
   }
 
