@@ -115,6 +115,8 @@ final class CoordinationCampaign implements AutoCloseable {
     group.checkNothingWasViolated();
     group.heal();
     nodes.forEach(SimNode::restart);
+    // A stalled disk may still report a sync that failed in the storm, which restarts its node.
+    simulation.run(Duration.ofSeconds(3));
     int[] before = actions.clone();
     simulation.runUntil(
         () -> {
