@@ -24,13 +24,16 @@ import io.quorate.core.MemoryBudget;
  * }</pre>
  */
 public final class Window {
-  /** The smallest limit: under 3 ms of a link of 100 Mbit/s. */
-  public static final int MIN_BYTES = 32 << 10;
+  /** The smallest limit: 1.3 ms of a link of 100 Mbit/s. */
+  public static final int MIN_BYTES = 16 << 10;
 
   private static final int FIRST_BYTES = 128 << 10;
-  private static final int MIN_PIECE_BYTES = 8 << 10;
+  private static final int MIN_PIECE_BYTES = 6 << 10;
   private static final int MAX_PIECE_BYTES = 512 << 10;
   private static final int PIECES = 8;
+
+  /** The last piece exceeds the limit by about this much, which matters on a short, narrow link. */
+  private static final int EXCESS_BYTES = 6 << 10;
 
   /** Enough for 1 Gbit/s over 500 ms. */
   private static final long MAX_BYTES = 64 << 20;
@@ -153,6 +156,7 @@ public final class Window {
     double factor = stretch < EMPTY_STRETCH ? 2 : TARGET_STRETCH / stretch;
     double partOnTheWay = (double) quietNanos / (nanos + NOISE_NANOS);
     factor = Math.min(factor, partOnTheWay + (double) maxQueueBytes / piece.flyingBytes);
+    factor -= (double) EXCESS_BYTES / Math.max(piece.flyingBytes, MIN_BYTES);
     if (factor >= 1) {
       limitBytes = Math.min(maxBytes, Math.max(limitBytes, (long) (piece.flyingBytes * factor)));
     } else {
@@ -168,7 +172,8 @@ public final class Window {
     lastNanos = nanos;
     lastFlyingBytes = piece.flyingBytes;
     if (piece.number >= lastOfRound) {
-      jitterNanos += (jumpNanos - jitterNanos) / 8;
+      // Only stalls that recur are worth a longer queue.
+      jitterNanos += (Math.min(jumpNanos, 32 * jitterNanos + NOISE_NANOS) - jitterNanos) / 8;
       jumpNanos = 0;
       lastOfRound = sentPieces;
     }

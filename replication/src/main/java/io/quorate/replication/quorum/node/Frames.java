@@ -76,6 +76,14 @@ final class Frames implements AutoCloseable {
     written(to, lane.requests);
   }
 
+  /** Sends the gathered requests to a peer now, if they have at least {@code bytes}. */
+  void flushRequests(NodeId to, int bytes) {
+    Lane lane = lanes.get(to);
+    if (lane != null && lane.requests.size() >= bytes) {
+      flush(to, lane.requests);
+    }
+  }
+
   void reply(NodeId to, long incarnation, QuorumMessage.Reply reply) {
     int bytes = Values.OVERHEAD_BYTES;
     if (reply instanceof QuorumMessage.Held held) {

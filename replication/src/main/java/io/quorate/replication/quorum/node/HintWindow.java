@@ -58,6 +58,10 @@ final class HintWindow {
     return window.hasRoom();
   }
 
+  int pieceBytes() {
+    return window.pieceBytes();
+  }
+
   boolean isInFlight(Key key) {
     return flying.contains(byKey.get(key));
   }

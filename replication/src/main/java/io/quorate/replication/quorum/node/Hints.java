@@ -168,7 +168,11 @@ final class Hints {
     }
     int bytes = Values.OVERHEAD_BYTES + key.bytes().length + cell.value().length;
     long operation = target.window.sent(key, cell.tag(), bytes, scope.nowNanos());
-    node.send(target.id, new QuorumMessage.Write(operation, node.topology().epoch(), key, cell));
+    // A whole window in one frame would leave the link idle until its answer.
+    node.sendHint(
+        target.id,
+        new QuorumMessage.Write(operation, node.topology().epoch(), key, cell),
+        target.window.pieceBytes());
   }
 
   void answered(NodeId from, QuorumMessage.Reply reply) {

@@ -429,6 +429,12 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     }
   }
 
+  /** Sends a hint in a frame of about {@code frameBytes}. */
+  void sendHint(NodeId to, QuorumMessage.Write hint, int frameBytes) {
+    send(to, hint);
+    frames.flushRequests(to, frameBytes);
+  }
+
   private void answerOwn(QuorumMessage.Reply reply) {
     if (Hints.isHint(reply.operation())) {
       hints.answered(self, reply);

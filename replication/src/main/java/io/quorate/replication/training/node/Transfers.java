@@ -96,7 +96,10 @@ final class Transfers {
 
     void sendNext() {
       // Few different sizes let the transport reuse its arrays.
-      long size = Math.max(Window.MIN_BYTES, Long.highestOneBit(window.limitBytes() / 2));
+      long size =
+          Math.max(
+              window.pieceBytes(),
+              Long.highestOneBit((window.limitBytes() - Window.MIN_BYTES) / 2));
       int count = (int) Math.min(Math.min(size, MAX_PIECE_BYTES), bytes - next);
       long from = next;
       next += count;
