@@ -16,10 +16,16 @@ import java.util.concurrent.CompletableFuture;
  * @param traffic all bytes sent, as a multiple of the data
  * @param seconds from the first bytes until the receiver has everything
  * @param besideMillis the mean time of a small request over the link while the share is measured
- * @param usualMillis the same without a transfer
+ * @param medianMillis the median of these times
+ * @param usualMillis the mean time without a transfer
  */
 record Measurement(
-    double share, double traffic, double seconds, double besideMillis, double usualMillis) {
+    double share,
+    double traffic,
+    double seconds,
+    double besideMillis,
+    double medianMillis,
+    double usualMillis) {
   private static final double FROM = 0.5;
   private static final double TO = 0.95;
   private static final long FLOWING_BYTES = 100_000;
@@ -47,6 +53,7 @@ record Measurement(
     arrived.join();
     double seconds = (world.nowNanos() - startNanos) / 1e9;
     double traffic = (double) (world.sentBytes() - before) / bytes;
+    long medianNanos = world.call(A, Command.MEDIAN, 0);
     world.pause(Duration.ofSeconds(1));
     world.call(A, Command.ECHOES, 0);
     world.pause(Duration.ofSeconds(1));
@@ -56,10 +63,11 @@ record Measurement(
         traffic,
         seconds,
         beside.join() / 1e6,
+        medianNanos / 1e6,
         world.call(A, Command.ECHOES, 0) / 1e6);
   }
 
-  private static void prepare(World world, Subject subject, long values) {
+  static void prepare(World world, Subject subject, long values) {
     world.start(A);
     if (subject == Subject.CHECKPOINT || subject == Subject.GRADIENTS) {
       world.start(C);
@@ -79,13 +87,17 @@ record Measurement(
     }
     world.call(A, Command.FILL, values);
     world.call(B, Command.AWAIT, values);
+    if (subject == Subject.HINTS) {
+      // A missed write becomes a hint after two seconds. Until then, repair would deliver it.
+      world.pause(Duration.ofSeconds(3));
+    }
     if (subject == Subject.SNAPSHOT) {
       world.call(A, Command.SEND, 0);
       world.call(B, Command.SEND, 0);
     }
   }
 
-  private static CompletableFuture<Long> begin(World world, Subject subject, long bytes) {
+  static CompletableFuture<Long> begin(World world, Subject subject, long bytes) {
     if (subject == Subject.GRADIENTS) {
       world.begin(C, Command.SEND, bytes);
     }
@@ -100,11 +112,13 @@ record Measurement(
   public String toString() {
     return String.format(
         Locale.ROOT,
-        "%3.0f %% of the link, traffic %.2f, %4.1f s; a request takes %.1f ms, usually %.1f",
+        "%3.0f %% of the link, traffic %.2f, %4.1f s; a request takes %.1f ms (median %.1f),"
+            + " usually %.1f",
         100 * share,
         traffic,
         seconds,
         besideMillis,
+        medianMillis,
         usualMillis);
   }
 }

@@ -5,6 +5,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -53,6 +54,13 @@ final class SimulatedWorld implements World {
               MemoryBudget.limit(environment, BUDGET_BYTES);
               return new Site(environment, subject);
             }));
+  }
+
+  /** Cuts {@code node} off for {@code outage}. */
+  void interrupt(NodeId node, Duration outage) {
+    sim.network().isolate(node);
+    sim.run(outage);
+    sim.network().heal();
   }
 
   @Override

@@ -35,7 +35,6 @@ import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingWorker;
 import java.util.Arrays;
 import java.util.List;
-import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
@@ -69,6 +68,8 @@ final class Site {
      * Returns the mean nanoseconds of the small requests to {@link Layout#C} since the last call.
      */
     ECHOES,
+    /** Returns the median of the requests that the last {@link #ECHOES} has covered. */
+    MEDIAN,
     /** Each of these returns the nanoseconds of one operation. */
     WRITE,
     LEASE_READ,
@@ -81,7 +82,8 @@ final class Site {
   private final EventLoop loop;
   private final Endpoint echo;
   private final byte[] value = new byte[VALUE_BYTES];
-  private LongSummaryStatistics echoNanos = new LongSummaryStatistics();
+  private LongStream.Builder echoNanos = LongStream.builder();
+  private long medianNanos;
 
   /** Null unless the subject needs them. */
   private ConsistentStore<String, byte[]> store;
@@ -152,6 +154,7 @@ final class Site {
                   case AWAIT -> timed(() -> retry(() -> requireValues(number)));
                   case SEND -> timed(() -> send(Math.toIntExact(number)));
                   case ECHOES -> CompletableFuture.completedFuture(takeEchoes());
+                  case MEDIAN -> CompletableFuture.completedFuture(medianNanos);
                   case WRITE -> retry(() -> timed(() -> store.put("key", new byte[100])));
                   case LEASE_READ -> retry(() -> timed(() -> store.get("key", Read.LEASE)));
                   case QUORUM_WRITE ->
@@ -259,9 +262,10 @@ final class Site {
   }
 
   private long takeEchoes() {
-    long meanNanos = Math.round(echoNanos.getAverage());
-    echoNanos = new LongSummaryStatistics();
-    return meanNanos;
+    long[] nanos = echoNanos.build().sorted().toArray();
+    echoNanos = LongStream.builder();
+    medianNanos = nanos.length == 0 ? 0 : nanos[nanos.length / 2];
+    return Math.round(LongStream.of(nanos).average().orElse(0));
   }
 
   private CompletableFuture<Long> timed(Supplier<CompletableFuture<?>> operation) {

@@ -2,13 +2,17 @@ package io.quorate.examples.distance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import java.util.Arrays;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Bulk transfers fill a link of any length, and send their data once. */
 class TransfersTest {
@@ -32,12 +36,36 @@ class TransfersTest {
     check(Subject.CHECKPOINT, Layout.link(100, 300));
   }
 
+  @ParameterizedTest
+  @Tag("campaign")
+  @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "LATENCIES")
+  void a_transfer_continues_after_an_outage(Subject subject) {
+    Layout layout = Layout.link(20, 300);
+    long bytes = 30_000_000;
+    try (SimulatedWorld world = new SimulatedWorld(subject, layout)) {
+      Measurement.prepare(world, subject, bytes / Site.VALUE_BYTES);
+      long before = world.sentBytes();
+      CompletableFuture<Long> arrived = Measurement.begin(world, subject, bytes);
+      world.until(() -> world.sentBytes() - before > bytes * 6 / 10);
+      world.interrupt(Layout.C, Duration.ofSeconds(4));
+      long healedNanos = world.nowNanos();
+      world.until(arrived::isDone);
+      assertThat(arrived).isCompleted();
+      assertThat(world.sentBytes() - before).isLessThan(bytes * 3 / 2);
+      // The remaining bytes alone take five seconds.
+      assertThat(Duration.ofNanos(world.nowNanos() - healedNanos))
+          .isLessThan(Duration.ofSeconds(20));
+    }
+  }
+
   private static void check(Subject subject, Layout layout) {
     try (World world = new SimulatedWorld(subject, layout)) {
       Measurement measured = Measurement.of(world, subject, layout);
 
       assertThat(measured.share()).as("%s", measured).isGreaterThan(0.7);
       assertThat(measured.traffic()).as("%s", measured).isLessThan(1.25);
+      assertThat(measured.medianMillis()).isPositive().isLessThan(2 * measured.usualMillis());
+      // On a short link, the rare stalls of the simulated network dominate the mean.
       if (measured.usualMillis() > 100) {
         assertThat(measured.besideMillis()).isPositive().isLessThan(2 * measured.usualMillis());
       }

@@ -2,8 +2,11 @@ package io.quorate.replication.checkpoint;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.NotListeningException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -13,6 +16,7 @@ import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
+import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.Pipeline;
 import io.quorate.replication.calls.Requests;
 import io.quorate.replication.calls.StoreName;
@@ -22,6 +26,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -33,6 +38,7 @@ import java.util.function.Consumer;
  * touched on {@code disk} alone.
  */
 final class CheckpointPeers implements Handler, AutoCloseable {
+  private static final long PAUSE_NANOS = 200_000_000;
   private static final String SERVICE = "checkpoints";
 
   /** The speed at which a slow disk still syncs and verifies a copy. */
@@ -48,6 +54,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   private final Endpoint endpoint;
   /** As the options say, or as much as the transport takes. */
   private final int chunkBytes;
+  private volatile boolean closed;
 
   /**
    * The copies of one node.
@@ -211,6 +218,12 @@ final class CheckpointPeers implements Handler, AutoCloseable {
 
     private int moving;
 
+    /** The time at which the connection broke; empty while pieces are answered. */
+    private OptionalLong brokenNanos = OptionalLong.empty();
+
+    /** Completes when failed pieces may be sent again. */
+    private CompletableFuture<Void> pause = CompletableFuture.completedFuture(null);
+
     Copy(NodeId peer, CheckpointInfo info, boolean outward) {
       this.id = info.id();
       this.outward = outward;
@@ -219,7 +232,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       info.shards().stream().filter(shard -> shard.bytes() > 0).forEach(shards::add);
     }
 
-    /** The first failure ends the copy. */
+    /** Fails with the first piece that is not {@linkplain #mayRepeat repeated}. */
     CompletableFuture<Void> run() {
       loop.execute(this::proceed);
       return done;
@@ -251,11 +264,52 @@ final class CheckpointPeers implements Handler, AutoCloseable {
         await(fetchPiece(shard.name(), at, bytes));
         return CompletableFuture.completedFuture(null);
       }
-      CompletableFuture<byte[]> read = onDisk(() -> files.read(id, shard.name(), at, bytes));
-      await(
-          read.thenCompose(
-              content -> request(new CheckpointMessage.Chunk(id, shard.name(), at, content), 0)));
+      CompletableFuture<Void> sent = new CompletableFuture<>();
+      await(sent);
+      return sendPiece(shard.name(), at, bytes, sent);
+    }
+
+    /** Returns the end of the piece's turn, and completes {@code sent} with its outcome. */
+    private CompletableFuture<?> sendPiece(
+        String shard, long at, int bytes, CompletableFuture<Void> sent) {
+      if (done.isDone()) {
+        return done;
+      }
+      CompletableFuture<byte[]> read =
+          pause.thenCompose(over -> onDisk(() -> files.read(id, shard, at, bytes)));
+      read.thenCompose(content -> request(new CheckpointMessage.Chunk(id, shard, at, content), 0))
+          .whenComplete(
+              (answer, failure) -> {
+                if (failure == null) {
+                  brokenNanos = OptionalLong.empty();
+                  sent.complete(null);
+                } else if (mayRepeat(Failures.cause(failure))) {
+                  beginPause();
+                  pipeline.inTurn(() -> sendPiece(shard, at, bytes, sent));
+                } else {
+                  sent.completeExceptionally(failure);
+                }
+              });
       return read;
+    }
+
+    /** A new copy would begin at the first byte, so a broken connection gets time to return. */
+    private boolean mayRepeat(Throwable cause) {
+      if (brokenNanos.isEmpty() && cause instanceof IndeterminateException) {
+        brokenNanos = OptionalLong.of(scope.nowNanos());
+      }
+      return !closed
+          && !(cause instanceof NotListeningException)
+          && brokenNanos.isPresent()
+          && scope.nowNanos() - brokenNanos.getAsLong() < Calls.nanosOf(options.copyTimeout());
+    }
+
+    private void beginPause() {
+      if (pause.isDone()) {
+        CompletableFuture<Void> begun = new CompletableFuture<>();
+        pause = begun;
+        scope.finishAfter(PAUSE_NANOS, () -> begun.complete(null));
+      }
     }
 
     private CompletableFuture<?> fetchPiece(String shard, long at, int bytes) {
@@ -309,6 +363,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
 
   @Override
   public void close() {
+    closed = true;
     endpoint.close();
   }
 }

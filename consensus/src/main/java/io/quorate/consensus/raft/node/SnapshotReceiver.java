@@ -104,9 +104,11 @@ final class SnapshotReceiver {
           } else if (failure instanceof StorageException) {
             notStored(id, failure);
           } else {
-            log.debug("snapshot not downloaded, the leader pushes it group={}", group, failure);
-            // Every release can push, but earlier ones refuse downloads.
-            pushed = id;
+            log.debug("download of a snapshot interrupted group={}", group, failure);
+            // Earlier releases refuse downloads. After an outage, the next chunk resumes this one.
+            if (writtenBytes <= from && state.leaderWhileRunning().isPresent()) {
+              pushed = id;
+            }
             // Runs after the writes that are still queued.
             onDisk(
                 id, () -> writtenBytes, offset -> continueAt(id, offset < id.bytes() ? offset : 0));
