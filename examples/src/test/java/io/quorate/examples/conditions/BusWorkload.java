@@ -143,7 +143,7 @@ abstract class BusWorkload extends Workload implements Workload.Filling, Workloa
     return found.get(0);
   }
 
-  private MessageBus bus(int number) {
+  final MessageBus bus(int number) {
     return buses.apply(publisher(number));
   }
 

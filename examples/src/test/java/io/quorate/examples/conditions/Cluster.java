@@ -135,6 +135,11 @@ final class Cluster implements AutoCloseable {
     }
   }
 
+  /** Records the outcome of a check. */
+  void require(Check check, boolean holds, String violation) {
+    findings.require(check, holds, violation);
+  }
+
   void beforeFirstFault(Runnable action) {
     beforeFirstFault = action;
   }

@@ -35,6 +35,72 @@ class ConditionsMutantsTest {
 
   private static final List<Fault> FAULTS =
       List.of(
+          new Fault(
+              "training narrow",
+              bug(
+                  "a worker waits one second for an answer",
+                  "replication.training.node.Channels",
+                  "MIN_TIMEOUT, maxTimeout)",
+                  "MIN_TIMEOUT, MIN_TIMEOUT)"),
+              bug(
+                  "and requests all pieces at once",
+                  "replication.training.node.Transfers",
+                  "while (window.hasRoom() &&",
+                  "while (")),
+          new Fault(
+              "quorum slow-disk",
+              bug(
+                  "hints are resent with each tick",
+                  "replication.quorum.node.Hints",
+                  "target.window.expire(scope.nowNanos());",
+                  "target.window.releaseAll();")),
+          new Fault(
+              "quorum far",
+              bug(
+                  "late acknowledgements of hints are ignored",
+                  "replication.quorum.node.Hints",
+                  "!target.busy && !ids.contains(target.id)",
+                  "true")),
+          new Fault(
+              "quorum pauses",
+              bug(
+                  "a pause is taken for a wrong clock",
+                  "replication.clock.TagClock",
+                  "least + roundTripNanos / 1_000_000",
+                  "least")),
+          new Fault(
+              "sharded narrow",
+              bug(
+                  "a read with a huge key is accepted",
+                  "consensus.sharded.StoreCodecs",
+                  "encode(key, MAX_STORED_KEY_BYTES)",
+                  "keys.encode(key)"),
+              bug(
+                  "and reaches the transport",
+                  "consensus.raft.client.GroupClient",
+                  "out.size() > maxQuestionBytes",
+                  "false")),
+          new Fault(
+              "sharded far",
+              bug(
+                  "contenders retry after random pauses",
+                  "consensus.sharded.TransactionCall",
+                  "key.isPresent() ? awaitTurn(key.get()) : retry(footprint)",
+                  "retry(footprint)")),
+          new Fault(
+              "sharded back",
+              bug(
+                  "shards ignore the options of their node",
+                  "consensus.sharded.ShardedStore",
+                  "values, raft.options());",
+                  "values, RaftOptions.defaults());")),
+          new Fault(
+              "topics-outside long",
+              bug(
+                  "messages for later pass through one member",
+                  "consensus.topic.GuestBroker",
+                  "&& !(command instanceof BrokerCommand.Schedule)",
+                  "")),
           new Fault("store far+narrow", FIXED_WINDOW),
           new Fault("quorum far+narrow", FIXED_WINDOW),
           new Fault("checkpoints far+narrow", FIXED_WINDOW),
@@ -91,7 +157,16 @@ class ConditionsMutantsTest {
                   "term = term < 0 ? plan.term() : term;",
                   "term = plan.term();")));
 
-  private record Fault(String cell, Mutant bug) {}
+  /** {@code more} removes further defences against the same fault. */
+  private record Fault(String cell, Mutant bug, List<Mutant> more) {
+    Fault(String cell, Mutant bug, Mutant... more) {
+      this(cell, bug, List.of(more));
+    }
+
+    List<Mutant> edits() {
+      return Stream.concat(Stream.of(bug), more.stream()).toList();
+    }
+  }
 
   private static Mutant bug(String name, String type, String original, String replacement) {
     return new Mutant(name, "io.quorate." + type, original, replacement);
@@ -106,6 +181,7 @@ class ConditionsMutantsTest {
   @Tag("campaign")
   Stream<DynamicTest> a_cell_fails_with_its_fault() {
     return FAULTS.stream()
+        .filter(fault -> fault.cell.matches(System.getProperty("conditions.cells", ".*")))
         .map(
             fault ->
                 DynamicTest.dynamicTest(
@@ -125,7 +201,7 @@ class ConditionsMutantsTest {
     Path sources = Path.of("..", fault.bug.type().split("\\.", -1)[2], "src/main/java");
     System.setProperty(CELL, fault.cell);
     Optional<String> failure =
-        new MutantLab(fault.bug, sources, "io.quorate.")
+        new MutantLab(fault.edits(), sources, "io.quorate.")
             .firstFailureOf(ConditionsMutantsTest.class, "runCell", 1);
     System.out.println(fault.cell + ", " + fault.bug.name() + ": " + failure.orElse("passes"));
     return failure;
@@ -140,6 +216,6 @@ class ConditionsMutantsTest {
   }
 
   static List<Mutant> mutants() {
-    return FAULTS.stream().map(Fault::bug).toList();
+    return FAULTS.stream().flatMap(fault -> fault.edits().stream()).toList();
   }
 }

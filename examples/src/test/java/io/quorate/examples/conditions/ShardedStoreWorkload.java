@@ -2,6 +2,7 @@ package io.quorate.examples.conditions;
 
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardTransaction;
 import io.quorate.consensus.sharded.ShardedStore;
@@ -16,10 +17,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /** Transfers units between accounts of a {@link ShardedStore}, in transactions across shards. */
-final class ShardedStoreWorkload extends KeyValueWorkload {
+final class ShardedStoreWorkload extends KeyValueWorkload implements Workload.Reversible {
   private static final int ACCOUNTS = 4;
+  private static final int CONTENDERS = 24;
 
   private Function<NodeId, ShardedStore<String, byte[]>> stores;
+  private RaftOptions options = RaftOptions.defaults();
   private int acknowledged;
   private int uncertain;
 
@@ -38,7 +41,7 @@ final class ShardedStoreWorkload extends KeyValueWorkload {
   }
 
   private ShardedStore<String, byte[]> open(Environment environment) {
-    Raft raft = Raft.open(environment);
+    Raft raft = Raft.open(environment, options);
     Coordination shared = Coordination.open(raft, cluster.members());
     return ShardedStore.open(raft, "accounts", shared.item("layout"), Codec.STRING, Codec.BYTES);
   }
@@ -92,6 +95,72 @@ final class ShardedStoreWorkload extends KeyValueWorkload {
   @Override
   CompletableFuture<?> delete(NodeId node, String key) {
     return stores.apply(node).delete(key);
+  }
+
+  @Override
+  void probe(Condition condition) {
+    switch (condition) {
+      case FAR -> contend();
+      case NARROW -> readHugeKey();
+      default -> {}
+    }
+  }
+
+  /** Callers pay into one account, three times each. */
+  private void contend() {
+    int[] served = {0};
+    CompletableFuture<?>[] callers = new CompletableFuture<?>[CONTENDERS];
+    for (int i = 0; i < CONTENDERS; i++) {
+      int caller = i;
+      callers[i] =
+          pay(caller, served)
+              .thenCompose(first -> pay(caller, served))
+              .thenCompose(second -> pay(caller, served));
+    }
+    cluster.sim().await(CompletableFuture.allOf(callers), Duration.ofMinutes(10));
+  }
+
+  private CompletableFuture<Void> pay(int caller, int[] served) {
+    int before = served[0];
+    return stores
+        .apply(cluster.caller(caller))
+        .transact(
+            tx -> CompletableFuture.allOf(increment(tx, "user-" + caller), increment(tx, "shop")))
+        .thenRun(
+            () -> {
+              int ahead = served[0]++ - before;
+              cluster.require(
+                  Check.LATENCY,
+                  ahead <= CONTENDERS * 3 / 2,
+                  "one of " + CONTENDERS + " callers has waited for " + ahead + " calls");
+            });
+  }
+
+  private void readHugeKey() {
+    CompletableFuture<?> read =
+        CompletableFuture.completedFuture("x".repeat(3 << 20))
+            .thenCompose(key -> get(cluster.victim(), key));
+    cluster.run(Duration.ofSeconds(1));
+    cluster.require(Check.PROGRESS, read.isDone(), "a read that is too large to send still waits");
+  }
+
+  /** With a longer time-out, a write outlasts an outage. */
+  @Override
+  public void goBack(Runnable work) {
+    NodeId node = cluster.victim();
+    restart(node, RaftOptions.defaults().withOperationTimeout(Duration.ofSeconds(30)));
+    work.run();
+    cluster.sim().network().isolate(node);
+    cluster.sim().at(Duration.ofSeconds(10), cluster.sim().network()::heal);
+    cluster.await(put(node, "patient", new byte[1]));
+    restart(node, RaftOptions.defaults());
+  }
+
+  private void restart(NodeId node, RaftOptions changed) {
+    options = changed;
+    cluster.stop(node);
+    cluster.restart(node);
+    cluster.retry("reading all accounts", () -> totals(node));
   }
 
   private CompletableFuture<Totals> totals(NodeId node) {

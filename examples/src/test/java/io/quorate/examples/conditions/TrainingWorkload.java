@@ -10,10 +10,12 @@ import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingWorker;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 
 /** Trains a dense model. The bulk transfer is a second job, with a million parameters. */
 final class TrainingWorkload extends JobWorkload implements Workload.Bulk {
@@ -46,8 +48,24 @@ final class TrainingWorkload extends JobWorkload implements Workload.Bulk {
 
   @Override
   public Transfer beginTransfer() {
-    List<NodeId> workers = cluster.members().subList(0, cluster.members().size() - 1);
-    TrainingOptions job = TrainingOptions.of("large", "v1", workers.size(), 1);
+    return train("large", cluster.members().subList(0, cluster.members().size() - 1));
+  }
+
+  /** Eight workers share the master's link, so that each model takes seconds to arrive. */
+  @Override
+  void probe(Condition condition) {
+    if (condition != Condition.NARROW) {
+      return;
+    }
+    List<NodeId> workers = IntStream.range(0, 8).mapToObj(i -> NodeId.of("w" + i)).toList();
+    cluster.start(workers, node -> node);
+    Transfer job = train("shared", workers);
+    double idealMillis = job.bytes() * 8e3 / Condition.NARROW_BITS_PER_SECOND;
+    cluster.sim().await(job.arrived().get(), Duration.ofMillis(Math.round(idealMillis / 0.7)));
+  }
+
+  private Transfer train(String name, List<NodeId> workers) {
+    TrainingOptions job = TrainingOptions.of(name, "v1", workers.size(), 1);
     GradientFunction<Long> dense =
         (parameters, step, sum, context) -> {
           Arrays.fill(sum, 1);
@@ -61,6 +79,7 @@ final class TrainingWorkload extends JobWorkload implements Workload.Bulk {
         TrainingMaster.builder(lead, job, Optimizer.sgd(1))
             .initial(new float[LARGE_PARAMETERS])
             .steps(LARGE_STEPS)
+            .reduceOnMaster()
             .open()
             .report()
             .thenApply(report -> true);

@@ -58,6 +58,10 @@ final class Trial {
       condition.drive(this, cluster);
       recover();
     }
+    for (Condition condition : conditions) {
+      workload.probe(condition);
+      recover();
+    }
     work(Duration.ofSeconds(5));
     workload.verify();
     findings.complete(Check.SAFETY);

@@ -30,6 +30,9 @@ abstract class Workload {
   /** The cost of one operation; empty if an operation mainly waits for a time of day or a quota. */
   abstract Optional<Cost> cost();
 
+  /** Makes the less frequent calls that are sensitive to {@code condition}. All nodes are up. */
+  void probe(Condition condition) {}
+
   /** Returns whether operations can succeed while {@link Cluster#victim} is unavailable. */
   boolean survivesOutage() {
     return true;

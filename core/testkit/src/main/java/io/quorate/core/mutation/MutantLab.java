@@ -35,7 +35,12 @@ public final class MutantLab {
    *     packages}, or does not compile
    */
   public MutantLab(Mutant mutant, Path sources, String... packages) {
-    this.loader = new MutantLoader(mutant, sources, List.of(packages));
+    this(List.of(mutant), sources, packages);
+  }
+
+  /** As the other constructor, for a bug that needs one edit in each of several classes. */
+  public MutantLab(List<Mutant> edits, Path sources, String... packages) {
+    this.loader = new MutantLoader(edits, sources, List.of(packages));
   }
 
   /** The first test of {@code classes} that fails, and how; empty if none does. */

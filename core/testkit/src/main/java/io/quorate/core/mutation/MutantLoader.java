@@ -21,7 +21,7 @@ import javax.tools.StandardJavaFileManager;
 import javax.tools.ToolProvider;
 
 /**
- * Loads some packages anew, with a bug in one source file. The product has no seam for this: only
+ * Loads some packages anew, with bugs in their source files. The product has no seam for this: only
  * its sources are needed.
  */
 final class MutantLoader extends ClassLoader {
@@ -32,18 +32,22 @@ final class MutantLoader extends ClassLoader {
       COMPILER.getStandardFileManager(null, null, null);
 
   private final List<String> packages;
-  private final Map<String, byte[]> mutated;
+  private final Map<String, byte[]> mutated = new TreeMap<>();
 
-  MutantLoader(Mutant mutant, Path sources, List<String> packages) {
+  MutantLoader(List<Mutant> mutants, Path sources, List<String> packages) {
     super(MutantLoader.class.getClassLoader());
     setDefaultAssertionStatus(true);
     this.packages = packages;
+    mutants.forEach(mutant -> inject(mutant, sources));
+  }
+
+  private void inject(Mutant mutant, Path sources) {
     MutatedSource source = MutatedSource.of(mutant, sources);
     if (packages.stream().noneMatch(source.type()::startsWith)) {
       throw new IllegalStateException(
           "mutant '" + mutant.name() + "' is in " + source.type() + ", outside of " + packages);
     }
-    this.mutated = compile(mutant, source);
+    mutated.putAll(compile(mutant, source));
   }
 
   private static Map<String, byte[]> compile(Mutant mutant, MutatedSource source) {
