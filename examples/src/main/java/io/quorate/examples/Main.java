@@ -13,6 +13,7 @@ import io.quorate.examples.ring.RingProgram;
 import io.quorate.examples.serving.ServingProgram;
 import io.quorate.examples.training.TrainingProgram;
 import java.util.Set;
+import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
@@ -46,6 +47,11 @@ public final class Main implements Runnable {
     if (!whole[0].equals("node") && System.getProperty(LOG_LEVEL) == null) {
       // The others break their nodes themselves, and say so: a warning of each would drown it.
       System.setProperty(LOG_LEVEL, "error");
+    }
+    // Higher rates and larger data pay for the optimizing compiler.
+    if (whole[0].equals("platform")
+        && Stream.of(whole).noneMatch(x -> x.startsWith("--rate") || x.startsWith("--data"))) {
+      QuickCompiler.run(whole).ifPresent(System::exit);
     }
     System.exit(commandLine().execute(whole));
   }

@@ -22,6 +22,7 @@ import java.util.function.Supplier;
  * @param classes what can be answered, for people, by label
  * @param prompt what a user types, for people
  * @param epochs how often all examples are seen unless a user says otherwise
+ * @param rate of gradient descent
  * @param requiredAccuracy on held-out data, 0 to 1
  * @param heldOut questions that training does not see
  */
@@ -30,10 +31,15 @@ record Exam(
     List<String> classes,
     String prompt,
     int epochs,
+    double rate,
     double requiredAccuracy,
     List<Question> heldOut) {
   private static final int EPOCHS = 12;
-  private static final int LANGUAGE_EPOCHS = 10;
+  private static final int LANGUAGE_EPOCHS = 3;
+
+  /** Higher than the task's own rate, which must also suit stale gradients. */
+  private static final double LANGUAGE_RATE = 4;
+
   private static final double LANGUAGE_ACCURACY = 0.6;
 
   /**
@@ -56,6 +62,7 @@ record Exam(
         names,
         "a name, such as Vereinigtes Königreich",
         LANGUAGE_EPOCHS,
+        LANGUAGE_RATE,
         LANGUAGE_ACCURACY,
         questions(learnt));
   }
@@ -81,6 +88,7 @@ record Exam(
         learnt.labels(),
         "the numbers of a row, such as " + heldOut.get(0).text(),
         EPOCHS,
+        learnt.rate(),
         (1 + blind) / 2,
         heldOut);
   }
@@ -92,7 +100,7 @@ record Exam(
   }
 
   Optimizer optimizer() {
-    return Optimizer.momentum(learnt.rate(), 0.9);
+    return Optimizer.momentum(rate, 0.9);
   }
 
   /** Steps that see each training example once. */

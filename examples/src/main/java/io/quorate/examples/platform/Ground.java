@@ -2,6 +2,8 @@ package io.quorate.examples.platform;
 
 import io.quorate.examples.cli.TemporaryDirectory;
 import java.io.IOException;
+import java.io.OutputStream;
+import java.io.PrintStream;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -71,15 +73,18 @@ final class Ground implements AutoCloseable {
   /** Runs as the process ends by a signal. */
   private void onInterrupt() {
     interrupted.countDown();
+    PrintStream err = System.err;
     try {
       if (exitCode == INTERRUPTED) {
+        // The nodes still run, and each would report the loss of its files.
+        System.setErr(new PrintStream(OutputStream.nullOutputStream()));
         delete();
       } else if (!tidy.await(TIDY_SECONDS, TimeUnit.SECONDS)) {
         delete();
       }
     } catch (IOException | UncheckedIOException e) {
       // Nodes that still write may be faster; the system's temporary files are swept anyway.
-      System.err.println("could not delete " + path);
+      err.println("could not delete " + path);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

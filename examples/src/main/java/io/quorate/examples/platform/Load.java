@@ -29,6 +29,7 @@ final class Load {
   private final long beganNanos = System.nanoTime();
   private volatile Latencies recent = new Latencies();
   private volatile Latencies pulse = new Latencies();
+  private volatile String lastFailure = "";
   private volatile boolean stopped;
   private volatile long endedNanos;
 
@@ -84,6 +85,11 @@ final class Load {
     return ended.get() - inTime.get();
   }
 
+  /** The fate of the last question that has failed; empty if none has. */
+  String lastFailure() {
+    return lastFailure;
+  }
+
   /** The share of the answers that were right, 0 to 1. */
   double accuracy() {
     return (double) right.get() / Math.max(1, inTime.get());
@@ -129,6 +135,9 @@ final class Load {
       right.addAndGet(answer.prediction().label() == question.label() ? 1 : 0);
       profiled.addAndGet(answer.prediction().profiled() ? 1 : 0);
       inTime.incrementAndGet();
+    } else {
+      lastFailure =
+          (failure == null ? "answered" : failure) + " after " + tookNanos / 1_000_000 + " ms";
     }
     ended.incrementAndGet();
   }

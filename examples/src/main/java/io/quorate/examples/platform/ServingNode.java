@@ -45,8 +45,8 @@ final class ServingNode extends PlatformNode {
   /** A text to be classified, and the profile of the user who asks. */
   private record Question(String text, Optional<Profile> profile) {}
 
-  private static final Duration FETCH_TIMEOUT = Duration.ofSeconds(2);
-  private static final long START_SECONDS = 5;
+  private static final Duration FETCH_TIMEOUT = Duration.ofSeconds(12);
+  private static final long START_SECONDS = 15;
 
   private static final int PING = 0;
   private static final int ASK = 1;

@@ -106,11 +106,11 @@ final class Story {
   private void serve(double rate) throws Exception {
     Load load = new Load(platform.front(), exam.heldOut(), rate);
     scene.load(load);
-    Ledger ledger = new Ledger(platform);
     chronicle.event(
         String.format(Locale.ROOT, "users send %,.0f requests per second", rate));
     float[] parameters = training.rest().parameters();
     chronicle.event("training continued in the background; its last checkpoint becomes model 2");
+    Ledger ledger = new Ledger(platform);
     long failedBefore = load.failed();
     rollout.publish(2);
     rollout.rollOut(2);
@@ -162,18 +162,17 @@ final class Story {
     score.tell("requests answered", load.answered(), "");
     score.tell("predictions per second, sustained", load.answeredPerSecond(), "");
     score.tell("per day", load.answeredPerSecond() * TimeUnit.DAYS.toSeconds(1), "");
-    score.tell("latency in the own region, p50", load.latencies().millis(0.5), "ms");
+    score.tell("latency p50", load.latencies().millis(0.5), "ms");
     score.atMost(
-        "latency in the own region, p99, at most 100 ms",
-        load.latencies().millis(0.99),
-        LATENCY_LIMIT_MILLIS,
-        "ms");
-    score.tell("latency in the own region, p99.9", load.latencies().millis(0.999), "ms");
+        "latency p99, at most 100 ms", load.latencies().millis(0.99), LATENCY_LIMIT_MILLIS, "ms");
+    score.tell("latency p99.9", load.latencies().millis(0.999), "ms");
     score.tell("users of a lost region: answers from another one", load.remoteAnswers(), "");
+    score.tell(
+        "users of a lost region: time limit instead of 250 ms", Front.DEADLINE.toMillis(), "ms");
     score.tell("users of a lost region: latency p50", load.remoteLatencies().millis(0.5), "ms");
     score.tell("users of a lost region: latency p99", load.remoteLatencies().millis(0.99), "ms");
     score.atLeast(
-        "answered in 250 ms (other region: 600), at least 99.99 %",
+        "answered within 250 ms, at least 99.99 %",
         100 * load.availability(),
         AVAILABILITY_PERCENT,
         "%");

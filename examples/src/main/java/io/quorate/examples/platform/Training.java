@@ -22,7 +22,7 @@ import java.util.TreeMap;
  */
 final class Training {
   private static final int WORKERS = 4;
-  private static final int SHARDS = 8;
+  private static final int SHARDS = WORKERS;
   private static final Duration STRAGGLING = Duration.ofMillis(60);
 
   private final Exam exam;
@@ -63,7 +63,7 @@ final class Training {
                 new TrainingOptions.Limits(
                     Duration.ofMinutes(2),
                     Duration.ofSeconds(2),
-                    (int) Math.max(1, firstSteps / 12),
+                    (int) Math.max(1, firstSteps / 5),
                     3));
   }
 

@@ -58,6 +58,9 @@ final class Trial {
             overcome,
             load.failed() - failedBefore,
             load.takeRecent().millis(1)));
+    if (load.failed() > failedBefore) {
+      chronicle.event("the last failed request: " + load.lastFailure());
+    }
     mend(fault);
     Waiting.pause(beganNanos + slot.toNanos() - System.nanoTime());
   }

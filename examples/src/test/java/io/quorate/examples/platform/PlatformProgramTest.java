@@ -41,7 +41,7 @@ class PlatformProgramTest {
     int exitCode =
         new CommandLine(new PlatformProgram(out))
             .execute(
-                "--seconds", "7", "--rate", "60", "--epochs", "2", "--json", json.toString());
+                "--seconds", "7", "--rate", "60", "--epochs", "1", "--json", json.toString());
 
     String told = bytes.toString(StandardCharsets.UTF_8);
     assertThat(told)
@@ -72,9 +72,9 @@ class PlatformProgramTest {
         .containsEntry("acknowledged writes lost: 0", true)
         .containsEntry("accuracy on held-out data, at least 0.60", false)
         .containsKeys(
-            "latency in the own region, p99, at most 100 ms",
+            "latency p99, at most 100 ms",
             "users of a lost region: latency p99",
-            "answered in 250 ms (other region: 600), at least 99.99 %",
+            "answered within 250 ms, at least 99.99 %",
             "replica killed, recovered in 2 s",
             "replica 10x slow, recovered in 2 s",
             "replica failing fast, recovered in 2 s",
