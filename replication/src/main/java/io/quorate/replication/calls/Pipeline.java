@@ -2,6 +2,7 @@ package io.quorate.replication.calls;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.core.flow.Window;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -94,6 +95,10 @@ public final class Pipeline {
 
   /** Returns false if the call must wait for the answer to another one. */
   private boolean send(Call call) {
+    boolean isAlone = window.flyingBytes() == 0;
+    if (!isAlone && !requests.isWritable(peer)) {
+      return false;
+    }
     CompletableFuture<byte[]> asked;
     try {
       asked = requests.send(peer, call.payload);
@@ -101,14 +106,25 @@ public final class Pipeline {
       call.answer.completeExceptionally(tooLarge);
       return true;
     }
-    boolean isAlone = window.flyingBytes() == 0;
     Window.Piece piece = window.sent(call.payload.length + call.answerBytes, requests.nowNanos());
     if (asked.isCompletedExceptionally() && !isAlone) {
       // The transport's queue may be full of this transfer's own pieces.
       window.lost(piece);
       return false;
     }
-    asked.whenCompleteAsync((answer, failure) -> ended(call, piece, answer, failure), loop);
+    boolean isCrowded = !isAlone && !requests.isWritable(peer);
+    asked.whenCompleteAsync(
+        (answer, failure) -> {
+          if (isCrowded && failure instanceof RefusedException) {
+            // A transport may also report its full queue in a later turn of the loop.
+            window.lost(piece);
+            postponed.addFirst(call);
+            resume();
+          } else {
+            ended(call, piece, answer, failure);
+          }
+        },
+        loop);
     return true;
   }
 
@@ -120,6 +136,10 @@ public final class Pipeline {
       window.lost(piece);
       call.answer.completeExceptionally(failure);
     }
+    resume();
+  }
+
+  private void resume() {
     while (!postponed.isEmpty() && send(postponed.peek())) {
       postponed.poll();
     }

@@ -106,6 +106,10 @@ public final class Requests {
     peers.remove(peer);
   }
 
+  boolean isWritable(NodeId to) {
+    return endpoint.isWritable(to);
+  }
+
   long nowNanos() {
     return clock.monotonicNanos();
   }

@@ -15,6 +15,10 @@ import java.util.function.BooleanSupplier;
  */
 final class Transfers {
   private static final int MAX_PIECE_BYTES = 512 << 10;
+
+  /** Half of a transport's default queue, which a whole window of a long link would overflow. */
+  private static final int MAX_BURST_BYTES = 4 << 20;
+
   private static final int MAX_ATTEMPTS = 5;
   private static final long PAUSE_NANOS = 50_000_000;
 
@@ -31,6 +35,9 @@ final class Transfers {
   private final Deque<Transfer> ready = new ArrayDeque<>();
 
   private boolean sending;
+
+  /** The round trip of the last answered piece. */
+  private long roundTripNanos;
 
   Transfers(Scope scope, Window window) {
     this.window = window;
@@ -56,7 +63,13 @@ final class Transfers {
     }
     sending = true;
     try {
+      long beforeBytes = window.flyingBytes();
       while (window.hasRoom() && !ready.isEmpty()) {
+        if (window.flyingBytes() - beforeBytes >= MAX_BURST_BYTES) {
+          scope.later(
+              roundTripNanos / Math.max(1, window.limitBytes() / MAX_BURST_BYTES), this::send);
+          return;
+        }
         ready.getFirst().sendNext();
       }
     } finally {
@@ -114,6 +127,7 @@ final class Transfers {
               (goesOn, problem) -> {
                 if (problem == null) {
                   window.answered(piece, scope.nowNanos());
+                  roundTripNanos = scope.nowNanos() - piece.sentNanos();
                   stopped |= !goesOn;
                 } else {
                   window.lost(piece);
