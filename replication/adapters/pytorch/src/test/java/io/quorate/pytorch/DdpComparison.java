@@ -1,5 +1,6 @@
 package io.quorate.pytorch;
 
+import ai.djl.ndarray.types.DataType;
 import ai.djl.ndarray.types.Shape;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
@@ -15,6 +16,8 @@ import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingWorker;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -35,7 +38,8 @@ public final class DdpComparison {
   private static final String PYTHON_SIDE = "src/test/python/ddp.py";
   private static final int WORKERS = 2;
 
-  private record Batch(float[] inputs, long[] labels) {}
+  /** As on PyTorch's side, the inputs are already in native memory. */
+  private record Batch(ByteBuffer inputs, long[] labels) {}
 
   /** The measured steps took these seconds; {@code longest} is the longest single step. */
   private record Run(double seconds, double cpuSeconds, double longest, String digest) {}
@@ -116,7 +120,8 @@ public final class DdpComparison {
         new Shape(batch, width),
         (network, next, arrays) ->
             TorchLoss.crossEntropy(
-                network.apply(arrays.create(next.inputs, new Shape(batch, width))),
+                network.apply(
+                    arrays.create(next.inputs, new Shape(batch, width), DataType.FLOAT32)),
                 arrays.create(next.labels)));
   }
 
@@ -127,9 +132,10 @@ public final class DdpComparison {
   private void work(String name, String master) throws IOException {
     List<Batch> batches = new ArrayList<>();
     for (int shard = 0; shard < WORKERS; shard++) {
-      float[] inputs = new float[batch * width];
-      for (int i = 0; i < inputs.length; i++) {
-        inputs[i] = (i * 7_919L + shard) % 1_009 / 1_009f - 0.5f;
+      ByteBuffer inputs =
+          ByteBuffer.allocateDirect(Float.BYTES * batch * width).order(ByteOrder.nativeOrder());
+      for (int i = 0; i < batch * width; i++) {
+        inputs.putFloat(Float.BYTES * i, (i * 7_919L + shard) % 1_009 / 1_009f - 0.5f);
       }
       batches.add(
           new Batch(

@@ -11,6 +11,8 @@ import io.quorate.replication.training.StepContext;
 import io.quorate.replication.training.SyncPolicy;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingOptions;
+import io.quorate.replication.training.codec.DenseCodec;
+import io.quorate.replication.training.codec.Vectors;
 import io.quorate.replication.training.core.TrainingMessage.Work;
 import java.util.Arrays;
 import java.util.Objects;
@@ -44,6 +46,9 @@ public final class ShardComputer<B> {
 
   private final float[] way;
   private final ByteWriter out = new ByteWriter();
+
+  /** True if {@link #sum} has only zeros. */
+  private boolean cleared;
 
   public ShardComputer(
       TrainingOptions options,
@@ -80,9 +85,12 @@ public final class ShardComputer<B> {
         options.sync() instanceof SyncPolicy.LocalSgd steps
             ? walk(steps, work, model, cancelled)
             : gradient(work, work.step(), model, cancelled);
-    if (!StepReducer.isFinite(gradient)) {
-      throw new TrainingException("the gradient has NaN or infinity");
+    if (options.codec() instanceof DenseCodec) {
+      int crc = moveDense(gradient, out);
+      cleared = !local;
+      return new Computed(loss, out, crc, NONE);
     }
+    requireFinite(Vectors.isFinite(gradient));
     boolean stateful = options.codec().isStateful();
     if (stateful) {
       // The remainder of the gradient is kept, so it needs an array that is not overwritten.
@@ -106,6 +114,32 @@ public final class ShardComputer<B> {
     ByteWriter bytes = new ByteWriter().int32(Float.BYTES * vector.length);
     GradientCodec.dense().encode(vector.clone(), bytes);
     return new Computed(Loss.NONE, bytes, crc(bytes), NONE);
+  }
+
+  /** Checks, writes and clears {@code vector} in one pass, and returns the checksum of the bytes. */
+  private static int moveDense(float[] vector, ByteWriter out) {
+    out.clear();
+    int first = out.int32(Float.BYTES * vector.length).reserve(Float.BYTES * vector.length);
+    CRC32C crc = new CRC32C();
+    crc.update(out.array(), 0, first);
+    requireFinite(
+        Blocks.IN_ORDER.all(
+            vector.length,
+            (from, to) -> {
+              int at = first + Float.BYTES * from;
+              Vectors.write(vector, from, to, out.array(), at);
+              crc.update(out.array(), at, Float.BYTES * (to - from));
+              boolean finite = Vectors.isFinite(vector, from, to);
+              Arrays.fill(vector, from, to, 0);
+              return finite;
+            }));
+    return (int) crc.getValue();
+  }
+
+  private static void requireFinite(boolean finite) {
+    if (!finite) {
+      throw new TrainingException("the gradient has NaN or infinity");
+    }
   }
 
   private static int crc(ByteWriter bytes) {
@@ -133,7 +167,10 @@ public final class ShardComputer<B> {
     B batch = batches.batch(epoch, dataStep % stepsPerEpoch, work.shard(), options.shards());
     StepContext context =
         new StepContext(epoch, dataStep, work.shard(), work.attempt(), options.seed(), cancelled);
-    Arrays.fill(sum, 0);
+    if (!cleared) {
+      Arrays.fill(sum, 0);
+    }
+    cleared = false;
     return Objects.requireNonNull(
         function.compute(model, batch, sum, context), "the gradient function returned no loss");
   }

@@ -1,16 +1,10 @@
 package io.quorate.replication.training.core;
 
 import io.quorate.core.codec.ByteReader;
-import java.lang.invoke.MethodHandles;
-import java.lang.invoke.VarHandle;
-import java.nio.ByteOrder;
+import io.quorate.replication.training.codec.Vectors;
 
 /** A range of an array; not a copy. */
 public record Slice(byte[] array, int from, int length) {
-  /** Loops over this view are up to twice as fast as a {@code FloatBuffer} that swaps bytes. */
-  private static final VarHandle INTS =
-      MethodHandles.byteArrayViewVarHandle(int[].class, ByteOrder.BIG_ENDIAN);
-
   /** All of {@code array}. */
   static Slice of(byte[] array) {
     return new Slice(array, 0, array.length);
@@ -34,15 +28,11 @@ public record Slice(byte[] array, int from, int length) {
 
   /** Copies its big-endian floats to {@code vector}, from {@code at} on. */
   public void toFloats(float[] vector, int at) {
-    for (int i = 0, count = floats(); i < count; i++) {
-      vector[at + i] = Float.intBitsToFloat((int) INTS.get(array, from + Float.BYTES * i));
-    }
+    Vectors.read(vector, at, at + floats(), array, from);
   }
 
   /** Fills this range with big-endian floats of {@code vector}, from {@code at} on. */
   void fromFloats(float[] vector, int at) {
-    for (int i = 0, count = floats(); i < count; i++) {
-      INTS.set(array, from + Float.BYTES * i, Float.floatToRawIntBits(vector[at + i]));
-    }
+    Vectors.write(vector, at, at + floats(), array, from);
   }
 }

@@ -1,9 +1,15 @@
 package io.quorate.replication.training.core;
 
+import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.replication.training.GradientCodec;
 import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.TrainingException;
+import io.quorate.replication.training.codec.DenseCodec;
+import io.quorate.replication.training.codec.Vectors;
+import io.quorate.replication.training.optimizer.Elementwise;
+import io.quorate.replication.training.optimizer.Elementwise.Update;
+import io.quorate.replication.training.optimizer.Scheduled;
 import java.util.Arrays;
 import java.util.List;
 import java.util.TreeMap;
@@ -30,16 +36,19 @@ public final class StepReducer {
     }
   }
 
-  private static final int CHUNK = 2_048;
-
   private final GradientCodec codec;
   private final Optimizer optimizer;
+  private final Blocks blocks;
   private final TreeMap<Integer, float[]> residuals = new TreeMap<>();
   private float[] sum = new float[0];
   private long number = -1;
   private boolean spoiled;
 
-  public StepReducer(GradientCodec codec, Optimizer optimizer) {
+  /** True if the optimizer's pass has left only zeros in {@link #sum}. */
+  private boolean cleared;
+
+  public StepReducer(GradientCodec codec, Optimizer optimizer, Blocks blocks) {
+    this.blocks = blocks;
     this.codec = codec;
     this.optimizer = optimizer;
   }
@@ -57,13 +66,14 @@ public final class StepReducer {
     if (spoiled) {
       return;
     }
+    boolean finite;
     try {
-      codec.decodeAdd(result.gradient().reader(), sum);
+      finite = add(result.gradient().reader());
     } catch (MalformedException e) {
       spoiled = true;
       throw new BadResultException(result, e.getMessage());
     }
-    if (!isFinite(sum)) {
+    if (!finite) {
       spoiled = true;
       throw new BadResultException(result, "the gradient has NaN or infinity");
     }
@@ -71,6 +81,21 @@ public final class StepReducer {
       GradientCodec written = exactResidual ? GradientCodec.dense() : codec.residualCodec();
       residuals.put(result.shard(), residual(result, written));
     }
+  }
+
+  /** Returns whether the sum is still finite. */
+  private boolean add(ByteReader gradient) {
+    if (!(codec instanceof DenseCodec)) {
+      codec.decodeAdd(gradient, sum);
+      return Vectors.isFinite(sum);
+    }
+    int at = DenseCodec.skip(gradient, sum.length);
+    return blocks.all(
+        sum.length,
+        (from, to) -> {
+          Vectors.add(sum, from, to, gradient.array(), at + Float.BYTES * from);
+          return Vectors.isFinite(sum, from, to);
+        });
   }
 
   /** Sets a segment of the sum called {@code number}, which a worker has added. */
@@ -94,7 +119,7 @@ public final class StepReducer {
       spoiled = true;
       throw new BadResultException(result, e.getMessage());
     }
-    if (!isFinite(residual)) {
+    if (!Vectors.isFinite(residual)) {
       spoiled = true;
       throw new BadResultException(result, "the residual has NaN or infinity");
     }
@@ -105,11 +130,12 @@ public final class StepReducer {
     this.number = number;
     spoiled = false;
     residuals.clear();
-    if (sum.length == parameters) {
-      Arrays.fill(sum, 0);
-    } else {
+    if (sum.length != parameters) {
       sum = new float[parameters];
+    } else if (!cleared) {
+      Arrays.fill(sum, 0);
     }
+    cleared = false;
   }
 
   /** Returns whether a bad result has spoiled the sum called {@code number}. */
@@ -123,8 +149,7 @@ public final class StepReducer {
    * @param inUse true if the state must stay unchanged; otherwise the result takes over its arrays
    * @throws TrainingException if it has NaN or infinity
    */
-  public TrainingState finish(
-      MasterEffects.Reduce reduce, boolean inUse) {
+  public TrainingState finish(MasterEffects.Reduce reduce, boolean inUse) {
     long number = reduce.number();
     TrainingState state = reduce.state();
     if (number != this.number) {
@@ -132,11 +157,7 @@ public final class StepReducer {
     }
     float[] parameters = inUse || reduce.shown() ? state.parameters().clone() : state.parameters();
     float[][] slots = inUse ? copy(state.slots()) : state.slots();
-    if (reduce.weight() > 0) {
-      Optimizer tuned = state.tuning().applyTo(optimizer);
-      tuned.apply(parameters, sum, reduce.weight(), slots, state.step());
-    }
-    requireFinite(parameters);
+    apply(state.tuning(), new Update(parameters, sum, reduce.weight(), slots, state.step()));
     float[][] kept = state.residuals().clone();
     residuals.forEach((shard, residual) -> kept[shard] = residual);
     return new TrainingState(
@@ -152,51 +173,45 @@ public final class StepReducer {
   public TrainingState applyEach(TrainingState state, List<ShardResult> results) {
     float[] parameters = state.parameters().clone();
     float[][] slots = copy(state.slots());
-    Optimizer tuned = state.tuning().applyTo(optimizer);
     long[] clocks = state.clocks().clone();
     long step = state.step();
     for (ShardResult result : results) {
       begin(-1, parameters.length);
       add(-1, parameters.length, result, false);
-      if (result.loss().weight() > 0) {
-        tuned.apply(parameters, sum, result.loss().weight(), slots, step);
-      }
+      apply(state.tuning(), new Update(parameters, sum, result.loss().weight(), slots, step));
       step++;
       clocks[result.shard()]++;
     }
-    requireFinite(parameters);
     return new TrainingState(step, parameters, slots, state.residuals(), clocks, state.tuning());
   }
 
-  private void requireFinite(float[] parameters) {
-    if (!isFinite(parameters)) {
+  private void apply(Tuning tuning, Update update) {
+    float[] parameters = update.parameters();
+    if (update.weight() > 0) {
+      Optimizer present = Scheduled.at(tuning.applyTo(optimizer), update.step());
+      if (present instanceof Elementwise each) {
+        requireFinite(
+            blocks.all(
+                sum.length,
+                (from, to) -> {
+                  each.apply(update, from, to);
+                  Arrays.fill(sum, from, to, 0);
+                  return Vectors.isFinite(parameters, from, to);
+                }));
+        cleared = true;
+        return;
+      }
+      present.apply(parameters, sum, update.weight(), update.state(), update.step());
+    }
+    requireFinite(Vectors.isFinite(parameters));
+  }
+
+  private void requireFinite(boolean finite) {
+    if (!finite) {
       throw new TrainingException(
           "the parameters have NaN or infinity after "
               + optimizer.description()
               + ": its rate may be too large");
-    }
-  }
-
-  public static boolean isFinite(float[] values) {
-    // One NaN or infinity makes the sum of products with zero NaN, without a branch per entry.
-    // The JIT compiler vectorises the loop only if both arrays have the same index, hence the copy.
-    float[] chunk = new float[Math.min(values.length, CHUNK)];
-    float[] checks = new float[chunk.length];
-    for (int left = values.length; left > 0; left -= chunk.length) {
-      System.arraycopy(values, Math.max(0, left - chunk.length), chunk, 0, chunk.length);
-      addTimesZero(chunk, checks);
-    }
-    for (float check : checks) {
-      if (check != 0) {
-        return false;
-      }
-    }
-    return true;
-  }
-
-  private static void addTimesZero(float[] values, float[] sums) {
-    for (int i = 0; i < sums.length; i++) {
-      sums[i] += values[i] * 0;
     }
   }
 

@@ -31,7 +31,6 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.Executor;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -117,13 +116,12 @@ public final class MasterDriver {
     this.events = environment.eventLoop("training");
     this.loop =
         new Scope(events, environment.clock(), "master of job " + options.job(), this::abandon);
-    // A separate thread for each job: its optimizer may block without delaying other jobs.
-    Executor reducer = environment.blockingExecutor("training-reduce-" + options.job());
     this.announcer = new Announcer(environment, loop, options, listener, views);
     this.saver =
         new StateSaver(
             plan.checkpoints(), options, plan.optimizer(), loop, announcer::tell, this::saved);
-    this.reducing = new Reducing(loop, reducer, plan, saver, this::nowNanos, this::stepIfLeading);
+    this.reducing =
+        new Reducing(loop, environment, plan, saver, this::nowNanos, this::stepIfLeading);
     this.settings =
         new MasterSettings(
             plan.term(),

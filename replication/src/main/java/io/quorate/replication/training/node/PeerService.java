@@ -8,10 +8,10 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.codec.HalfCodec;
+import io.quorate.replication.training.codec.Vectors;
 import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.Segments;
 import io.quorate.replication.training.core.Slice;
-import io.quorate.replication.training.core.StepReducer;
 import io.quorate.replication.training.core.TrainingMessage;
 import java.util.ArrayList;
 import java.util.List;
@@ -146,7 +146,7 @@ final class PeerService {
     for (CompletableFuture<Slice> part : parts) {
       options.codec().decodeAdd(part.join().reader(), sum);
     }
-    if (!StepReducer.isFinite(sum)) {
+    if (!Vectors.isFinite(sum)) {
       throw new RefusedException("the sum of the gradients has NaN or infinity");
     }
     return TrainingMessage.Floats.encode(sum, 0, count, channels.endpoint()::array);

@@ -1,5 +1,6 @@
 package io.quorate.replication.training.node;
 
+import io.quorate.core.Environment;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
 import io.quorate.replication.training.TrainingReport;
@@ -17,11 +18,15 @@ import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 
 /**
  * Performs the effects that add results and apply the optimizer. Owned by the master's event loop.
  */
 final class Reducing {
+  /** More threads would only compete for the bandwidth of the memory. */
+  private static final int ASSISTANTS = 3;
+
   private final Scope scope;
   private final Executor thread;
   private final StepReducer reducer;
@@ -40,14 +45,21 @@ final class Reducing {
   /** Creates the driver; {@code core} receives the outcomes on the loop. */
   Reducing(
       Scope scope,
-      Executor thread,
+      Environment environment,
       MasterPlan plan,
       StateSaver saver,
       LongSupplier clock,
       Consumer<MasterCore.Input> core) {
     this.scope = scope;
-    this.thread = thread;
-    this.reducer = new StepReducer(plan.options().codec(), plan.optimizer());
+    // Separate threads for each job: its optimizer may block without delaying other jobs.
+    String job = plan.options().job();
+    this.thread = environment.blockingExecutor("training-reduce-" + job);
+    List<Executor> assistants =
+        IntStream.range(0, ASSISTANTS)
+            .mapToObj(i -> environment.blockingExecutor("training-add" + i + "-" + job))
+            .toList();
+    this.reducer =
+        new StepReducer(plan.options().codec(), plan.optimizer(), new SharedBlocks(assistants));
     this.saver = saver;
     this.clock = clock;
     this.core = core;

@@ -3,7 +3,7 @@ package io.quorate.replication.training.optimizer;
 import io.quorate.replication.training.Optimizer;
 
 /** An optimizer that treats each parameter by itself, and can therefore update a range in place. */
-interface Elementwise extends Optimizer {
+public interface Elementwise extends Optimizer {
   /** Updates the parameters from {@code from} to just before {@code to}. */
   void apply(Update update, int from, int to);
 

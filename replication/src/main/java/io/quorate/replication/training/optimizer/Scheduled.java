@@ -37,7 +37,7 @@ public final class Scheduled implements Optimizer {
   }
 
   /** The optimizer that {@code any} uses in {@code step}. */
-  static Optimizer at(Optimizer any, long step) {
+  public static Optimizer at(Optimizer any, long step) {
     return any instanceof Scheduled own
         ? at(own.optimizer.apply(own.schedule.rate(step)), step)
         : any;

@@ -38,7 +38,7 @@ final class CoreRig {
     this.begin = state;
     this.optimizer = optimizer;
     this.core = new MasterCore(term, options, state, SimulatedJob.STEPS, nowNanos);
-    this.reducer = new StepReducer(options.codec(), optimizer);
+    this.reducer = new StepReducer(options.codec(), optimizer, Blocks.IN_ORDER);
     this.computer =
         new ShardComputer<>(
             options, SimulatedJob.PARAMETERS, SimulatedJob::gradient, SimulatedJob.BATCHES);

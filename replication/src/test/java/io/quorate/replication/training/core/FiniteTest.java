@@ -2,6 +2,7 @@ package io.quorate.replication.training.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.replication.training.codec.Vectors;
 import java.util.Arrays;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -12,10 +13,10 @@ class FiniteTest {
   void one_entry_that_is_not_finite_is_found_at_any_index(int length) {
     float[] values = new float[length];
     Arrays.fill(values, -Float.MAX_VALUE);
-    assertThat(StepReducer.isFinite(values)).isTrue();
+    assertThat(Vectors.isFinite(values)).isTrue();
     for (int i = 0; i < length; i++) {
       values[i] = i % 2 == 0 ? Float.NaN : Float.POSITIVE_INFINITY;
-      assertThat(StepReducer.isFinite(values)).isFalse();
+      assertThat(Vectors.isFinite(values)).isFalse();
       values[i] = 1;
     }
   }
