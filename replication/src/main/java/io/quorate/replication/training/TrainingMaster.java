@@ -138,7 +138,7 @@ public final class TrainingMaster implements AutoCloseable {
    * @throws IllegalStateException if the job has no store
    */
   public CompletableFuture<CheckpointInfo> checkpoint() {
-    return driver.checkpoint();
+    return driver.checkpoints().checkpoint();
   }
 
   /**
@@ -152,7 +152,7 @@ public final class TrainingMaster implements AutoCloseable {
    * @throws UnsupportedOperationException as {@link Optimizer#withRateFactor} does
    */
   public CompletableFuture<Long> scaleRate(double factor) {
-    return driver.scaleRate(factor);
+    return driver.checkpoints().scaleRate(factor);
   }
 
   /**

@@ -15,7 +15,7 @@ class ReductionConditionsTest {
   private static final int STEPS = 16;
   private static final int WORKERS = 5;
 
-  /** Each action runs before each step but the first three, which it counts from 0. */
+  /** Each action runs before each step after the calm ones, and counts these steps from 0. */
   enum Condition {
     CALM((fleet, step) -> {}),
     ONE_SLOW_LINK((fleet, step) -> fleet.sim.network().bandwidth(worker(1), 10_000_000)),
@@ -61,13 +61,13 @@ class ReductionConditionsTest {
     return NodeId.of("w" + index);
   }
 
-  private static Outcome run(Condition condition, boolean amongWorkers) {
+  private static Outcome run(Condition condition, int calmSteps, boolean amongWorkers) {
     try (Fleet fleet = new Fleet(1, Fleet.job(WORKERS), ReductionCampaign.PARAMETERS, WORKERS)) {
       fleet.sim.network().bandwidth(1_000_000_000);
       fleet.computing = context -> Duration.ofMillis(100);
       MasterBuilder builder = fleet.master(STEPS);
       TrainingMaster master = (amongWorkers ? builder : builder.reduceOnMaster()).open();
-      fleet.runSteps(3);
+      fleet.runSteps(calmSteps);
       for (int step = 0; fleet.steps.size() < STEPS; step++) {
         int done = fleet.steps.size();
         condition.action.accept(fleet, step);
@@ -82,8 +82,18 @@ class ReductionConditionsTest {
   @ParameterizedTest
   @EnumSource
   void the_bits_are_equal_and_the_job_soon_is_about_as_fast_as_on_the_master(Condition condition) {
-    Outcome onMaster = run(condition, false);
-    Outcome amongWorkers = run(condition, true);
+    compare(condition, 3);
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"ONE_SLOW_LINK", "ONE_BLOCKED_PAIR", "FIREWALL"})
+  void a_link_that_is_bad_from_the_first_step_is_noticed_too(Condition condition) {
+    compare(condition, 0);
+  }
+
+  private static void compare(Condition condition, int calmSteps) {
+    Outcome onMaster = run(condition, calmSteps, false);
+    Outcome amongWorkers = run(condition, calmSteps, true);
 
     assertThat(amongWorkers.digest()).isEqualTo(onMaster.digest());
     assertThat(amongWorkers.lastStepsSeconds()).isLessThan(1.5 * onMaster.lastStepsSeconds());

@@ -206,8 +206,9 @@ final class LockStep extends Progress {
     }
   }
 
-  void gathered(long number) {
-    if (phase == Phase.GATHERING && number == reduction && !isOver()) {
+  void gathered(MasterCore.Gathered sum) {
+    if (phase == Phase.GATHERING && sum.number() == reduction && !isOver()) {
+      peers.transfers().gathered(sum.durationNanos());
       board.inOrder(true).forEach(held -> tally.counted(held.loss(), 0));
       tally.gathered((long) Float.BYTES * parameters());
       reduce();

@@ -7,7 +7,6 @@ import io.quorate.replication.training.core.TrainingMessage.Work;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -50,8 +49,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
   private final TreeMap<NodeId, Long> heardNanos = new TreeMap<>();
   private final TreeMap<Place, Parked> parked = new TreeMap<>();
 
-  /** By worker, its data, of those that have named it. All are alike. */
-  private final TreeMap<NodeId, String> data = new TreeMap<>();
+  private final Admission admission;
 
   /** The number of lanes of each worker that have asked for work. */
   private final TreeMap<NodeId, Integer> lanes = new TreeMap<>();
@@ -114,6 +112,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
         options.sync().isLockStep()
             ? new LockStep(settings, state, effects, nowNanos)
             : new FreeRun(settings, state, effects, nowNanos);
+    this.admission = new Admission(options, progress.parameters());
     this.buffers = new ResultBuffers(9L * progress.parameters() + 1_024);
   }
 
@@ -141,7 +140,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
         handOut(gone.nowNanos());
       }
     } else if (input instanceof Gathered gathered && progress instanceof LockStep steps) {
-      steps.gathered(gathered.number());
+      steps.gathered(gathered);
     } else if (input instanceof GatherFailed failed && progress instanceof LockStep steps) {
       steps.gatherFailed(failed);
       handOut(failed.nowNanos());
@@ -273,67 +272,25 @@ public final class MasterCore implements MasterInputs, MasterEffects {
   }
 
   private void join(Asked asked, TrainingMessage.Join join) {
-    String own = JobDescription.of(options);
-    String itsData = DataDescription.of(join.description(), own);
-    if (!join.description().equals(own) && itsData.isEmpty()) {
-      String reason =
-          "worker "
-              + asked.from()
-              + " knows another job: "
-              + join.description()
-              + "; expected "
-              + own
-              + "; differs in "
-              + JobDescription.differences(join.description(), own);
-      answer(asked, new TrainingMessage.Rejected(reason));
-    } else if (join.parameters() != progress.parameters()) {
-      answer(
-          asked,
-          new TrainingMessage.Rejected(
-              "worker "
-                  + asked.from()
-                  + " has "
-                  + join.parameters()
-                  + " parameters, expected "
-                  + progress.parameters()));
-    } else if (!otherData(asked.from(), itsData).isEmpty()) {
-      String reason = otherData(asked.from(), itsData);
-      effects.add(new Refused(asked.from(), reason));
-      answer(asked, new TrainingMessage.OtherData(reason));
+    Optional<TrainingMessage> refusal = admission.refusal(asked.from(), join);
+    if (refusal.isPresent()) {
+      if (refusal.get() instanceof TrainingMessage.OtherData other) {
+        effects.add(new Refused(asked.from(), other.reason()));
+      }
+      answer(asked, refusal.get());
     } else {
       // A worker that joins again has forgotten what it was doing.
       if (heardNanos.containsKey(asked.from())) {
         lose(asked.from(), asked.nowNanos());
       }
       heardNanos.put(asked.from(), asked.nowNanos());
-      if (!itsData.isEmpty()) {
-        data.put(asked.from(), itsData);
-      }
       progress.workers = heardNanos.size();
-      effects.add(new Joined(asked.from(), itsData));
+      effects.add(new Joined(asked.from(), admission.admit(asked.from(), join)));
       answer(asked, new TrainingMessage.Welcome(term));
       if (heardNanos.size() == 1) {
         progress.begin(asked.nowNanos());
       }
     }
-  }
-
-  /** The difference between the data of {@code worker} and that of the others; empty if none. */
-  private String otherData(NodeId worker, String itsData) {
-    for (Map.Entry<NodeId, String> other : data.entrySet()) {
-      String differences = DataDescription.differences(itsData, other.getValue());
-      if (!itsData.isEmpty() && !other.getKey().equals(worker) && !differences.isEmpty()) {
-        return "worker "
-            + worker
-            + " has other data than worker "
-            + other.getKey()
-            + ", which joined before: "
-            + differences
-                .replace(" here", " at " + other.getKey())
-                .replace(" there", " at " + worker);
-      }
-    }
-    return "";
   }
 
   private void poll(Asked asked, int lane) {
@@ -412,6 +369,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
       if (fetch.count() < progress.parameters()) {
         silence.piece(asked.nowNanos());
       }
+      progress.peers.transfers().fetched(asked.from(), asked.nowNanos());
       progress.sent(Float.BYTES * fetch.count());
       effects.add(new AnswerFloats(asked.id(), vector.get(), fetch.from(), fetch.count()));
     }
@@ -495,7 +453,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
 
   private void lose(NodeId worker, long nowNanos) {
     heardNanos.remove(worker);
-    data.remove(worker);
+    admission.remove(worker);
     supplied.remove(worker);
     leaving.remove(worker);
     progress.peers.remove(worker);

@@ -43,7 +43,7 @@ public sealed interface MasterInputs permits MasterCore {
   record Transferred(long nowNanos) implements Input {}
 
   /** All segments of a {@link MasterEffects.Gather} are in the sum. */
-  record Gathered(long number) implements Input {}
+  record Gathered(long number, long durationNanos) implements Input {}
 
   /** The workers keep failing to add their gradients. */
   record GatherFailed(long number, String reason, long nowNanos) implements Input {}

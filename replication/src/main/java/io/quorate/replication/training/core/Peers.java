@@ -29,6 +29,8 @@ final class Peers {
   private final boolean possible;
   private final StepTimes times = new StepTimes();
 
+  private TransferTimes transfers = new TransferTimes(0);
+
   /** The workers that have sent an offer. */
   private final TreeMap<NodeId, String> addresses = new TreeMap<>();
 
@@ -86,6 +88,7 @@ final class Peers {
 
   /** Returns whether a step that begins now is reduced among the workers. */
   boolean begin(int workers, long nowNanos) {
+    transfers = new TransferTimes(nowNanos);
     return suffice()
         && areAll(workers)
         && !times.isTrialDue()
@@ -117,13 +120,18 @@ final class Peers {
     return Optional.of(roster).filter(newest -> newest.number() == number);
   }
 
+  /** The transfers of the step that has begun last. */
+  TransferTimes transfers() {
+    return transfers;
+  }
+
   /** Records a step; returns the pause of reductions among workers if these have proved slower. */
   Optional<Duration> stepped(boolean amongWorkers, long nanos, long nowNanos) {
     if (!amongWorkers) {
       boolean faster = times.isTrialDue() && times.tried(nanos);
       return faster ? Optional.of(failed(nowNanos)) : Optional.empty();
     }
-    if (!times.amongWorkers(nanos)) {
+    if (!times.amongWorkers(nanos, transfers.favourMaster(settings.options().shards()))) {
       failures = 0;
     }
     return Optional.empty();

@@ -3,7 +3,7 @@ package io.quorate.replication.training.core;
 /**
  * Compares the two places of a reduction by the duration of their steps. Among the workers, one
  * slow link or blocked pair delays every step, whereas the master gives that worker's shards to
- * others. When steps have become slow, the master therefore reduces one step itself, as a trial.
+ * others. When steps are slow, the master therefore reduces one step itself, as a trial.
  */
 final class StepTimes {
   private static final int SLOW_FACTOR = 2;
@@ -23,11 +23,15 @@ final class StepTimes {
 
   private long slowNanos;
 
-  /** Records a step that was reduced among the workers, and returns whether it was slow. */
-  boolean amongWorkers(long nanos) {
+  /**
+   * Records a step that was reduced among the workers, and returns whether it was slow.
+   *
+   * @param slowLink true if the transfers of this step point to a slow link
+   */
+  boolean amongWorkers(long nanos, boolean slowLink) {
     usualNanos = Math.min(usualNanos, nanos);
     // A large job loses much time in a trial, so its last result is trusted.
-    boolean slow = nanos / SLOW_FACTOR > usualNanos && nanos > GAIN * trialNanos;
+    boolean slow = (slowLink || nanos / SLOW_FACTOR > usualNanos) && nanos > GAIN * trialNanos;
     slowSteps = slow ? slowSteps + 1 : 0;
     slowNanos = slow ? slowNanos + nanos : 0;
     return slow;

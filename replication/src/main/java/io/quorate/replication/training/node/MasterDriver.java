@@ -2,7 +2,6 @@ package io.quorate.replication.training.node;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
-import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
@@ -14,7 +13,6 @@ import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.checkpoint.CheckpointInfo;
-import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingListener;
 import io.quorate.replication.training.TrainingMaster;
@@ -26,13 +24,10 @@ import io.quorate.replication.training.core.MasterSettings;
 import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.TrainingMessage;
 import io.quorate.replication.training.core.TrainingState;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.function.Function;
-import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -70,19 +65,16 @@ public final class MasterDriver {
   private final EventLoop events;
   private final Scope loop;
   private final Reducing reducing;
-  private final Optimizer optimizer;
+  private final CheckpointRequests checkpoints;
   private final MasterSettings settings;
   private final Optional<BestCheckpoint> best;
   private final CompletableFuture<TrainingReport> report = new CompletableFuture<>();
   private final TreeMap<Long, Request> requests = new TreeMap<>();
 
-  /** Completes once the core exists and the endpoint is open. */
   private final RefusedException closed = new RefusedException("training master was closed");
 
+  /** Completes once the core exists and the endpoint is open. */
   private final CompletableFuture<Void> leading = new CompletableFuture<>();
-
-  /** Completes with the step of the next requested checkpoint, as it begins. */
-  private CompletableFuture<Long> requested = new CompletableFuture<>();
 
   private Channels channels;
   private long lastRequest;
@@ -112,7 +104,6 @@ public final class MasterDriver {
     this.environment = environment;
     this.clock = new AwakeClock(environment.clock());
     this.options = plan.options();
-    this.optimizer = plan.optimizer();
     this.events = environment.eventLoop("training");
     this.loop =
         new Scope(events, environment.clock(), "master of job " + options.job(), this::abandon);
@@ -122,6 +113,7 @@ public final class MasterDriver {
             plan.checkpoints(), options, plan.optimizer(), loop, announcer::tell, this::saved);
     this.reducing =
         new Reducing(loop, environment, plan, saver, this::nowNanos, this::stepIfLeading);
+    this.checkpoints = new CheckpointRequests(environment, loop, saver, plan.optimizer());
     this.settings =
         new MasterSettings(
             plan.term(),
@@ -180,51 +172,9 @@ public final class MasterDriver {
     return ended;
   }
 
-  /** Saves a checkpoint as soon as possible. Thread-safe. */
-  public CompletableFuture<CheckpointInfo> checkpoint() {
-    if (settings.saves() == MasterSettings.Saves.NEVER) {
-      throw new IllegalStateException("the job has no store: call MasterBuilder.checkpoints");
-    }
-    return request(1, step -> saver.nextSave());
-  }
-
-  /** Multiplies the rate from a checkpoint on, and returns its step. Thread-safe. */
-  public CompletableFuture<Long> scaleRate(double factor) {
-    if (!(factor > 0) || Double.isInfinite(factor)) {
-      throw new IllegalArgumentException("factor must be finite and above 0, was " + factor);
-    }
-    // Throws here, instead of failing the job, if the optimizer cannot change its rate.
-    Objects.requireNonNull(optimizer.withRateFactor(factor), "withRateFactor returned null");
-    return request(
-        factor,
-        step ->
-            settings.saves() == MasterSettings.Saves.NEVER
-                ? CompletableFuture.completedFuture(step)
-                : saver.nextSave().handle((saved, failure) -> durable(step, failure)));
-  }
-
-  private static long durable(long step, Throwable failure) {
-    if (failure != null) {
-      throw new IndeterminateException(
-          "the rate has changed at step "
-              + step
-              + ", but a new master would lose the change until a checkpoint succeeds: "
-              + Failures.text(Failures.cause(failure)));
-    }
-    return step;
-  }
-
-  private <T> CompletableFuture<T> request(
-      double factor, Function<Long, CompletableFuture<T>> outcome) {
-    Supplier<CompletableFuture<T>> begin =
-        () -> {
-          CompletableFuture<T> result = requested.thenCompose(outcome);
-          if (!requested.isDone()) {
-            step(new MasterCore.Checkpoint(factor));
-          }
-          return result;
-        };
-    return Reply.of(environment, loop.call(() -> leading.thenCompose(begun -> begin.get())));
+  /** The calls that take effect with a checkpoint. */
+  public CheckpointRequests checkpoints() {
+    return checkpoints;
   }
 
   /** Ends the job early. Thread-safe. */
@@ -319,6 +269,7 @@ public final class MasterDriver {
     channels = new Channels(environment, opened, options);
     announcer.begin(master, step);
     best.ifPresent(BestCheckpoint::resume);
+    checkpoints.open(this::step);
     leading.complete(null);
     if (finishing) {
       step(new MasterCore.Finish(nowNanos()));
@@ -379,9 +330,7 @@ public final class MasterDriver {
     } else if (effect instanceof MasterCore.Refuse refuse) {
       requests.remove(refuse.id()).refuse(refuse.reason());
     } else if (effect instanceof MasterCore.Requested begun) {
-      CompletableFuture<Long> served = requested;
-      requested = new CompletableFuture<>();
-      served.complete(begun.step());
+      checkpoints.served(begun.step());
     } else if (effect instanceof MasterCore.Save save) {
       saver.save(save);
     } else if (effect instanceof MasterCore.Completed completed) {
@@ -405,7 +354,7 @@ public final class MasterDriver {
 
   private void refuseRequests() {
     reducing.close();
-    requested.completeExceptionally(new RefusedException("job " + options.job() + " has ended"));
+    checkpoints.close("job " + options.job() + " has ended");
   }
 
   private void stepOnLoop(MasterCore.Input input) {

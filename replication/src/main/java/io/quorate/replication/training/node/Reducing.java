@@ -123,6 +123,7 @@ final class Reducing {
 
   private void gather(MasterCore.Gather gather, Channels channels) {
     long number = gather.number();
+    long beganNanos = clock.getAsLong();
     Gathering.Sink sink =
         new Gathering.Sink() {
           @Override
@@ -140,7 +141,7 @@ final class Reducing {
 
           @Override
           public void complete() {
-            core.accept(new MasterCore.Gathered(number));
+            core.accept(new MasterCore.Gathered(number, clock.getAsLong() - beganNanos));
           }
 
           @Override
