@@ -22,5 +22,7 @@ interface Candidacy {
 
   RaftNode<?, ?, ?> node();
 
+  Participation participation();
+
   void close();
 }

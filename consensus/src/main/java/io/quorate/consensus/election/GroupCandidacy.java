@@ -26,6 +26,7 @@ final class GroupCandidacy implements Candidacy {
   private final RaftNode<byte[], byte[], EmptyMachine> node;
   private final EmptyMachine machine;
   private final Scope scope;
+  private final Participation participation;
   private final long leaseNanos;
 
   /** Guarded by this, as is the last state sent to listeners. */
@@ -52,6 +53,7 @@ final class GroupCandidacy implements Candidacy {
         new Scope(machine.replica().loop(), machine.replica().environment().clock(), "election");
     this.leaseNanos = lease.toNanos();
     this.tenure = new Tenure(leaseNanos);
+    this.participation = new Participation(machine.replica().environment());
     this.listeners = Listeners.ofUrgentState(machine.replica().environment(), "election");
   }
 
@@ -120,6 +122,11 @@ final class GroupCandidacy implements Candidacy {
   }
 
   @Override
+  public Participation participation() {
+    return participation;
+  }
+
+  @Override
   public void close() {
     closed = true;
     node.close();
@@ -139,6 +146,8 @@ final class GroupCandidacy implements Candidacy {
         listeners.tell(token);
       }
     }
+    node.failure().ifPresent(participation::stop);
+    status.leader().ifPresent(leader -> participation.begin());
     if (status.role() == Role.LEADER && leaseNanos > 0 && !looking) {
       looking = true;
       // Once the environment has closed, the tenure ends by the clock, see token.

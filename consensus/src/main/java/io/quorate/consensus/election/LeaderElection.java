@@ -104,6 +104,28 @@ public final class LeaderElection implements AutoCloseable {
     return open(store, name, lease);
   }
 
+  /**
+   * Completes once this process has reached a working group, however long that takes; the winner
+   * may not be known yet. Fails if the election ends first.
+   */
+  public CompletableFuture<Void> ready() {
+    return seat.participation().ready();
+  }
+
+  /**
+   * Completes once this process has left the election. Fails if an error, such as a broken disk,
+   * has stopped the group on this node.
+   */
+  public CompletableFuture<Void> ended() {
+    return seat.participation().ended();
+  }
+
+  /** Calls {@link #close}, and returns {@link #ended}. */
+  public CompletableFuture<Void> shutdown() {
+    close();
+    return ended();
+  }
+
   /** Returns whether this node leads, as far as it knows. */
   public boolean isLeader() {
     return fencingToken().isPresent();

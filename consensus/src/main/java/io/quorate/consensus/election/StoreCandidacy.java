@@ -35,6 +35,7 @@ final class StoreCandidacy implements Candidacy {
   private final Duration lease;
   private final NodeId self;
   private final Scope scope;
+  private final Participation participation;
   private final Listeners<OptionalLong> listeners;
 
   /** The value that makes this process the leader; null while it is not. */
@@ -55,11 +56,13 @@ final class StoreCandidacy implements Candidacy {
     this.self = store.environment().self();
     this.scope =
         new Scope(store.environment().eventLoop("store"), store.environment().clock(), key);
+    this.participation = new Participation(store.environment());
     this.listeners = Listeners.ofUrgentState(store.environment(), "election");
   }
 
   StoreCandidacy begin() {
     watch = store.watch(WatchOptions.key(key), this::seen);
+    watch.begun().thenRun(participation::begin);
     watch.begun().whenComplete((from, error) -> look());
     watch.failure().whenComplete((reason, error) -> leads(Optional.empty()));
     environmentEnd = store.environment().onClose(this::end);
@@ -83,6 +86,8 @@ final class StoreCandidacy implements Candidacy {
     if (error != null) {
       if (!Ends.isFinal(error)) {
         scope.later(RETRY_NANOS, this::campaign);
+      } else {
+        participation.stop(error);
       }
     } else if (won.isEmpty()) {
       campaign();
@@ -217,6 +222,11 @@ final class StoreCandidacy implements Candidacy {
   }
 
   @Override
+  public Participation participation() {
+    return participation;
+  }
+
+  @Override
   public void close() {
     environmentEnd.close();
     end();
@@ -238,6 +248,7 @@ final class StoreCandidacy implements Candidacy {
     if (last != null) {
       last.close();
     }
-    return Handover.limit(store.environment(), Handover.of(last));
+    return Handover.limit(store.environment(), Handover.of(last))
+        .whenComplete((done, failure) -> participation.end());
   }
 }

@@ -101,6 +101,25 @@ public final class RaftClient<C, R> implements AutoCloseable {
     return Reply.of(environment(), client.ask(question, mode));
   }
 
+  /**
+   * Completes once a member has answered and knows a leader, however long that takes. Fails if this
+   * client is closed first.
+   */
+  public CompletableFuture<Void> ready() {
+    return Reply.of(environment(), client.router().ready());
+  }
+
+  /** Completes once this client or its environment is closed, and no operation is pending. */
+  public CompletableFuture<Void> ended() {
+    return Reply.of(environment(), client.ended());
+  }
+
+  /** Calls {@link #close}, and returns {@link #ended}. */
+  public CompletableFuture<Void> shutdown() {
+    close();
+    return ended();
+  }
+
   /** Fails pending operations; the group is not affected. Idempotent. */
   @Override
   public void close() {

@@ -1,7 +1,10 @@
 package io.quorate.core.pubsub;
 
 import io.quorate.core.Environment;
+import io.quorate.core.Registration;
+import io.quorate.core.callback.Reply;
 import io.quorate.core.pubsub.host.BrokerService;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * Lets other nodes use the broker of this one; they get it by {@link Broker#remote}.
@@ -15,10 +18,15 @@ import io.quorate.core.pubsub.host.BrokerService;
  * <p>Clients that it remembers: 10,000; beyond it the one that was silent for longest is forgotten.
  */
 public final class BrokerHost implements AutoCloseable {
+  private final Environment environment;
   private final BrokerService service;
+  private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
-  private BrokerHost(BrokerService service) {
+  private BrokerHost(Environment environment, BrokerService service) {
+    this.environment = environment;
     this.service = service;
+    Registration ending = environment.onClose(this::end);
+    ended.thenRun(ending::close);
   }
 
   /**
@@ -28,12 +36,32 @@ public final class BrokerHost implements AutoCloseable {
    * @throws IllegalStateException if the name is in use on this node
    */
   public static BrokerHost open(Environment environment, Broker broker, String name) {
-    return new BrokerHost(new BrokerService(environment, broker, name));
+    return new BrokerHost(environment, new BrokerService(environment, broker, name));
+  }
+
+  /** Completes once this host accepts requests, and fails if it is closed. */
+  public CompletableFuture<Void> ready() {
+    return Reply.of(environment, service.ready());
+  }
+
+  /** Completes once this host or its environment is closed, and the name is free again. */
+  public CompletableFuture<Void> ended() {
+    return Reply.of(environment, ended);
+  }
+
+  /** Calls {@link #close}, and returns {@link #ended}. */
+  public CompletableFuture<Void> shutdown() {
+    close();
+    return ended();
   }
 
   /** Stops answering; the sessions of others end when their leases do. May be called twice. */
   @Override
   public void close() {
-    service.close();
+    end();
+  }
+
+  private CompletableFuture<Void> end() {
+    return service.close().thenAccept(ended::complete);
   }
 }

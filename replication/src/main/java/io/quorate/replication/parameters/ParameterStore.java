@@ -153,6 +153,26 @@ public final class ParameterStore implements AutoCloseable {
     return node.lookup(table, keys, timeout);
   }
 
+  /**
+   * Completes once the leader has placed and restored all rows, however long that takes. One node
+   * must therefore open its master, or call {@link #serve}, without waiting for this. Fails if the
+   * leader refuses this node's options, or if this store is closed first.
+   */
+  public CompletableFuture<Void> ready() {
+    return node.ready();
+  }
+
+  /** Completes once this store or its environment is closed, and its writes to disk have ended. */
+  public CompletableFuture<Void> ended() {
+    return node.ended();
+  }
+
+  /** Calls {@link #close}, and returns {@link #ended}. */
+  public CompletableFuture<Void> shutdown() {
+    close();
+    return ended();
+  }
+
   /** The recent memory and disk usage of this node's rows. Also available as metrics. */
   public RowUsage usage() {
     return node.usage();

@@ -258,6 +258,26 @@ public final class ModelServer<I, O> implements AutoCloseable {
     return models.measuredAs(Objects.requireNonNull(name, "name"));
   }
 
+  /**
+   * Completes once the versions that were passed to {@link #load} so far are loaded. Fails with the
+   * reason if one cannot be loaded and was not {@linkplain #unload unloaded}, or if this server is
+   * closed.
+   */
+  public CompletableFuture<Void> ready() {
+    return models.ready();
+  }
+
+  /** Completes after {@link #close}, once all loads have ended and all models are closed. */
+  public CompletableFuture<Void> ended() {
+    return models.ended();
+  }
+
+  /** Calls {@link #close}, and returns {@link #ended}. */
+  public CompletableFuture<Void> shutdown() {
+    close();
+    return ended();
+  }
+
   /** Returns whether {@link #close} has been called. */
   public boolean isClosed() {
     return models.isClosed();

@@ -20,6 +20,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -67,6 +68,10 @@ final class ModelTable<I, O> {
   /** Models that have left {@link #slots} and are not closed yet. */
   private final Queue<ModelSlot<I, O>> leaving = new ConcurrentLinkedQueue<>();
 
+  /** The running loads, each of which closes its model if the server has closed meanwhile. */
+  private final Queue<CompletableFuture<Void>> loading = new ConcurrentLinkedQueue<>();
+
+  private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final ModelMemory<ModelSlot<I, O>> memory;
 
   /** True if a warning has named a model of unknown size. */
@@ -241,17 +246,20 @@ final class ModelTable<I, O> {
   private void load(ModelSlot<I, O> slot) {
     Executor executor = timer.executor();
     CompletableFuture<Void> start = new CompletableFuture<>();
-    start
-        .thenApplyAsync(now -> loads.bytes(slot), executor)
-        .thenCompose(bytes -> bytes > 0 ? claim(slot, bytes) : loads.turn(slot))
-        .thenApplyAsync(room -> open(slot), executor)
-        .thenCompose(model -> begin(slot, model))
-        .whenComplete(
-            (done, failure) -> {
-              if (failure != null) {
-                fail(slot, ModelServer.unwrapped(failure));
-              }
-            });
+    CompletableFuture<Void> load =
+        start
+            .thenApplyAsync(now -> loads.bytes(slot), executor)
+            .thenCompose(bytes -> bytes > 0 ? claim(slot, bytes) : loads.turn(slot))
+            .thenApplyAsync(room -> open(slot), executor)
+            .thenCompose(model -> begin(slot, model))
+            .whenComplete(
+                (done, failure) -> {
+                  if (failure != null) {
+                    fail(slot, ModelServer.unwrapped(failure));
+                  }
+                });
+    loading.add(load);
+    load.whenComplete((done, failure) -> loading.remove(load));
     start.complete(null);
   }
 
@@ -527,6 +535,28 @@ final class ModelTable<I, O> {
     }
   }
 
+  CompletableFuture<Void> ready() {
+    lock.lock();
+    try {
+      return closed
+          ? CompletableFuture.failedFuture(closedServer())
+          : all(
+              Stream.concat(slots.values().stream(), failures.values().stream())
+                  .filter(slot -> slot.isWanted)
+                  .map(slot -> slot.ready));
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  CompletableFuture<Void> ended() {
+    return ended.copy();
+  }
+
+  private static CompletableFuture<Void> all(Stream<? extends CompletableFuture<?>> futures) {
+    return CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new));
+  }
+
   void close() {
     List<ModelSlot<I, O>> open;
     List<ModelSlot<I, O>> unfinished;
@@ -541,5 +571,8 @@ final class ModelTable<I, O> {
     }
     open.forEach(this::end);
     unfinished.forEach(slot -> fail(slot, closedServer()));
+    // A failed load has been reported to its requests.
+    all(Stream.concat(loading.stream(), leaving.stream().map(slot -> slot.ended)))
+        .whenComplete((done, failure) -> ended.complete(null));
   }
 }

@@ -50,6 +50,7 @@ public final class GroupClient<C, R> {
   private final CommandRetries<C, R> commands;
   private final InFlight<Query> queries;
   private final Registration ending;
+  private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
   /** Creates a client of the library's own state machine, whose results are decoded on the loop. */
   public GroupClient(MemberRouter router, Codec<C> commands, Codec<R> results) {
@@ -121,6 +122,11 @@ public final class GroupClient<C, R> {
     end();
   }
 
+  /** Completes once this client has closed and has failed its pending operations. */
+  public CompletableFuture<Void> ended() {
+    return ended;
+  }
+
   private void end() {
     router.close();
     scope.finish(this::failPending);
@@ -131,6 +137,7 @@ public final class GroupClient<C, R> {
         new RaftStoppedException(router.group() + ": client closed", null);
     queries.close(closed.getMessage(), closed);
     commands.close(closed);
+    ended.complete(null);
   }
 
   /** A question, which is repeated with other members until its deadline. Owned by the loop. */

@@ -5,8 +5,10 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
+import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteWriter;
 import java.time.Duration;
@@ -76,6 +78,9 @@ public final class MemberRouter {
 
   /** The members that have failed in this round of attempts; empty after an answer. */
   private final Set<NodeId> tried = new TreeSet<>();
+
+  /** The last search of {@link #ready}; guarded by this. */
+  private CompletableFuture<Void> search = CompletableFuture.completedFuture(null);
 
   private int at;
   private String failure = "";
@@ -196,6 +201,29 @@ public final class MemberRouter {
         + members
         + " accepts requests"
         + (failure.isEmpty() ? "" : "; the last failure was: " + failure);
+  }
+
+  /** Completes once a member names a leader. Callers share the search. Thread-safe. */
+  public synchronized CompletableFuture<Void> ready() {
+    if (search.isDone()) {
+      search = scope.repeat(this::findLeader, Repetition.pausing(LEARN_NANOS / 10, LEARN_NANOS));
+    }
+    return search;
+  }
+
+  private CompletableFuture<Void> findLeader() {
+    NodeId host = choose();
+    return rosterOf(host)
+        .handle(
+            (roster, error) -> {
+              // A member of an earlier release does not name its leader.
+              if (error != null || (roster.announces() && roster.leader().isEmpty())) {
+                failed(host, error != null ? error : new RefusedException(host + " has no leader"));
+                throw new RefusedException(whyNoAnswer());
+              }
+              answered(host, true);
+              return null;
+            });
   }
 
   /** Stops querying the members. Thread-safe. */

@@ -2,6 +2,7 @@ package io.quorate.core.pubsub.host;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
@@ -48,6 +49,7 @@ public final class BrokerService {
 
   private final Broker broker;
   private final Scope scope;
+  private volatile boolean closed;
   private final Endpoint endpoint;
   private final long incarnation;
 
@@ -251,8 +253,23 @@ public final class BrokerService {
     }
   }
 
-  public void close() {
+  /** Stops answering, and completes once all sessions are dropped. */
+  public CompletableFuture<Void> close() {
+    CompletableFuture<Void> dropped = new CompletableFuture<>();
+    closed = true;
     endpoint.close();
-    scope.finish(() -> List.copyOf(outboxes.keySet()).forEach(this::drop));
+    scope.finish(
+        () -> {
+          List.copyOf(outboxes.keySet()).forEach(this::drop);
+          dropped.complete(null);
+        });
+    return dropped;
+  }
+
+  /** The endpoint is open from the constructor on, so this is complete at once. */
+  public CompletableFuture<Void> ready() {
+    return closed
+        ? CompletableFuture.failedFuture(new RefusedException("the broker's host is closed"))
+        : CompletableFuture.completedFuture(null);
   }
 }

@@ -4,6 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
@@ -53,6 +54,8 @@ public final class ParameterNode {
   /** The file names of cuts have room for 18 digits. */
   private static final long MAX_TERM = 999_999_999_999_999_999L;
 
+  private static final long PLAN_NANOS = 100_000_000;
+
   private final Environment environment;
   private final TrainingOptions training;
   private final ParameterOptions options;
@@ -65,6 +68,11 @@ public final class ParameterNode {
   private final List<Leader> leaders = new ArrayList<>();
   private final Map<Integer, Callable<InputStream>> imports = new ConcurrentSkipListMap<>();
   private final List<MessageBus> announcements = new CopyOnWriteArrayList<>();
+
+  private final CompletableFuture<Void> ended = new CompletableFuture<>();
+
+  /** The last wait of {@link #ready}, which callers share. */
+  private CompletableFuture<Void> placing = CompletableFuture.completedFuture(null);
 
   private ParameterNode(
       Environment environment,
@@ -111,6 +119,8 @@ public final class ParameterNode {
                   node.exchange.serve(host);
                   host.begin();
                 }));
+    Registration ending = environment.onClose(node::close);
+    node.ended.thenRun(ending::close);
     return node;
   }
 
@@ -347,14 +357,49 @@ public final class ParameterNode {
         () -> host.map(RowHost::leave).orElseGet(() -> CompletableFuture.completedFuture(null)));
   }
 
-  /** Stops holding, fetching and leading. Thread-safe. */
-  public void close() {
+  /** Completes once all rows are placed. Thread-safe. */
+  public CompletableFuture<Void> ready() {
+    return call(
+        () -> {
+          if (placing.isDone()) {
+            placing = new CompletableFuture<>();
+            awaitPlan();
+          }
+          return placing;
+        });
+  }
+
+  private void awaitPlan() {
+    if (plans.refusal().isPresent()) {
+      placing.completeExceptionally(new RefusedException(plans.refusal().get()));
+    } else if (plans.routes().isOpen()) {
+      placing.complete(null);
+    } else {
+      plans.refresh().thenRun(() -> loop.later(PLAN_NANOS, this::awaitPlan));
+    }
+  }
+
+  /** Completes after {@link #close}. Thread-safe. */
+  public CompletableFuture<Void> ended() {
+    return Reply.of(environment, ended);
+  }
+
+  /**
+   * Stops holding, fetching and leading; completes once the rows' threads are idle. Thread-safe.
+   */
+  public CompletableFuture<Void> close() {
     loop.execute(
         () -> {
+          if (loop.isClosed()) {
+            return;
+          }
           leaders.forEach(Leader::close);
           host.ifPresent(RowHost::close);
           exchange.close();
           loop.close();
+          host.ifPresentOrElse(
+              rows -> rows.whenIdle(() -> ended.complete(null)), () -> ended.complete(null));
         });
+    return ended;
   }
 }

@@ -50,6 +50,11 @@ final class PlanLookup {
     return routes;
   }
 
+  /** The reason why the leader refuses this node, if it does. */
+  Optional<String> refusal() {
+    return Optional.of(refusal).filter(reason -> !reason.isEmpty());
+  }
+
   /** The reason why a lookup has failed, for messages. */
   String problem(boolean noVersion) {
     return !refusal.isEmpty()

@@ -1,10 +1,10 @@
 package io.quorate.replication.parameters.node;
 
 import io.quorate.core.Environment;
-import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.parameters.RowUsage;
@@ -46,10 +46,11 @@ final class RowHost implements Exchange.Role {
 
   private final Environment environment;
   private final Job job;
-  private final EventLoop loop;
+  private final Scope loop;
   private final Exchange exchange;
   private final PlanLookup plans;
   private final Executor thread;
+  private final Executor disk;
   private final RowServer rows;
   private final Queue<Runnable> urgent = new ConcurrentLinkedQueue<>();
   private final CompletableFuture<Void> left = new CompletableFuture<>();
@@ -73,7 +74,7 @@ final class RowHost implements Exchange.Role {
   RowHost(
       Environment environment,
       Job job,
-      EventLoop loop,
+      Scope loop,
       Exchange exchange,
       PlanLookup plans,
       String directory,
@@ -84,6 +85,7 @@ final class RowHost implements Exchange.Role {
     this.exchange = exchange;
     this.plans = plans;
     this.thread = environment.blockingExecutor("parameters-" + job.name);
+    this.disk = environment.blockingExecutor("parameters-disk-" + job.name);
     this.rows =
         new RowServer(
             job,
@@ -91,7 +93,7 @@ final class RowHost implements Exchange.Role {
             directory,
             memoryBytes,
             this::run,
-            environment.blockingExecutor("parameters-disk-" + job.name),
+            disk,
             this::answerUrgent);
     this.status = rows.status();
     this.heardNanos = environment.clock().monotonicNanos();
@@ -280,6 +282,13 @@ final class RowHost implements Exchange.Role {
   void close() {
     closed = true;
     left.completeExceptionally(new RejectedExecutionException("parameter store was closed"));
+  }
+
+  /** Runs {@code task} after the queued work on rows and files, or if their threads have ended. */
+  void whenIdle(Runnable task) {
+    loop.blocking(thread, () -> null)
+        .thenCompose(idle -> loop.blocking(disk, () -> null))
+        .whenComplete((idle, ended) -> task.run());
   }
 
   Optional<Status> status() {

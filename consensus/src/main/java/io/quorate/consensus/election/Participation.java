@@ -1,0 +1,50 @@
+package io.quorate.consensus.election;
+
+import io.quorate.consensus.raft.RaftStoppedException;
+import io.quorate.core.Environment;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Reply;
+import java.util.concurrent.CompletableFuture;
+
+/** The beginning and the end of a process's part in an election. Thread-safe. */
+final class Participation {
+  private final Environment environment;
+  private final CompletableFuture<Void> ready = new CompletableFuture<>();
+  private final CompletableFuture<Void> ended = new CompletableFuture<>();
+
+  Participation(Environment environment) {
+    this.environment = environment;
+  }
+
+  void begin() {
+    ready.complete(null);
+  }
+
+  /** Records an orderly end. */
+  void end() {
+    ready.completeExceptionally(new RefusedException("the election is closed"));
+    ended.complete(null);
+  }
+
+  /** Records that the group has stopped. Without a cause, it was closed. */
+  void stop(Throwable failure) {
+    Throwable root = failure;
+    while (root.getCause() != null) {
+      root = root.getCause();
+    }
+    if (root instanceof RaftStoppedException) {
+      end();
+    } else {
+      ready.completeExceptionally(failure);
+      ended.completeExceptionally(failure);
+    }
+  }
+
+  CompletableFuture<Void> ready() {
+    return Reply.of(environment, ready);
+  }
+
+  CompletableFuture<Void> ended() {
+    return Reply.of(environment, ended);
+  }
+}
