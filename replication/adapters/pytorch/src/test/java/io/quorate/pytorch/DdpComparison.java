@@ -9,13 +9,13 @@ import io.quorate.core.transport.Address;
 import io.quorate.replication.training.AdamOptions;
 import io.quorate.replication.training.BatchSource;
 import io.quorate.replication.training.Optimizer;
-import io.quorate.replication.training.StepStats;
-import io.quorate.replication.training.TrainingListener;
+import io.quorate.replication.training.RateSchedule;
 import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingWorker;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Files;
@@ -25,28 +25,35 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.LongConsumer;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
  * Trains one TorchScript network with two worker processes, here and with PyTorch's
- * DistributedDataParallel on gloo. Arguments: a Python that has PyTorch, the width of the network,
- * the examples of a shard, the measured steps, and the steps of warm-up.
+ * DistributedDataParallel on gloo. The two take turns, so both see the same machine. After the last
+ * round, one worker is killed. A second job without a kill must have the same digest.
+ *
+ * <p>Arguments: a Python that has PyTorch, the width of the network, the examples of a shard, the
+ * steps of a round, and the steps that warm up the JIT compiler. PyTorch warms up for one round.
  */
 public final class DdpComparison {
   private static final NodeId MASTER = NodeId.of("master");
   private static final String PYTHON_SIDE = "src/test/python/ddp.py";
   private static final int WORKERS = 2;
+  private static final int ROUNDS = 9;
+  private static final int STEPS_AFTER_KILL = 3;
 
   /** As on PyTorch's side, the inputs are already in native memory. */
   private record Batch(ByteBuffer inputs, long[] labels) {}
 
-  /** The measured steps took these seconds; {@code longest} is the longest single step. */
-  private record Run(double seconds, double cpuSeconds, double longest, String digest) {}
+  private record Times(double seconds, double cpuSeconds) {}
 
   private final Path script;
   private final int width;
   private final int batch;
+  private final List<Process> workers = new ArrayList<>();
+  private final List<Process> ranks = new ArrayList<>();
 
   private DdpComparison(Path script, int width, int batch) {
     this.script = script;
@@ -67,25 +74,7 @@ public final class DdpComparison {
     Path script = Files.createTempFile("network", ".pt");
     try {
       start(arguments[0], PYTHON_SIDE, "script", script, width).waitFor();
-      DdpComparison comparison = new DdpComparison(script, width, batch);
-      Run theirs = comparison.ddp(arguments[0], warmUp, steps);
-      Run ours = comparison.train(warmUp, steps, false);
-      Run killed = comparison.train(warmUp, steps, true);
-      double examples = (double) steps * batch * WORKERS;
-      System.out.printf(
-          Locale.ROOT,
-          "examples a second: DDP %.0f, Quorate %.0f, ratio %.2f; for each CPU second: ratio"
-              + " %.2f%n",
-          examples / theirs.seconds,
-          examples / ours.seconds,
-          theirs.seconds / ours.seconds,
-          theirs.cpuSeconds / ours.cpuSeconds);
-      System.out.printf(
-          Locale.ROOT,
-          "longest step: %.2f s, with a killed worker %.2f s; same bits: %b%n",
-          ours.longest,
-          killed.longest,
-          killed.digest.equals(ours.digest));
+      new DdpComparison(script, width, batch).compare(arguments[0], steps, warmUp);
     } finally {
       Files.delete(script);
       Files.deleteIfExists(Path.of(script + ".group"));
@@ -98,20 +87,107 @@ public final class DdpComparison {
         .start();
   }
 
-  private Run ddp(String python, int warmUp, int steps) throws IOException {
-    List<Process> ranks = new ArrayList<>();
-    for (int rank = 0; rank < WORKERS; rank++) {
-      ranks.add(start(python, PYTHON_SIDE, "train", script, width, rank, batch, warmUp, steps));
+  private void compare(String python, int steps, int warmUp) throws Exception {
+    int total = warmUp + ROUNDS * steps + 1 + STEPS_AFTER_KILL;
+    Rounds rounds = new Rounds(steps, warmUp);
+    String digest;
+    try {
+      for (int rank = 0; rank < WORKERS; rank++) {
+        ranks.add(start(python, PYTHON_SIDE, "train", script, width, rank, batch));
+      }
+      ddp(steps);
+      digest = train(total, rounds);
+    } finally {
+      ranks.forEach(Process::destroyForcibly);
     }
-    double seconds = 0;
+    System.out.println("examples a second, relative to DDP: " + summary(rounds.ratios));
+    System.out.println("for each CPU second: " + summary(rounds.cpuRatios));
+    System.out.println("seconds of a step after the kill: " + summary(rounds.afterKill));
+    System.out.println("digest after " + total + " steps: " + digest);
+    System.out.println("same bits without a kill: " + digest.equals(train(total, step -> {})));
+  }
+
+  private static String summary(List<Double> values) {
+    double median = values.stream().sorted().toList().get(values.size() / 2);
+    return String.format(
+        Locale.ROOT,
+        "%.2f (%.2f to %.2f)",
+        median,
+        Collections.min(values),
+        Collections.max(values));
+  }
+
+  /**
+   * Runs PyTorch's rounds while the job waits for its optimizer, and times the steps in between.
+   */
+  private final class Rounds implements LongConsumer {
+    private final List<Double> ratios = new ArrayList<>();
+    private final List<Double> cpuRatios = new ArrayList<>();
+    private final List<Double> afterKill = new ArrayList<>();
+    private final int steps;
+    private final int warmUp;
+    private Times began = now();
+
+    Rounds(int steps, int warmUp) {
+      this.steps = steps;
+      this.warmUp = warmUp;
+    }
+
+    @Override
+    public void accept(long step) {
+      boolean killed = ratios.size() == ROUNDS;
+      if (!killed && (step < warmUp || (step - warmUp) % steps != 0)) {
+        return;
+      }
+      Times ended = now();
+      double seconds = ended.seconds - began.seconds;
+      if (killed) {
+        afterKill.add(seconds);
+      } else if (step > warmUp) {
+        Times theirs = ddp(steps);
+        ratios.add(theirs.seconds / seconds);
+        cpuRatios.add(theirs.cpuSeconds / (ended.cpuSeconds - began.cpuSeconds));
+        // A JIT compiler that is still busy would slow PyTorch down.
+        double stolen = now().cpuSeconds - ended.cpuSeconds;
+        System.out.printf(
+            Locale.ROOT,
+            "round: %.2f s; DDP %.2f s, beside %.2f s of our CPU time%n",
+            seconds,
+            theirs.seconds,
+            stolen);
+      }
+      began = now();
+      if (ratios.size() == ROUNDS) {
+        workers.get(0).destroyForcibly();
+      }
+    }
+  }
+
+  private Times now() {
+    return new Times(System.nanoTime() / 1e9, cpuSeconds(workers));
+  }
+
+  private Times ddp(int steps) {
+    long beganNanos = System.nanoTime();
     double cpuSeconds = 0;
-    for (Process rank : ranks) {
-      String[] times =
-          rank.inputReader().lines().reduce((first, last) -> last).orElseThrow().split(" ", -1);
-      seconds = Math.max(seconds, Double.parseDouble(times[0]));
-      cpuSeconds += Double.parseDouble(times[1]);
+    try {
+      for (Process rank : ranks) {
+        rank.outputWriter().append(steps + "\n").flush();
+      }
+      for (Process rank : ranks) {
+        // Some versions of gloo print a line when they connect.
+        cpuSeconds +=
+            Double.parseDouble(
+                rank.inputReader()
+                    .lines()
+                    .filter(line -> line.matches("[0-9.]+"))
+                    .findFirst()
+                    .orElseThrow());
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
-    return new Run(seconds, cpuSeconds, 0, "");
+    return new Times((System.nanoTime() - beganNanos) / 1e9, cpuSeconds);
   }
 
   private TorchModel<Batch> model() {
@@ -164,25 +240,22 @@ public final class DdpComparison {
     }
   }
 
-  private Run train(int warmUp, int steps, boolean kill) throws Exception {
-    List<Process> workers = new ArrayList<>();
-    List<Double> durations = new ArrayList<>();
-    double[] cpuSeconds = {0};
-    TrainingListener listener =
-        new TrainingListener() {
+  private String train(int steps, LongConsumer beforeOptimizer) throws Exception {
+    RateSchedule constant =
+        new RateSchedule() {
           @Override
-          public void onStep(StepStats stats) {
-            if (stats.step() >= warmUp) {
-              durations.add(stats.durationNanos() / 1e9);
-            }
-            if (stats.step() == warmUp - 1 || stats.step() == warmUp + steps - 1) {
-              cpuSeconds[0] = cpuSeconds(workers) - cpuSeconds[0];
-            }
-            if (kill && stats.step() == warmUp + steps / 2) {
-              workers.get(0).destroyForcibly();
-            }
+          public String description() {
+            return "constant";
+          }
+
+          @Override
+          public double rate(long step) {
+            beforeOptimizer.accept(step);
+            return 1e-4;
           }
         };
+    Optimizer adamW =
+        Optimizer.scheduled(constant, rate -> Optimizer.adamW(AdamOptions.of(rate, 0.01)));
     try (Environment node = Environment.real(EnvironmentOptions.of(MASTER, "ddp"));
         TorchModel<Batch> model = model()) {
       for (int i = 0; i < WORKERS; i++) {
@@ -200,19 +273,14 @@ public final class DdpComparison {
                 node.transport().address()));
       }
       TrainingMaster master =
-          TrainingMaster.builder(node, job(model), Optimizer.adamW(AdamOptions.of(1e-4, 0.01)))
+          TrainingMaster.builder(node, job(model), adamW)
               .initial(model.initial(0))
-              .steps(warmUp + steps)
-              .listener(listener)
+              .steps(steps)
               .open();
-      master.listenerDone().get();
-      return new Run(
-          durations.stream().mapToDouble(Double::doubleValue).sum(),
-          cpuSeconds[0],
-          Collections.max(durations),
-          master.report().get().digest());
+      return master.report().get().digest();
     } finally {
       workers.forEach(Process::destroyForcibly);
+      workers.clear();
     }
   }
 

@@ -3,6 +3,7 @@ package io.quorate.replication.training.codec;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
+import java.util.Arrays;
 
 /**
  * Loops over the range from {@code from} to just before {@code to} of a vector. In an array of
@@ -12,7 +13,8 @@ public final class Vectors {
   /** Ranges of this length of several vectors stay in a core's cache from one loop to the next. */
   public static final int BLOCK = 16_384;
 
-  private static final int CHUNK = 512;
+  private static final int CHUNK = 2_048;
+  private static final float[] ZEROS = new float[BLOCK];
 
   /** Loops over this view are up to twice as fast as a {@code FloatBuffer} that swaps bytes. */
   private static final VarHandle INTS =
@@ -39,6 +41,18 @@ public final class Vectors {
     for (int i = 0, count = to - from; i < count; i++) {
       vector[from + i] += Float.intBitsToFloat((int) INTS.get(bytes, at + Float.BYTES * i));
     }
+  }
+
+  /**
+   * Returns whether at most a {@link #BLOCK} of {@code checked} is finite. If so, that range of
+   * {@code cleared} has become zero. Both may be the same vector.
+   */
+  public static boolean checkAndClear(float[] checked, float[] cleared, int from, int to) {
+    for (int i = from; i < to; i++) {
+      // NaN stays NaN, infinity becomes NaN, and the addition turns a negative zero into zero.
+      cleared[i] = checked[i] * 0 + 0;
+    }
+    return Arrays.equals(cleared, from, to, ZEROS, 0, to - from);
   }
 
   /** Returns whether the vector is free of NaN and infinity. */

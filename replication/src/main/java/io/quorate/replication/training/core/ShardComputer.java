@@ -129,9 +129,7 @@ public final class ShardComputer<B> {
               int at = first + Float.BYTES * from;
               Vectors.write(vector, from, to, out.array(), at);
               crc.update(out.array(), at, Float.BYTES * (to - from));
-              boolean finite = Vectors.isFinite(vector, from, to);
-              Arrays.fill(vector, from, to, 0);
-              return finite;
+              return Vectors.checkAndClear(vector, vector, from, to);
             }));
     return (int) crc.getValue();
   }

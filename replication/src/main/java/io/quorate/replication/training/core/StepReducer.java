@@ -195,8 +195,7 @@ public final class StepReducer {
                 sum.length,
                 (from, to) -> {
                   each.apply(update, from, to);
-                  Arrays.fill(sum, from, to, 0);
-                  return Vectors.isFinite(parameters, from, to);
+                  return Vectors.checkAndClear(parameters, sum, from, to);
                 }));
         cleared = true;
         return;

@@ -14,9 +14,13 @@ class FiniteTest {
     float[] values = new float[length];
     Arrays.fill(values, -Float.MAX_VALUE);
     assertThat(Vectors.isFinite(values)).isTrue();
+    float[] cleared = values.clone();
+    assertThat(Vectors.checkAndClear(values, cleared, 0, length)).isTrue();
+    assertThat(cleared).isEqualTo(new float[length]);
     for (int i = 0; i < length; i++) {
       values[i] = i % 2 == 0 ? Float.NaN : Float.POSITIVE_INFINITY;
       assertThat(Vectors.isFinite(values)).isFalse();
+      assertThat(Vectors.checkAndClear(values, cleared, 0, length)).isFalse();
       values[i] = 1;
     }
   }
