@@ -575,6 +575,17 @@ class ArchitectureTest {
   }
 
   @Test
+  void the_test_of_the_lifecycle_has_every_component() throws IOException {
+    List<String> tested =
+        LifecycleConventionTest.components().map(kind -> kind.type().getSimpleName()).toList();
+
+    // These are ready when they have opened, or are used through a MessageBus.
+    assertThat(Conventions.opened(Conventions.exported(LIBRARIES)))
+        .filteredOn(name -> !tested.contains(name))
+        .containsExactlyInAnyOrder("Broker", "FileBatches", "WriteAheadLog");
+  }
+
+  @Test
   void each_deviation_from_the_conventions_is_found_where_it_is_planted() {
     assertThat(Conventions.deviations(classes(Unconventional.class)))
         .map(line -> line.substring(line.indexOf(": ") + 2))

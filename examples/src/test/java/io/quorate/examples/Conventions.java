@@ -62,6 +62,25 @@ final class Conventions {
         && type.getEnclosingClass().map(Conventions::isPublic).orElse(true);
   }
 
+  /** The closeable types that a static method or a builder opens. */
+  static List<String> opened(Collection<JavaClass> types) {
+    return types.stream()
+        .flatMap(type -> type.getMethods().stream())
+        .filter(
+            method ->
+                method.getName().matches("open.*|remote")
+                    && method.getModifiers().contains(JavaModifier.PUBLIC))
+        .filter(
+            method ->
+                method.getModifiers().contains(JavaModifier.STATIC)
+                    || method.getOwner().getName().endsWith("Builder"))
+        .flatMap(method -> method.getReturnType().getAllInvolvedRawTypes().stream())
+        .filter(type -> type.isAssignableTo(AutoCloseable.class))
+        .map(JavaClass::getSimpleName)
+        .distinct()
+        .toList();
+  }
+
   /** One line {@code NAME: RULE} for each deviation. Deprecated methods are ignored. */
   static Set<String> deviations(Collection<JavaClass> types) {
     Set<String> found = new TreeSet<>();

@@ -4,9 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.examples.readme.Readme.Block;
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
@@ -16,8 +13,8 @@ import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Every Java block of every README compiles, and runs unless a mark above it says why not; {@link
- * UseItTest} runs the first one. What needs an adapter is compiled by the adapter's own tests.
+ * Every Java block of every README compiles, handles its futures and runs, here or in the test
+ * that its mark names. {@link UseItTest} runs the first one, and adapters run their own.
  */
 class ReadmeSnippetsTest {
   @TempDir private Path directory;
@@ -35,7 +32,9 @@ class ReadmeSnippetsTest {
 
     assertThat(snippet.compile(directory)).isEmpty();
 
-    if (!snippet.isNotRun() && !block.where().equals(UseItTest.program().where())) {
+    if (snippet.runner().isPresent()) {
+      assertThat(SampleTests.of(block)).contains(snippet.runner().get());
+    } else if (!block.where().equals(UseItTest.program().where())) {
       snippet.run(directory);
     }
   }
@@ -47,28 +46,29 @@ class ReadmeSnippetsTest {
         .map(
             block ->
                 DynamicTest.dynamicTest(
-                    block.where(), () -> assertThat(isInTestsOfItsModule(block)).isTrue()));
+                    block.where(), () -> assertThat(SampleTests.of(block)).isNotEmpty()));
   }
 
   @Test
-  void a_snippet_that_stands_in_no_test_is_noticed() {
+  void a_snippet_that_stands_in_no_test_is_noticed() throws IOException {
     Block block = allJavaBlocks().filter(is -> is.readme().isOfAdapter()).findFirst().orElseThrow();
     Block wrong = new Block(block.readme(), 1, "java", "", block.text() + "noSuchCall();\n");
 
-    assertThat(isInTestsOfItsModule(wrong)).isFalse();
+    assertThat(SampleTests.of(wrong)).isEmpty();
   }
 
-  /** But for white space, which the formatter decides there. */
-  private static boolean isInTestsOfItsModule(Block block) throws UncheckedIOException {
-    String wanted = block.text().replaceAll("\\s", "");
-    Path module = Readme.ROOT.resolve(block.readme().path()).getParent();
-    try (Stream<Path> files = Files.walk(module)) {
-      return files
-          .filter(path -> path.toString().matches(".*/src/.*\\.java"))
-          .anyMatch(path -> Readme.text(path).replaceAll("\\s", "").contains(wanted));
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+  @Test
+  void a_snippet_that_its_named_test_does_not_run_is_noticed() {
+    Readme page = Readme.read(Readme.ROOT.resolve("consensus/README.md"));
+    Block block = new Block(page, 1, "java", "run by: ProcessTest", "class Unused {}\n");
+    assertThatThrownBy(() -> compileAndRun(block)).hasMessageContaining("ProcessTest");
+  }
+
+  @Test
+  void a_snippet_that_drops_a_future_is_noticed() {
+    String text = "new CompletableFuture<String>().thenRun(() -> {});\n";
+    Block wrong = new Block(javaBlocks().get(0).readme(), 1, "java", "", text);
+    assertThat(new Snippet(wrong).compile(directory)).contains("the future is dropped");
   }
 
   @Test

@@ -1,5 +1,6 @@
 package io.quorate.examples.readme;
 
+import com.sun.source.util.JavacTask;
 import io.quorate.examples.readme.Readme.Block;
 import java.io.IOException;
 import java.io.StringWriter;
@@ -11,6 +12,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import javax.tools.JavaCompiler;
@@ -22,11 +24,11 @@ import javax.tools.ToolProvider;
 /**
  * A Java block of a README, made into a class. What it may use without saying so: the packages of
  * the README's module and of core, and what the setting that is named above it declares. The mark
- * above it is {@code setting: NAME}, {@code not run: REASON}, or both in this order.
+ * above it is {@code setting: NAME}, or {@code run by: TEST} for a class that another test runs.
  */
 final class Snippet {
   private static final Pattern MARK =
-      Pattern.compile("(setting: (\\w+))?(, )?(not run: (.+))?");
+      Pattern.compile("(setting: (\\w+))?|run by: (\\w+Test)");
   private static final List<String> JDK =
       List.of("java.io", "java.net", "java.nio.file", "java.time", "java.util",
           "java.util.concurrent", "java.util.function");
@@ -75,8 +77,9 @@ final class Snippet {
     return block.text().matches("(?s).*(^|\n)(public |final )*(class|record|interface) .*");
   }
 
-  boolean isNotRun() {
-    return mark.group(5) != null;
+  /** The test that runs this snippet instead of {@link #run}. */
+  Optional<String> runner() {
+    return Optional.ofNullable(mark.group(3));
   }
 
   /** The name of the class that a whole snippet declares, or that is made of another one. */
@@ -132,7 +135,7 @@ final class Snippet {
   /**
    * Compiles it into {@code directory}.
    *
-   * @return what the compiler says against it; empty if it compiles
+   * @return what the compiler says against it; empty if it compiles and drops no future
    */
   String compile(Path directory) {
     StringWriter messages = new StringWriter();
@@ -140,9 +143,12 @@ final class Snippet {
         List.of(
             "-d", directory.toString(), "-cp", System.getProperty("java.class.path"),
             "-proc:none");
-    boolean compiles =
-        COMPILER.getTask(messages, FILES, null, options, null, List.of(file())).call();
-    return compiles ? "" : block.where() + "\n" + messages;
+    JavacTask task =
+        (JavacTask) COMPILER.getTask(messages, FILES, null, options, null, List.of(file()));
+    List<String> dropped = DroppedFutures.of(task);
+    return task.call() && dropped.isEmpty()
+        ? ""
+        : block.where() + "\n" + messages + String.join("\n", dropped);
   }
 
   private JavaFileObject file() {
