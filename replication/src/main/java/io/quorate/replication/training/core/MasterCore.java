@@ -371,7 +371,8 @@ public final class MasterCore implements MasterInputs, MasterEffects {
       }
       progress.peers.transfers().fetched(asked.from(), asked.nowNanos());
       progress.sent(Float.BYTES * fetch.count());
-      effects.add(new AnswerFloats(asked.id(), vector.get(), fetch.from(), fetch.count()));
+      effects.add(
+          new AnswerFloats(asked.id(), vector.get(), fetch.from(), fetch.count(), fetch.order()));
     }
   }
 

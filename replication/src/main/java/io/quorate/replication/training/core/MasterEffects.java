@@ -2,6 +2,7 @@ package io.quorate.replication.training.core;
 
 import io.quorate.core.NodeId;
 import io.quorate.replication.training.StepStats;
+import java.nio.ByteOrder;
 import java.time.Duration;
 import java.util.List;
 
@@ -13,7 +14,8 @@ public sealed interface MasterEffects permits MasterCore {
   record Answer(long id, TrainingMessage message) implements Effect {}
 
   /** Answer with {@code count} of the entries of {@code vector}, as they are now. */
-  record AnswerFloats(long id, float[] vector, int from, int count) implements Effect {}
+  record AnswerFloats(long id, float[] vector, int from, int count, ByteOrder order)
+      implements Effect {}
 
   record Refuse(long id, String reason) implements Effect {}
 

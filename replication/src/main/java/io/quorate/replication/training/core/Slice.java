@@ -2,6 +2,9 @@ package io.quorate.replication.training.core;
 
 import io.quorate.core.codec.ByteReader;
 import io.quorate.replication.training.codec.Vectors;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.FloatBuffer;
 
 /** A range of an array; not a copy. */
 public record Slice(byte[] array, int from, int length) {
@@ -13,7 +16,7 @@ public record Slice(byte[] array, int from, int length) {
   /** A big-endian copy of {@code vector}. */
   static Slice of(float[] vector) {
     Slice copy = of(new byte[Float.BYTES * vector.length]);
-    copy.fromFloats(vector, 0);
+    copy.fromFloats(vector, 0, ByteOrder.BIG_ENDIAN);
     return copy;
   }
 
@@ -31,8 +34,25 @@ public record Slice(byte[] array, int from, int length) {
     Vectors.read(vector, at, at + floats(), array, from);
   }
 
-  /** Fills this range with big-endian floats of {@code vector}, from {@code at} on. */
-  void fromFloats(float[] vector, int at) {
-    Vectors.write(vector, at, at + floats(), array, from);
+  /** Copies its floats of that byte order to {@code vector}, from {@code at} on. */
+  public void toFloats(float[] vector, int at, ByteOrder order) {
+    if (order == ByteOrder.BIG_ENDIAN) {
+      toFloats(vector, at);
+    } else {
+      view(order).get(vector, at, floats());
+    }
+  }
+
+  /** Fills this range with floats of {@code vector}, from {@code at} on. */
+  void fromFloats(float[] vector, int at, ByteOrder order) {
+    if (order == ByteOrder.BIG_ENDIAN) {
+      Vectors.write(vector, at, at + floats(), array, from);
+    } else {
+      view(order).put(vector, at, floats());
+    }
+  }
+
+  private FloatBuffer view(ByteOrder order) {
+    return ByteBuffer.wrap(array, from, length).order(order).asFloatBuffer();
   }
 }

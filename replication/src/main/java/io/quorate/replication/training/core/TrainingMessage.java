@@ -3,6 +3,7 @@ package io.quorate.replication.training.core;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.replication.training.TrainingOptions;
+import java.nio.ByteOrder;
 import java.util.function.IntFunction;
 
 /**
@@ -56,9 +57,16 @@ public sealed interface TrainingMessage
   /** The work place {@code lane} of mine is free. */
   record Poll(long term, int lane) implements TrainingMessage {}
 
-  /** Give me {@code count} parameters (or residuals of a shard) of a version of the state. */
-  record Fetch(long term, long version, int vector, int from, int count)
-      implements TrainingMessage {}
+  /**
+ * Requests {@code count} parameters (or residuals of a shard) of a version of the state.
+ *
+ * @param order of the answer's floats. Little-endian ones are a plain copy on common processors, but
+ * need a master that has accepted a {@link PeerMessage.Offer}
+ */
+record Fetch(long term, long version, int vector, int from, int count, ByteOrder order) implements TrainingMessage {
+/** A request that all releases understand. */
+public Fetch(long term, long version, int vector, int from, int count) { this(term, version, vector, from, count, ByteOrder.BIG_ENDIAN); }
+}
 
   /** A part of a result of {@code total} bytes with this checksum: those from {@code from} on. */
   record Part(Work work, int from, int total, double lossSum, double weight, int crc, Slice content)
@@ -129,12 +137,12 @@ public sealed interface TrainingMessage
     }
 
     /** The message with {@code count} of the entries of {@code vector}, in an array made for it. */
-    public static byte[] encode(float[] vector, int from, int count, IntFunction<byte[]> array) {
+    public static byte[] encode(float[] vector, int from, int count, ByteOrder order, IntFunction<byte[]> array) {
       ByteWriter head = new ByteWriter(MAX_HEAD_BYTES);
       head.int8(VERSION).int8(FLOATS).varint((long) Float.BYTES * count);
       byte[] message = array.apply(head.size() + Float.BYTES * count);
       System.arraycopy(head.array(), 0, message, 0, head.size());
-      new Slice(message, head.size(), Float.BYTES * count).fromFloats(vector, from);
+      new Slice(message, head.size(), Float.BYTES * count).fromFloats(vector, from, order);
       return message;
     }
   }
@@ -196,7 +204,8 @@ public sealed interface TrainingMessage
     } else if (this instanceof Poll m) {
       out.int8(1).int64(m.term()).varint(m.lane());
     } else if (this instanceof Fetch m) {
-      out.int8(2).int64(m.term()).varint(m.version()).varint(m.vector());
+      out.int8(m.order() == ByteOrder.BIG_ENDIAN ? 2 : 29);
+out.int64(m.term()).varint(m.version()).varint(m.vector());
       out.varint(m.from()).varint(m.count());
     } else if (this instanceof Busy m) {
       out.int8(4);
@@ -299,7 +308,8 @@ public sealed interface TrainingMessage
       case 15 -> new Leave(in.int64());
       case 16 -> new OtherData(in.text(MAX_TEXT_BYTES, "reason"));
       case 17 -> new Task(Work.read(in), in.varint(), in.bool(), in.bool(), number(in));
-      default -> PeerMessage.read(kind, in);
+      case 29 -> new Fetch(in.int64(), in.varint(), number(in), number(in), number(in), ByteOrder.LITTLE_ENDIAN);
+default -> PeerMessage.read(kind, in);
     };
   }
 

@@ -326,7 +326,7 @@ public final class MasterDriver {
           .remove(answer.id())
           .respondAndRecycle(
               TrainingMessage.Floats.encode(
-                  answer.vector(), answer.from(), answer.count(), endpoint::array));
+                  answer.vector(), answer.from(), answer.count(), answer.order(), endpoint::array));
     } else if (effect instanceof MasterCore.Refuse refuse) {
       requests.remove(refuse.id()).refuse(refuse.reason());
     } else if (effect instanceof MasterCore.Requested begun) {

@@ -16,6 +16,7 @@ import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.ShardComputer;
 import io.quorate.replication.training.core.Slice;
 import io.quorate.replication.training.core.TrainingMessage;
+import java.nio.ByteOrder;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -393,12 +394,13 @@ final class MasterLink {
         (offset, bytes) -> {
           int from = range.from() + (int) (offset / Float.BYTES);
           int count = bytes / Float.BYTES;
-          return ask(new TrainingMessage.Fetch(own, range.step(), vector, from, count))
+          ByteOrder order = offered ? ByteOrder.LITTLE_ENDIAN : ByteOrder.BIG_ENDIAN;
+          return ask(new TrainingMessage.Fetch(own, range.step(), vector, from, count, order))
               .thenApply(
                   answer -> {
                     boolean current = answer instanceof TrainingMessage.Floats;
                     if (current) {
-                      put(answer, from, count, into);
+                      put(answer, from, count, order, into);
                     }
                     return current;
                   });
@@ -414,9 +416,9 @@ final class MasterLink {
   }
 
   /** Copies the floats of {@code answer}, whose array is then reused. */
-  void put(TrainingMessage answer, int from, int count, float[] into) {
+  void put(TrainingMessage answer, int from, int count, ByteOrder order, float[] into) {
     Slice floats = Channels.floats(answer, count);
-    floats.toFloats(into, from);
+    floats.toFloats(into, from, order);
     channels.endpoint().recycle(floats.array());
   }
 

@@ -4,6 +4,7 @@ import io.quorate.core.NodeId;
 import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.Segments;
 import io.quorate.replication.training.core.TrainingMessage;
+import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -101,7 +102,10 @@ final class ModelFetch {
                     roster.term(), version, 0, segment.from(), segment.count()))
             : channels.ask(id, new PeerMessage.Relay(roster.term(), segment, roster.number()));
     return answer
-        .thenAccept(floats -> link.put(floats, segment.from(), segment.count(), model.values()))
+        .thenAccept(
+            floats ->
+                link.put(
+                    floats, segment.from(), segment.count(), ByteOrder.BIG_ENDIAN, model.values()))
         .exceptionallyCompose(
             failure -> {
               failed.set(owner);

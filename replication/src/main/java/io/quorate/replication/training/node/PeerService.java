@@ -13,6 +13,7 @@ import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.Segments;
 import io.quorate.replication.training.core.Slice;
 import io.quorate.replication.training.core.TrainingMessage;
+import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -149,7 +150,8 @@ final class PeerService {
     if (!Vectors.isFinite(sum)) {
       throw new RefusedException("the sum of the gradients has NaN or infinity");
     }
-    return TrainingMessage.Floats.encode(sum, 0, count, channels.endpoint()::array);
+    return TrainingMessage.Floats.encode(
+        sum, 0, count, ByteOrder.BIG_ENDIAN, channels.endpoint()::array);
   }
 
   private CompletableFuture<byte[]> relay(PeerMessage.Relay relay) {
@@ -165,7 +167,11 @@ final class PeerService {
         .thenApply(
             arrived ->
                 TrainingMessage.Floats.encode(
-                    model.values(), segment.from(), segment.count(), channels.endpoint()::array))
+                    model.values(),
+                    segment.from(),
+                    segment.count(),
+                    ByteOrder.BIG_ENDIAN,
+                    channels.endpoint()::array))
         .whenComplete((bytes, failure) -> model.release());
   }
 }

@@ -130,7 +130,7 @@ final class CoreRig {
         } else if (effect instanceof MasterCore.AnswerFloats answer) {
           byte[] message =
               TrainingMessage.Floats.encode(
-                  answer.vector(), answer.from(), answer.count(), byte[]::new);
+                  answer.vector(), answer.from(), answer.count(), answer.order(), byte[]::new);
           answers.put(answer.id(), TrainingMessage.decode(message));
         } else if (!reduce(effect, inputs)) {
           events.add(effect);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.replication.training.core.TrainingMessage.Work;
+import java.nio.ByteOrder;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -42,7 +43,22 @@ class PeerMessageTest {
         new PeerMessage.Supplied(
             new TrainingMessage.Task(work, 2, true), Slice.of(new float[] {1})),
         "1c" + WORK + "020100043f800000");
+    all.put(new TrainingMessage.Fetch(1, 2, 0, 4, 5), "02" + TERM + "02000405");
+    all.put(
+        new TrainingMessage.Fetch(1, 2, 0, 4, 5, ByteOrder.LITTLE_ENDIAN),
+        "1d" + TERM + "02000405");
     return all;
+  }
+
+  @Test
+  void floats_are_sent_in_the_requested_byte_order() {
+    float[] vector = {7, 1};
+    assertThat(TrainingMessage.Floats.encode(vector, 1, 1, ByteOrder.BIG_ENDIAN, byte[]::new))
+        .asHexString()
+        .isEqualTo("0209043F800000");
+    assertThat(TrainingMessage.Floats.encode(vector, 1, 1, ByteOrder.LITTLE_ENDIAN, byte[]::new))
+        .asHexString()
+        .isEqualTo("0209040000803F");
   }
 
   @Test
