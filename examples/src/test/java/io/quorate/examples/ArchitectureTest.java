@@ -579,10 +579,10 @@ class ArchitectureTest {
     List<String> tested =
         LifecycleConventionTest.components().map(kind -> kind.type().getSimpleName()).toList();
 
-    // These are ready when they have opened, or are used through a MessageBus.
+    // These are ready when they have opened, or together with their bus or store.
     assertThat(Conventions.opened(Conventions.exported(LIBRARIES)))
         .filteredOn(name -> !tested.contains(name))
-        .containsExactlyInAnyOrder("Broker", "FileBatches", "WriteAheadLog");
+        .containsExactlyInAnyOrder("Broker", "FileBatches", "NodeList", "WriteAheadLog");
   }
 
   @Test

@@ -21,6 +21,7 @@ import io.quorate.core.membership.Membership;
 import io.quorate.core.membership.MembershipOptions;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerHost;
+import io.quorate.core.pubsub.BusOptions;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
@@ -96,7 +97,13 @@ class LifecycleConventionTest {
                 node -> Cluster.open(node, ClusterOptions.of("a", "a=" + SimNode.addressOf(A)))),
             alone(ShardedStore.class, node -> sharded(node)),
             alone(
-                MessageBus.class, node -> ReplicatedTopics.open(Raft.open(node), "topics", ALONE)),
+                ReplicatedTopics.class,
+                node -> ReplicatedTopics.open(Raft.open(node), "topics", ALONE)),
+            alone(
+                MessageBus.class,
+                node ->
+                    MessageBus.open(
+                        node, Broker.openInMemory(node, "news"), BusOptions.defaults())),
             alone(
                 BrokerHost.class,
                 node -> BrokerHost.open(node, Broker.openInMemory(node, "news"), "news")),

@@ -20,6 +20,11 @@ final class Participation {
     ready.complete(null);
   }
 
+  /** Records that the group cannot be reached. */
+  void refuse(Throwable failure) {
+    ready.completeExceptionally(failure);
+  }
+
   /** Records an orderly end. */
   void end() {
     ready.completeExceptionally(new RefusedException("the election is closed"));

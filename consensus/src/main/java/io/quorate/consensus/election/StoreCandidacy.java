@@ -62,12 +62,20 @@ final class StoreCandidacy implements Candidacy {
 
   StoreCandidacy begin() {
     watch = store.watch(WatchOptions.key(key), this::seen);
-    watch.begun().thenRun(participation::begin);
-    watch.begun().whenComplete((from, error) -> look());
+    watch.begun().whenComplete((from, error) -> watching(error));
     watch.failure().whenComplete((reason, error) -> leads(Optional.empty()));
     environmentEnd = store.environment().onClose(this::end);
     campaign();
     return this;
+  }
+
+  private void watching(Throwable error) {
+    if (error == null) {
+      participation.begin();
+    } else {
+      participation.refuse(error);
+    }
+    look();
   }
 
   private void campaign() {

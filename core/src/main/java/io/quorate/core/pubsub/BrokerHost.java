@@ -26,7 +26,7 @@ public final class BrokerHost implements AutoCloseable {
     this.environment = environment;
     this.service = service;
     Registration ending = environment.onClose(this::end);
-    ended.thenRun(ending::close);
+    ended.whenComplete((done, never) -> ending.close());
   }
 
   /**

@@ -13,6 +13,7 @@ import java.io.IOException;
 /** A node that forms a sharded store, and a second node that waits to be added. */
 public abstract class Shards extends Accounts {
   protected final NodeId newNode = n2;
+  protected final int maxNodes = 1;
   private final Environment other = peer(newNode);
   private final ShardedStore<String, Long> added =
       ShardedStore.open(

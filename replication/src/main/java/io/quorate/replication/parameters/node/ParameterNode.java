@@ -120,7 +120,7 @@ public final class ParameterNode {
                   host.begin();
                 }));
     Registration ending = environment.onClose(node::close);
-    node.ended.thenRun(ending::close);
+    node.ended.whenComplete((done, never) -> ending.close());
     return node;
   }
 
