@@ -145,7 +145,7 @@ final class Snippet {
             "-proc:none");
     JavacTask task =
         (JavacTask) COMPILER.getTask(messages, FILES, null, options, null, List.of(file()));
-    List<String> dropped = DroppedFutures.of(task);
+    List<String> dropped = SampleFutures.of(task);
     return task.call() && dropped.isEmpty()
         ? ""
         : block.where() + "\n" + messages + String.join("\n", dropped);

@@ -13,6 +13,7 @@ public final class Vectors {
   /** Ranges of this length of several vectors stay in a core's cache from one loop to the next. */
   public static final int BLOCK = 16_384;
 
+  private static final int EXPONENT = 0x7f80_0000;
   private static final int CHUNK = 2_048;
   private static final float[] ZEROS = new float[BLOCK];
 
@@ -36,11 +37,17 @@ public final class Vectors {
     }
   }
 
-  /** Adds the floats of {@code bytes} to the range. */
-  public static void add(float[] vector, int from, int to, byte[] bytes, int at) {
+  /** Adds the floats of {@code bytes} to the range, and returns whether all sums are finite. */
+  public static boolean add(float[] vector, int from, int to, byte[] bytes, int at) {
+    int carries = 0;
     for (int i = 0, count = to - from; i < count; i++) {
-      vector[from + i] += Float.intBitsToFloat((int) INTS.get(bytes, at + Float.BYTES * i));
+      float sum =
+          vector[from + i] + Float.intBitsToFloat((int) INTS.get(bytes, at + Float.BYTES * i));
+      vector[from + i] = sum;
+      // Only the exponent of NaN and infinity overflows into the sign when it is incremented.
+      carries |= (Float.floatToRawIntBits(sum) & EXPONENT) + Integer.lowestOneBit(EXPONENT);
     }
+    return carries >= 0;
   }
 
   /**
@@ -57,17 +64,13 @@ public final class Vectors {
 
   /** Returns whether the vector is free of NaN and infinity. */
   public static boolean isFinite(float[] vector) {
-    return isFinite(vector, 0, vector.length);
-  }
-
-  /** Returns whether the range is free of NaN and infinity. */
-  public static boolean isFinite(float[] vector, int from, int to) {
     // One NaN or infinity makes the sum of products with zero NaN, without a branch per entry.
     // The JIT compiler vectorises the loop only if both arrays have the same index, hence the copy.
-    float[] chunk = new float[Math.min(to - from, CHUNK)];
+    float[] chunk = new float[Math.min(vector.length, CHUNK)];
     float[] checks = new float[chunk.length];
-    for (int left = to - from; left > 0; left -= chunk.length) {
-      System.arraycopy(vector, to - Math.max(left, chunk.length), chunk, 0, chunk.length);
+    for (int left = vector.length; left > 0; left -= chunk.length) {
+      System.arraycopy(
+          vector, vector.length - Math.max(left, chunk.length), chunk, 0, chunk.length);
       addTimesZero(chunk, checks);
     }
     for (float check : checks) {

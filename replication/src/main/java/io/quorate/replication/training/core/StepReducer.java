@@ -92,10 +92,7 @@ public final class StepReducer {
     int at = DenseCodec.skip(gradient, sum.length);
     return blocks.all(
         sum.length,
-        (from, to) -> {
-          Vectors.add(sum, from, to, gradient.array(), at + Float.BYTES * from);
-          return Vectors.isFinite(sum, from, to);
-        });
+        (from, to) -> Vectors.add(sum, from, to, gradient.array(), at + Float.BYTES * from));
   }
 
   /** Sets a segment of the sum called {@code number}, which a worker has added. */

@@ -14,6 +14,8 @@ class FiniteTest {
     float[] values = new float[length];
     Arrays.fill(values, -Float.MAX_VALUE);
     assertThat(Vectors.isFinite(values)).isTrue();
+    byte[] zeros = new byte[Float.BYTES * length];
+    assertThat(Vectors.add(values, 0, length, zeros, 0)).isTrue();
     float[] cleared = values.clone();
     assertThat(Vectors.checkAndClear(values, cleared, 0, length)).isTrue();
     assertThat(cleared).isEqualTo(new float[length]);
@@ -21,6 +23,7 @@ class FiniteTest {
       values[i] = i % 2 == 0 ? Float.NaN : Float.POSITIVE_INFINITY;
       assertThat(Vectors.isFinite(values)).isFalse();
       assertThat(Vectors.checkAndClear(values, cleared, 0, length)).isFalse();
+      assertThat(Vectors.add(values, 0, length, zeros, 0)).isFalse();
       values[i] = 1;
     }
   }

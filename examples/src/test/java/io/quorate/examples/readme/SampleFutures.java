@@ -12,21 +12,21 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** Finds statements that discard a future, so that its failure would go unnoticed. */
-final class DroppedFutures extends TreePathScanner<Void, Void> implements TaskListener {
-  /** A last stage that sees the failure, or an action on {@code lost()}, which never fails. */
+final class SampleFutures extends TreePathScanner<Void, Void> implements TaskListener {
+  /** A last stage that sees the failure, or an action on a future that itself reports one. */
   private static final String HANDLED =
-      "(?s).*\\.(whenComplete|handle|exceptionally|lost\\(\\)\\.thenRun)";
+      "(?s).*\\.(whenComplete|handle|exceptionally|(lost|failure)\\(\\)\\.then\\w+)";
 
   private final Trees trees;
   private final List<String> found = new ArrayList<>();
 
-  private DroppedFutures(JavacTask task) {
+  private SampleFutures(JavacTask task) {
     this.trees = Trees.instance(task);
   }
 
   /** Returns a list that is filled while {@code task} runs. */
   static List<String> of(JavacTask task) {
-    DroppedFutures scanner = new DroppedFutures(task);
+    SampleFutures scanner = new SampleFutures(task);
     task.addTaskListener(scanner);
     return scanner.found;
   }
