@@ -19,6 +19,9 @@ final class Transfers {
   /** Half of a transport's default queue, which a whole window of a long link would overflow. */
   private static final int MAX_BURST_BYTES = 4 << 20;
 
+  /** A piece may always occupy the link for this time: smaller ones would only cost CPU time. */
+  private static final long PIECE_NANOS = 500_000;
+
   private static final int MAX_ATTEMPTS = 5;
   private static final long PAUSE_NANOS = 50_000_000;
 
@@ -33,6 +36,9 @@ final class Transfers {
 
   /** The transfers that have a piece to send, oldest first. */
   private final Deque<Transfer> ready = new ArrayDeque<>();
+
+  /** The bytes that the fastest recent piece has moved in {@link #PIECE_NANOS}. */
+  private long quickBytes;
 
   private boolean sending;
 
@@ -112,7 +118,8 @@ final class Transfers {
       long size =
           Math.max(
               window.pieceBytes(),
-              Long.highestOneBit((window.limitBytes() - Window.MIN_BYTES) / 2));
+              Long.highestOneBit(
+                  Math.max(quickBytes, (window.limitBytes() - Window.MIN_BYTES) / 2)));
       int count = (int) Math.min(Math.min(size, MAX_PIECE_BYTES), bytes - next);
       long from = next;
       next += count;
@@ -128,9 +135,15 @@ final class Transfers {
                 if (problem == null) {
                   window.answered(piece, scope.nowNanos());
                   roundTripNanos = scope.nowNanos() - piece.sentNanos();
+                  quickBytes =
+                      Math.max(
+                          quickBytes - quickBytes / 64,
+                          Math.min(
+                              MAX_PIECE_BYTES, count * PIECE_NANOS / Math.max(1, roundTripNanos)));
                   stopped |= !goesOn;
                 } else {
                   window.lost(piece);
+                  quickBytes = 0;
                   if (failure == null || from < failedFrom) {
                     failure = problem;
                     failedFrom = from;
