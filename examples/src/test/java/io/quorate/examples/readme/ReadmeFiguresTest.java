@@ -91,9 +91,7 @@ class ReadmeFiguresTest {
   private static List<BigDecimal> topics(Section source) {
     List<BigDecimal> ratios = new ArrayList<>();
     for (String size : List.of("100 B", "1 KiB", "16 KiB")) {
-      Row row = source.row(size, "4096");
-      BigDecimal kafka = row.figure("ratio to Kafka: published; received");
-      ratios.add(kafka.min(row.figure("ratio to Hazelcast: the same")));
+      ratios.add(source.row("messages, " + size, "4096").figure("ratio"));
     }
     return ratios;
   }
