@@ -39,8 +39,8 @@ public sealed interface Effect {
   record AwaitApplied(long bytes) implements Effect {}
 
   /**
-   * Read about {@code maxBytes} from the start of the durable entries {@code [from, to)}, and answer
-   * with {@link Input.Loaded}.
+   * Read about {@code maxBytes} from the start of the durable entries {@code [from, to)}, and
+   * answer with {@link Input.Loaded}.
    *
    * @param peer the member that needs the entries in {@code term}; empty for the state machine
    */

@@ -116,7 +116,7 @@ public final class ShardComputer<B> {
     return new Computed(Loss.NONE, bytes, crc(bytes), NONE);
   }
 
-  /** Checks, writes and clears {@code vector} in one pass, and returns the checksum of the bytes. */
+  /** Checks, writes and clears {@code vector} in one pass, and returns the checksum. */
   private static int moveDense(float[] vector, ByteWriter out) {
     out.clear();
     int first = out.int32(Float.BYTES * vector.length).reserve(Float.BYTES * vector.length);

@@ -58,15 +58,18 @@ public sealed interface TrainingMessage
   record Poll(long term, int lane) implements TrainingMessage {}
 
   /**
- * Requests {@code count} parameters (or residuals of a shard) of a version of the state.
- *
- * @param order of the answer's floats. Little-endian ones are a plain copy on common processors, but
- * need a master that has accepted a {@link PeerMessage.Offer}
- */
-record Fetch(long term, long version, int vector, int from, int count, ByteOrder order) implements TrainingMessage {
-/** A request that all releases understand. */
-public Fetch(long term, long version, int vector, int from, int count) { this(term, version, vector, from, count, ByteOrder.BIG_ENDIAN); }
-}
+   * Requests {@code count} parameters (or residuals of a shard) of a version of the state.
+   *
+   * @param order of the answer's floats. Little-endian ones are a plain copy on common processors,
+   *     but need a master that has accepted a {@link PeerMessage.Offer}
+   */
+  record Fetch(long term, long version, int vector, int from, int count, ByteOrder order)
+      implements TrainingMessage {
+    /** A request that all releases understand. */
+    public Fetch(long term, long version, int vector, int from, int count) {
+      this(term, version, vector, from, count, ByteOrder.BIG_ENDIAN);
+    }
+  }
 
   /** A part of a result of {@code total} bytes with this checksum: those from {@code from} on. */
   record Part(Work work, int from, int total, double lossSum, double weight, int crc, Slice content)
@@ -137,7 +140,8 @@ public Fetch(long term, long version, int vector, int from, int count) { this(te
     }
 
     /** The message with {@code count} of the entries of {@code vector}, in an array made for it. */
-    public static byte[] encode(float[] vector, int from, int count, ByteOrder order, IntFunction<byte[]> array) {
+    public static byte[] encode(
+        float[] vector, int from, int count, ByteOrder order, IntFunction<byte[]> array) {
       ByteWriter head = new ByteWriter(MAX_HEAD_BYTES);
       head.int8(VERSION).int8(FLOATS).varint((long) Float.BYTES * count);
       byte[] message = array.apply(head.size() + Float.BYTES * count);
@@ -308,8 +312,10 @@ out.int64(m.term()).varint(m.version()).varint(m.vector());
       case 15 -> new Leave(in.int64());
       case 16 -> new OtherData(in.text(MAX_TEXT_BYTES, "reason"));
       case 17 -> new Task(Work.read(in), in.varint(), in.bool(), in.bool(), number(in));
-      case 29 -> new Fetch(in.int64(), in.varint(), number(in), number(in), number(in), ByteOrder.LITTLE_ENDIAN);
-default -> PeerMessage.read(kind, in);
+      case 29 ->
+          new Fetch(
+              in.int64(), in.varint(), number(in), number(in), number(in), ByteOrder.LITTLE_ENDIAN);
+      default -> PeerMessage.read(kind, in);
     };
   }
 

@@ -209,6 +209,7 @@ final class MasterLink {
       joinedTo = leader;
       term = welcome.term();
       joins++;
+      offered = false;
       welcomed.complete(null);
       rosterNumber = 0;
       // The master has forgotten the shards of this worker, and may have changed the history.
