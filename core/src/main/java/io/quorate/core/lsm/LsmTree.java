@@ -1,6 +1,5 @@
 package io.quorate.core.lsm;
 
-import io.quorate.core.RefusedException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.StorageException;
@@ -8,7 +7,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
@@ -103,22 +101,13 @@ public final class LsmTree<V> implements AutoCloseable {
     if (candidates.isEmpty()) {
       return CompletableFuture.completedFuture(recent == format.deleted() ? null : recent);
     }
-    try {
-      return readers.submit(buffer -> getAndRelease(candidates, key, buffer));
-    } catch (RejectedExecutionException e) {
-      candidates.forEach(SortedRun::release);
-      return CompletableFuture.failedFuture(
-          new RefusedException("cannot read " + folder.directory + ": " + e.getMessage(), e));
-    }
-  }
-
-  private V getAndRelease(List<SortedRun<V>> files, byte[] key, RunBlock buffer) {
-    try {
-      V found = getFrom(files, key, buffer);
-      return found == format.deleted() ? null : found;
-    } finally {
-      files.forEach(SortedRun::release);
-    }
+    return folder.read(
+        readers,
+        buffer -> {
+          V found = getFrom(candidates, key, buffer);
+          return found == format.deleted() ? null : found;
+        },
+        () -> candidates.forEach(SortedRun::release));
   }
 
   private V getFrom(List<SortedRun<V>> files, byte[] key, RunBlock buffer) {

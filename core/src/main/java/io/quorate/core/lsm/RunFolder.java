@@ -1,5 +1,6 @@
 package io.quorate.core.lsm;
 
+import io.quorate.core.RefusedException;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
@@ -13,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -112,6 +114,24 @@ public final class RunFolder {
       owner.execute(task);
     } catch (RejectedExecutionException e) {
       log.debug("the environment is closed directory={}", directory);
+    }
+  }
+
+  /** Runs {@code read} on one of {@code readers}, then {@code release}, even if they refuse. */
+  <V> CompletableFuture<V> read(RunReaders readers, Function<RunBlock, V> read, Runnable release) {
+    try {
+      return readers.submit(
+          buffer -> {
+            try {
+              return read.apply(buffer);
+            } finally {
+              release.run();
+            }
+          });
+    } catch (RejectedExecutionException e) {
+      release.run();
+      return CompletableFuture.failedFuture(
+          new RefusedException("cannot read " + directory + ": " + e.getMessage(), e));
     }
   }
 
