@@ -51,6 +51,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -70,7 +71,7 @@ class LifecycleConventionTest {
 
   /** A component; {@code open} returns it or its future, and {@code peer} starts what it needs. */
   record Component(
-      Class<?> type, Function<Environment, ?> open, Optional<Function<Environment, ?>> peer) {
+      Class<?> type, Function<Environment, ?> open, Optional<Consumer<Environment>> peer) {
     @Override
     public String toString() {
       return type.getSimpleName();
@@ -157,7 +158,7 @@ class LifecycleConventionTest {
   }
 
   private static Component needing(
-      Class<?> type, Function<Environment, ?> open, Function<Environment, ?> peer) {
+      Class<?> type, Function<Environment, ?> open, Consumer<Environment> peer) {
     return new Component(type, open, Optional.of(peer));
   }
 
@@ -169,7 +170,7 @@ class LifecycleConventionTest {
     if (kind.peer.isPresent()) {
       sim.run(WHILE);
       assertThat(ready).as("ready without its peer").isNotDone();
-      kind.peer.get().apply(node(B));
+      kind.peer.get().accept(node(B));
     }
     sim.await(ready, MINUTE);
     call(kind, component, "ended").ifPresent(own -> own.cancel(false));

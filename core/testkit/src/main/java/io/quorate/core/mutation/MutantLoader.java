@@ -21,7 +21,7 @@ import javax.tools.StandardJavaFileManager;
 import javax.tools.ToolProvider;
 
 /**
- * Loads some packages anew, with bugs in their source files. The product has no seam for this: only
+ * Loads some packages again, with bugs in their source files. The product has no seam for this: only
  * its sources are needed.
  */
 final class MutantLoader extends ClassLoader {
