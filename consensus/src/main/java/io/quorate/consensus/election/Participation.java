@@ -3,7 +3,9 @@ package io.quorate.consensus.election;
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 
 /** The beginning and the end of a process's part in an election. Thread-safe. */
@@ -20,14 +22,15 @@ final class Participation {
     ready.complete(null);
   }
 
-  /** Records that the group cannot be reached. */
+  /** Records that the group cannot be reached, or that the watch on it was closed. */
   void refuse(Throwable failure) {
-    ready.completeExceptionally(failure);
+    boolean closed = Failures.cause(failure) instanceof CancellationException;
+    ready.completeExceptionally(closed ? closedElection() : failure);
   }
 
   /** Records an orderly end. */
   void end() {
-    ready.completeExceptionally(new RefusedException("the election is closed"));
+    ready.completeExceptionally(closedElection());
     ended.complete(null);
   }
 
@@ -43,6 +46,10 @@ final class Participation {
       ready.completeExceptionally(failure);
       ended.completeExceptionally(failure);
     }
+  }
+
+  private static RefusedException closedElection() {
+    return new RefusedException("the election is closed");
   }
 
   CompletableFuture<Void> ready() {
