@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.util.List;
 
 /** A job with a running worker, and a file with a row that training does not touch. */
+@SuppressWarnings("this-escape") // The fields use only the superclass, which is complete.
 public abstract class Imports extends Tables {
   protected final Path vectors = write("vectors.csv", "key,0,1\n7,0.5,0.25\n");
   protected final Path exported = directory.resolve("items.csv");

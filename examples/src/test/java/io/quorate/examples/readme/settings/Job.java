@@ -12,6 +12,7 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /** A training job as far as an application brings it. */
+@SuppressWarnings("this-escape") // The fields use only the superclass, which is complete.
 public abstract class Job extends Profiles {
   /** Each batch is the number 1. */
   public static final BatchSource<Float> ONES =

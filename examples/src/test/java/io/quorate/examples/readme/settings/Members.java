@@ -8,6 +8,7 @@ import java.util.Collection;
 import java.util.List;
 
 /** A node that balances over those who serve. */
+@SuppressWarnings("this-escape") // The fields use only the superclass, which is complete.
 public abstract class Members extends Profiles {
   protected final byte[] sharedKey = new byte[32];
   protected final Address ownAddress = new Address("127.0.0.1", 0);

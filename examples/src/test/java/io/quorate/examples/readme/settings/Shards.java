@@ -11,6 +11,7 @@ import io.quorate.core.codec.Codec;
 import java.io.IOException;
 
 /** A node that forms a sharded store, and a second node that waits to be added. */
+@SuppressWarnings("this-escape") // The fields use only the superclass, which is complete.
 public abstract class Shards extends Accounts {
   protected final NodeId newNode = n2;
   protected final int maxNodes = 1;
