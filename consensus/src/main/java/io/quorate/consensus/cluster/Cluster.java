@@ -107,7 +107,8 @@ public final class Cluster implements AutoCloseable {
 
   /**
    * As {@link #open(ClusterOptions)} on {@code environment}, such as that of a simulated node.
-   * Ignores {@link ClusterOptions#environment}; closing the cluster closes the environment.
+   * Uses only the addresses of {@link ClusterOptions#environment}; closing the cluster closes the
+   * environment.
    */
   public static Cluster open(Environment environment, ClusterOptions options) {
     Raft raft = Raft.open(environment, options.raft());

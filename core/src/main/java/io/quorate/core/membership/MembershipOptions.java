@@ -190,7 +190,7 @@ public record MembershipOptions(
           Duration.ofHours(24));
     }
 
-    /** For members on several continents: a dead one is known in some 15 to 60 s. */
+    /** For members on several continents: a dead one is known after at least 60 s. */
     public static Timing wan() {
       return new Timing(
           Duration.ofSeconds(5),

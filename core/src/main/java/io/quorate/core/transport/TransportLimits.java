@@ -7,7 +7,7 @@ package io.quorate.core.transport;
  * @param maxPayloadBytes the largest payload of one message, sent or received; 1 KiB to 1 GiB
  * @param highWaterBytes once more than this waits to be sent to one peer, messages to it are
  *     refused
- * @param lowWaterBytes once less than this waits, they are taken again; below {@code
+ * @param lowWaterBytes once less than this waits, they are taken again; at most {@code
  *     highWaterBytes}
  * @param maxRequestsInFlight requests that may wait for an answer on one connection; more are
  *     refused

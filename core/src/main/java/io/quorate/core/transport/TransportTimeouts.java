@@ -11,7 +11,7 @@ import java.time.Duration;
  * @param idle without a sign of life before a connection counts as dead; pings go out three times
  *     as often
  * @param backoffMin before the first attempt to connect again; doubles from one to the next
- * @param backoffMax the most between two attempts
+ * @param backoffMax the longest delay while messages wait
  */
 public record TransportTimeouts(
     Duration connect,

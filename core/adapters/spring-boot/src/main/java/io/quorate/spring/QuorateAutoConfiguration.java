@@ -54,7 +54,7 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
 
 /**
  * A node of a cluster as Spring beans. The node starts when a bean is first needed, so an
- * application that only uses breakers has none. The application can replace each bean with its own.
+ * application that only uses breakers has none. The application can replace most beans.
  * Spring closes them after the web server, and the stores before the node.
  */
 @AutoConfiguration(
