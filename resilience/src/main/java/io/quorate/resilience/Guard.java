@@ -27,15 +27,15 @@ import kotlin.internal.LowPriorityInOverloadResolution;
  *
  * <p>From the outside in: <b>fallback, deadline, retry and hedge, pick, breaker, limit, attempt
  * timeout</b>. So the deadline covers all attempts and the waits between them; each attempt picks a
- * target of its own, counts for the breaker, and holds a permit only while it is out; refusals by
+ * target of its own, passes the breaker, and holds a permit only while it is out; refusals by
  * breaker and limit end the call at once. Whoever needs another order nests guards by {@link
  * #around}.
  *
- * <p>Immutable; safe for use by many threads. Synchronous calls run on the caller's thread, are
- * bounded by interrupting it, and cannot be hedged. Asynchronous calls run their first attempt on
- * the caller's thread, retries and hedges on the thread of the timer or of the attempt that failed,
- * and complete on the thread that completed the attempt or, when time is up, on the timer's. What
- * the work throws is what the caller catches.
+ * <p>Immutable; safe for use by many threads. Without {@link Builder#runOn}, synchronous calls run
+ * on the caller's thread, are bounded by interrupting it, and cannot be hedged. Asynchronous calls
+ * run their first attempt on the caller's thread, retries and hedges on the thread of the timer or
+ * of the attempt that failed, and complete on the thread that completed the attempt or, when time
+ * is up, on the timer's. What the work throws is what the caller catches.
  */
 public final class Guard implements Measured {
   /** Work without a target. */
@@ -532,7 +532,7 @@ public final class Guard implements Measured {
       return this;
     }
 
-    /** Sends a second attempt when the first takes unusually long. Asynchronous calls only. */
+    /** Sends a second attempt when the first is slow. Synchronous calls need {@link #runOn}. */
     public Builder hedge(Hedge hedge) {
       this.hedge = Objects.requireNonNull(hedge, "hedge");
       return this;

@@ -4,7 +4,7 @@ import java.time.Duration;
 
 /**
  * When to send a second attempt while the first is still out, and take the answer that comes first:
- * a value, which {@link Guard} carries out for asynchronous calls. For idempotent calls only.
+ * a value, which {@link Guard} carries out. For idempotent calls only.
  *
  * <p>The wait before a hedge is the given quantile of recent latencies, so that about {@code 1 -
  * quantile} of the calls are hedged; the budget bounds it whatever the latencies do. With a {@link

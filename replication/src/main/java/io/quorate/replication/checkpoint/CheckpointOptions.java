@@ -17,8 +17,8 @@ import java.util.List;
  * @param maxSavesInFlight how many saves may run at once; more are refused; at least 1
  * @param peers other nodes that keep copies; they run a store of the same options
  * @param copies how many nodes, this one included, must hold a checkpoint before its save completes;
- *     1 to the number of peers and 1. If the nodes state zones, one of several copies is in
- *     another zone
+ *     1 to the number of peers and 1. If the nodes state three or more zones, one of several
+ *     copies is in another zone
  * @param chunkBytes how much of a shard travels in one message at most; 1 KiB to 8 MiB
  * @param copyTimeout the shortest wait for a peer's answer; longer on slow links and for large
  *     checkpoints

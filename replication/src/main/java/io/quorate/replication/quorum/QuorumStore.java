@@ -194,7 +194,7 @@ public interface QuorumStore<K, V> extends KeyValue<K, V> {
   /** The state of the placement that this node goes by. */
   CompletableFuture<PlacementState> placement();
 
-  /** Stops accepting, fails what is pending, then lets go of the disk; tells when it has. */
+  /** Refuses new operations, gives running ones a second, and completes once files are closed. */
   CompletableFuture<Void> shutdown();
 
   /** Begins {@link #shutdown} and returns at once. */
