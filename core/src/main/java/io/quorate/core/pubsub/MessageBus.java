@@ -11,10 +11,14 @@ import java.util.concurrent.CompletableFuture;
  * Publishes to topics and subscribes to them. Safe for use by many threads; no method blocks, save
  * {@link #close}.
  *
- * <p>Futures complete within {@link BusOptions#timeout} (requests: within their deadline) and also
- * when the bus is closed; cancelling one undoes nothing. Continuations run on the {@linkplain
- * Environment#callbackExecutor callback executor}, and may block. They fail with
- * {@link io.quorate.core.RefusedException}, which has had no effect, or with {@link
+ * <p>{@link BusOptions#timeout} limits the time for which a call waits to be sent. A call that has
+ * been sent ends by the broker's time-outs: replicated topics may add {@code
+ * TopicsOptions.queueTimeout} and {@code RaftOptions.operationTimeout}. Requests end by their
+ * deadline.
+ *
+ * <p>Futures also complete when the bus is closed; cancelling one undoes nothing. Continuations run
+ * on the {@linkplain Environment#callbackExecutor callback executor}, and may block. Futures fail
+ * with {@link io.quorate.core.RefusedException}, which has had no effect, or with {@link
  * io.quorate.core.IndeterminateException}.
  */
 public interface MessageBus extends AutoCloseable {
