@@ -190,9 +190,13 @@ public final class DelayProxy implements AutoCloseable {
         log.debug("connection reset", e);
         ended = true;
       }
-      ByteBuffer bytes = ByteBuffer.allocate(input.position()).put(input.flip()).flip();
-      queuedBytes += bytes.remaining();
-      chunks.add(new Chunk(bytes, line.pass(System.nanoTime(), bytes.remaining()), ended));
+      long nowNanos = System.nanoTime();
+      queuedBytes += input.flip().remaining();
+      do {
+        byte[] bytes = new byte[Math.min(input.remaining(), line.chunkBytes())];
+        input.get(bytes);
+        chunks.add(new Chunk(ByteBuffer.wrap(bytes), line.pass(nowNanos, bytes.length), ended));
+      } while (input.hasRemaining());
     }
 
     /** Returns the time until this stream has to be looked at again. */

@@ -10,6 +10,9 @@ public final class Line {
   /** A sender is no longer read while the line needs this long for the bytes that wait. */
   private static final long MAX_BACKLOG_NANOS = 50_000_000;
 
+  private static final int PACKET_BYTES = 1_500;
+  private static final long CHUNK_NANOS = 200_000;
+
   private final long delayNanos;
   private final double nanosPerByte;
 
@@ -46,6 +49,13 @@ public final class Line {
     bytes += count;
     freeNanos = nowNanos + Math.max(0, freeNanos - nowNanos) + (long) (count * nanosPerByte);
     return freeNanos + delayNanos;
+  }
+
+  /**
+   * The most bytes that arrive together, so that the start of a burst does not wait for its end.
+   */
+  int chunkBytes() {
+    return (int) Math.max(PACKET_BYTES, Math.max(CHUNK_NANOS, toleranceNanos()) / nanosPerByte);
   }
 
   /** The lateness that is small beside the delay, and saves the proxy's thread from spinning. */
