@@ -15,6 +15,10 @@ import io.quorate.core.MemoryBudget;
  * <p>On a busy machine, threads and disks delay answers by more than a short link does. Such delays
  * jump from one answer to the next, unlike those of a queue, and the window grows to cover them.
  *
+ * <p>The first answers may be slow, for example from a process that has just started. The window
+ * would then mistake its own queue for distance. It therefore probes from time to time, as BBR
+ * does: it shrinks for as long as that shortens the round trip.
+ *
  * <pre>{@code
  * while (window.hasRoom() && source.hasMore()) {
  *   byte[] bytes = source.next(window.pieceBytes());
@@ -33,7 +37,7 @@ public final class Window {
   private static final int PIECES = 8;
 
   /** The last piece exceeds the limit by about this much, which matters on a short, narrow link. */
-  private static final int EXCESS_BYTES = 6 << 10;
+  private static final int EXCESS_BYTES = 9 << 10;
 
   /** Enough for 1 Gbit/s over 500 ms. */
   private static final long MAX_BYTES = 64 << 20;
@@ -52,6 +56,14 @@ public final class Window {
 
   /** Larger jumps count as this much, so that jitter excuses a queue of less than 100 ms. */
   private static final long MAX_JUMP_NANOS = 20_000_000;
+
+  /** The rounds between two probes; the interval doubles after each probe that finds nothing. */
+  private static final int MIN_PROBE_ROUNDS = 16;
+
+  private static final int MAX_PROBE_ROUNDS = 256;
+
+  /** A probe leaves this part of the bytes in flight that the shortest round trip explains. */
+  private static final double PROBE_PART = 0.6;
 
   private final long maxBytes;
   private final long maxQueueBytes;
@@ -78,6 +90,9 @@ public final class Window {
   private long lastOfRound;
 
   private long sentPieces;
+  private int probeRounds = MIN_PROBE_ROUNDS;
+  private long roundsSinceProbe;
+  private boolean probing;
 
   /** Pieces with lower numbers left before the last decrease, and cause no further one. */
   private long firstAfterDecrease;
@@ -114,6 +129,11 @@ public final class Window {
     return maxBytes;
   }
 
+  /** The most bytes of this transfer that should wait in the transport's queue. */
+  public long maxQueueBytes() {
+    return maxQueueBytes;
+  }
+
   /** Returns whether another piece may be sent, whatever its size. */
   public boolean hasRoom() {
     return flyingBytes < limitBytes;
@@ -145,10 +165,11 @@ public final class Window {
     flyingBytes -= piece.bytes;
     long nanos = Math.max(1, nowNanos - piece.sentNanos);
     boolean current = piece.number >= firstAfterDecrease;
+    boolean shorter = nanos * EMPTY_STRETCH < baseNanos;
     // The smallest window builds no queue, so a longer round trip is then the path's own.
     baseNanos = current && limitBytes == MIN_BYTES ? nanos : Math.min(baseNanos, nanos);
     measureJitter(piece, nanos);
-    if (!current) {
+    if (!current || probes(nanos, shorter)) {
       return;
     }
     long quietNanos = baseNanos + NOISE_NANOS;
@@ -164,6 +185,19 @@ public final class Window {
     }
   }
 
+  /** Begins, continues or ends a probe. Returns true if that has lowered the limit. */
+  private boolean probes(long nanos, boolean shorter) {
+    if (probing) {
+      probeRounds = shorter ? MIN_PROBE_ROUNDS : Math.min(MAX_PROBE_ROUNDS, 2 * probeRounds);
+    }
+    probing = limitBytes > MIN_BYTES && (probing ? shorter : roundsSinceProbe >= probeRounds);
+    if (probing) {
+      roundsSinceProbe = 0;
+      decrease((long) (PROBE_PART * limitBytes * baseNanos / nanos));
+    }
+    return probing;
+  }
+
   private void measureJitter(Piece piece, long nanos) {
     // Only drops count, and only beyond the share that a shorter queue of this transfer explains.
     double fewer = Math.max(0, lastFlyingBytes - piece.flyingBytes + piece.bytes);
@@ -176,6 +210,7 @@ public final class Window {
       jitterNanos += (Math.min(jumpNanos, 32 * jitterNanos + NOISE_NANOS) - jitterNanos) / 8;
       jumpNanos = 0;
       lastOfRound = sentPieces;
+      roundsSinceProbe++;
     }
   }
 

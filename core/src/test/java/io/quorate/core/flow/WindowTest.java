@@ -89,6 +89,17 @@ class WindowTest {
     assertThat(path.run(100, ofMillis(150), ofSeconds(20))).isGreaterThan(0.9);
   }
 
+  @ParameterizedTest
+  @CsvSource({"100,1,10", "100,1,40", "1000,1,20", "100,150,400"})
+  void slow_first_answers_leave_no_lasting_queue(int megabit, int millis, int firstMillis) {
+    Path path = new Path();
+    path.run(megabit, ofMillis(firstMillis), ofMillis(10L * firstMillis));
+    path.run(megabit, ofMillis(millis), ofMillis(40L * firstMillis));
+
+    assertThat(path.run(megabit, ofMillis(millis), ofSeconds(20))).isGreaterThan(0.9);
+    assertThat(path.longestQueueNanos).isLessThan(ofMillis(Math.max(5, millis)).toNanos());
+  }
+
   @Test
   void the_queue_shrinks_when_the_link_becomes_narrower() {
     Path path = new Path();
