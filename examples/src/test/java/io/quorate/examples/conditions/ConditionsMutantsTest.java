@@ -45,7 +45,7 @@ class ConditionsMutantsTest {
               bug(
                   "and requests all pieces at once",
                   "replication.training.node.Transfers",
-                  "while (window.hasRoom() &&",
+                  "while (hasRoom() &&",
                   "while (")),
           new Fault(
               "quorum slow-disk",

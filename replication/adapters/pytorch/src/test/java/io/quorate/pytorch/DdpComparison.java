@@ -41,7 +41,7 @@ public final class DdpComparison {
   private static final NodeId MASTER = NodeId.of("master");
   private static final String PYTHON_SIDE = "src/test/python/ddp.py";
   private static final int WORKERS = 2;
-  private static final int ROUNDS = 9;
+  private static final int ROUNDS = 15;
   private static final int STEPS_AFTER_KILL = 3;
 
   /** As on PyTorch's side, the inputs are already in native memory. */

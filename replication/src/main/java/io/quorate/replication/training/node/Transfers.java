@@ -22,6 +22,9 @@ final class Transfers {
   /** A piece may always occupy the link for this time: smaller ones would only cost CPU time. */
   private static final long PIECE_NANOS = 500_000;
 
+  /** The bytes of {@link #PIECE_NANOS} at 2 Gbit/s. */
+  private static final long FAST_BYTES = 128 << 10;
+
   private static final int MAX_ATTEMPTS = 5;
   private static final long PAUSE_NANOS = 50_000_000;
 
@@ -62,6 +65,18 @@ final class Transfers {
     return transfer.done;
   }
 
+  /**
+   * Returns whether the link is so fast and short that delays come from threads that wait for a
+   * core. A smaller window would then only leave cores idle.
+   */
+  private boolean isFast() {
+    return quickBytes >= FAST_BYTES;
+  }
+
+  private boolean hasRoom() {
+    return window.hasRoom() || (isFast() && window.flyingBytes() < window.maxQueueBytes());
+  }
+
   private void send() {
     // A piece may fail before its call returns.
     if (sending) {
@@ -70,7 +85,7 @@ final class Transfers {
     sending = true;
     try {
       long beforeBytes = window.flyingBytes();
-      while (window.hasRoom() && !ready.isEmpty()) {
+      while (hasRoom() && !ready.isEmpty()) {
         if (window.flyingBytes() - beforeBytes >= MAX_BURST_BYTES) {
           scope.later(
               roundTripNanos / Math.max(1, window.limitBytes() / MAX_BURST_BYTES), this::send);
@@ -119,7 +134,9 @@ final class Transfers {
           Math.max(
               window.pieceBytes(),
               Long.highestOneBit(
-                  Math.max(quickBytes, (window.limitBytes() - Window.MIN_BYTES) / 2)));
+                  Math.max(
+                      isFast() ? 2 * quickBytes : quickBytes,
+                      (window.limitBytes() - Window.MIN_BYTES) / 2)));
       int count = (int) Math.min(Math.min(size, MAX_PIECE_BYTES), bytes - next);
       long from = next;
       next += count;
