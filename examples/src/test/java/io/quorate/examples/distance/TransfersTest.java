@@ -2,8 +2,17 @@ package io.quorate.examples.distance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.Environment;
+import io.quorate.core.sim.Simulation;
+import io.quorate.core.sim.SimulationOptions;
+import io.quorate.replication.checkpoint.CheckpointOptions;
+import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.checkpoint.SaveProgress;
+import io.quorate.replication.checkpoint.ShardSource;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -55,6 +64,33 @@ class TransfersTest {
       // The remaining bytes alone take five seconds.
       assertThat(Duration.ofNanos(world.nowNanos() - healedNanos))
           .isLessThan(Duration.ofSeconds(20));
+    }
+  }
+
+  @Test
+  void the_fetch_of_a_checkpoint_continues_after_an_outage() {
+    int bytes = 10_000_000;
+    try (Simulation sim = Simulation.of(SimulationOptions.seeded(1).withBuggify(false))) {
+      SimulatedWorld.arrange(sim, Layout.link(20, 300));
+      CheckpointOptions options = CheckpointOptions.in("checkpoints");
+      Environment near = sim.environment(Layout.A);
+      Environment far = sim.environment(Layout.C);
+      CheckpointStore alone = CheckpointStore.open(near, options);
+      sim.await(
+          alone.save(1, Map.of(), Map.of("w", ShardSource.of(new byte[bytes])), SaveProgress.NONE),
+          World.LIMIT);
+      sim.await(alone.shutdown(), World.LIMIT);
+      CheckpointStore.open(near, options.withPeers(List.of(Layout.C), 1));
+      var latest = CheckpointStore.open(far, options.withPeers(List.of(Layout.A), 1)).latest();
+      sim.runUntil(() -> sim.network().sentBytes() > bytes * 6 / 10, World.LIMIT);
+      assertThat(latest).isNotDone();
+
+      sim.network().isolate(Layout.C);
+      sim.run(Duration.ofSeconds(4));
+      sim.network().heal();
+
+      assertThat(sim.await(latest, World.LIMIT)).isPresent();
+      assertThat(sim.network().sentBytes()).isLessThan(bytes * 3 / 2);
     }
   }
 

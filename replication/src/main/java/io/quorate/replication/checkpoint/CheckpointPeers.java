@@ -260,37 +260,38 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       }
       moving++;
       proceed();
-      if (!outward) {
-        await(fetchPiece(shard.name(), at, bytes));
-        return CompletableFuture.completedFuture(null);
-      }
-      CompletableFuture<Void> sent = new CompletableFuture<>();
-      await(sent);
-      return sendPiece(shard.name(), at, bytes, sent);
+      CompletableFuture<Void> moved = new CompletableFuture<>();
+      await(moved);
+      return movePiece(new CheckpointMessage.Fetch(id, shard.name(), at, bytes), moved);
     }
 
-    /** Returns the end of the piece's turn, and completes {@code sent} with its outcome. */
-    private CompletableFuture<?> sendPiece(
-        String shard, long at, int bytes, CompletableFuture<Void> sent) {
+    /** Returns the end of the piece's turn, and completes {@code moved} with its outcome. */
+    private CompletableFuture<?> movePiece(
+        CheckpointMessage.Fetch piece, CompletableFuture<Void> moved) {
       if (done.isDone()) {
         return done;
       }
-      CompletableFuture<byte[]> read =
-          pause.thenCompose(over -> onDisk(() -> files.read(id, shard, at, bytes)));
-      read.thenCompose(content -> request(new CheckpointMessage.Chunk(id, shard, at, content), 0))
+      CompletableFuture<CheckpointMessage> prepared =
+          outward ? pause.thenCompose(over -> read(piece)) : pause.thenApply(over -> piece);
+      prepared
+          .thenCompose(message -> request(message, outward ? 0 : piece.maxBytes()))
           .whenComplete(
               (answer, failure) -> {
                 if (failure == null) {
                   brokenNanos = OptionalLong.empty();
-                  sent.complete(null);
+                  if (outward || done.isDone()) {
+                    moved.complete(null);
+                  } else {
+                    Calls.pipe(write(piece, answer), moved);
+                  }
                 } else if (mayRepeat(Failures.cause(failure))) {
                   beginPause();
-                  pipeline.inTurn(() -> sendPiece(shard, at, bytes, sent));
+                  pipeline.inTurn(() -> movePiece(piece, moved));
                 } else {
-                  sent.completeExceptionally(failure);
+                  moved.completeExceptionally(failure);
                 }
               });
-      return read;
+      return prepared;
     }
 
     /** A new copy would begin at the first byte, so a broken connection gets time to return. */
@@ -312,21 +313,20 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       }
     }
 
-    private CompletableFuture<?> fetchPiece(String shard, long at, int bytes) {
-      return request(new CheckpointMessage.Fetch(id, shard, at, bytes), bytes)
-          .thenCompose(
-              content -> {
-                CompletableFuture<?> written =
-                    done.isDone()
-                        ? done
-                        : onDisk(
-                            () -> {
-                              files.writeChunk(id, shard, at, content);
-                              return null;
-                            });
-                pipeline.hold(content.length, written);
-                return written;
+    private CompletableFuture<CheckpointMessage> read(CheckpointMessage.Fetch piece) {
+      return onDisk(() -> files.read(id, piece.shard(), piece.offset(), piece.maxBytes()))
+          .thenApply(bytes -> new CheckpointMessage.Chunk(id, piece.shard(), piece.offset(), bytes));
+    }
+
+    private CompletableFuture<Void> write(CheckpointMessage.Fetch piece, byte[] content) {
+      CompletableFuture<Void> written =
+          onDisk(
+              () -> {
+                files.writeChunk(id, piece.shard(), piece.offset(), content);
+                return null;
               });
+      pipeline.hold(content.length, written);
+      return written;
     }
 
     private CompletableFuture<byte[]> request(CheckpointMessage message, int answerBytes) {
