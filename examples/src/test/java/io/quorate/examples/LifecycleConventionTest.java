@@ -15,6 +15,7 @@ import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.topic.ReplicatedTopics;
 import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.membership.Membership;
@@ -53,6 +54,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -90,12 +92,16 @@ class LifecycleConventionTest {
         dependents(),
         Stream.of(
             alone(Raft.class, Raft::open),
+            alone(
+                ConsistentStore.class,
+                node -> {
+                  store(node);
+                  return ConsistentStore.remote(node, "store", ALONE, TEXT, TEXT);
+                }),
             alone(RaftNode.class, node -> store(node).node()),
             alone(ConsistentStore.class, node -> store(node)),
             alone(Coordination.class, node -> Coordination.open(Raft.open(node), ALONE)),
-            alone(
-                Cluster.class,
-                node -> Cluster.open(node, ClusterOptions.of("a", "a=" + SimNode.addressOf(A)))),
+            alone(Cluster.class, node -> cluster(node)),
             alone(ShardedStore.class, node -> sharded(node)),
             alone(
                 ReplicatedTopics.class,
@@ -114,14 +120,8 @@ class LifecycleConventionTest {
                     Membership.open(
                         node,
                         MembershipOptions.of("shop", SimNode.addressOf(A)).withKey(new byte[32]))),
-            alone(
-                QuorumStore.class,
-                node ->
-                    QuorumStore.open(
-                        node, Placement.everywhere(1, ALONE), TEXT, TEXT, QuorumOptions.in("q"))),
-            alone(
-                EventualStore.class,
-                node -> EventualStore.open(node, ALONE, TEXT, TEXT, EventualOptions.in("e"))),
+            alone(QuorumStore.class, node -> quorum(node)),
+            alone(EventualStore.class, node -> eventual(node)),
             alone(
                 MergingStore.class,
                 node ->
@@ -166,33 +166,90 @@ class LifecycleConventionTest {
   @MethodSource("components")
   void a_component_becomes_ready_and_ends_only_when_it_is_closed(Component kind) throws Exception {
     AutoCloseable component = open(kind);
-    CompletableFuture<?> ready = call(kind, component, "ready").orElseThrow();
+    CompletableFuture<?> ready = call(kind, component, "ready");
     if (kind.peer.isPresent()) {
       sim.run(WHILE);
       assertThat(ready).as("ready without its peer").isNotDone();
       kind.peer.get().accept(node(B));
     }
     sim.await(ready, MINUTE);
-    call(kind, component, "ended").ifPresent(own -> own.cancel(false));
-    Optional<CompletableFuture<?>> ended = call(kind, component, "ended");
-    ended.ifPresent(future -> assertThat(future).isNotDone());
+    call(kind, component, "ended").cancel(false);
+    CompletableFuture<?> ended = call(kind, component, "ended");
+    assertThat(ended).isNotDone();
 
     for (int time = 0; time < 2; time++) {
-      call(kind, component, "shutdown").ifPresent(future -> sim.await(future, MINUTE));
+      sim.await(call(kind, component, "shutdown"), MINUTE);
       component.close();
     }
 
-    ended.ifPresent(future -> sim.await(future, MINUTE));
+    sim.await(ended, MINUTE);
+  }
+
+  static Stream<Component> ofAnEnvironment() {
+    return components().filter(kind -> kind.type != ModelServer.class);
+  }
+
+  @ParameterizedTest
+  @MethodSource("ofAnEnvironment")
+  void a_component_ends_with_its_environment(Component kind) {
+    Lifecycle component = (Lifecycle) open(kind);
+    sim.run(Duration.ofSeconds(2));
+    CompletableFuture<Void> awaited = component.ended();
+    CompletableFuture<Void> callback = component.ended().thenRun(() -> {});
+
+    sim.node(A).stop();
+    sim.run(WHILE);
+
+    assertThat(awaited).isCompleted();
+    assertThat(callback).isCompleted();
+    assertThat(component.ended()).isCompleted();
+  }
+
+  @Test
+  void each_component_whose_disk_fails_ends_with_the_error() {
+    Environment node = node(A);
+    Cluster cluster = cluster(node);
+    ShardedStore<String, String> sharded =
+        cluster.sharded("many", TEXT, TEXT, ShardOptions.forNodes(1));
+    ConsistentStore<String, String> view = cluster.store("prices", TEXT, TEXT);
+    QuorumStore<String, String> quorum = sim.await(quorum(node), MINUTE);
+    EventualStore<String, String> eventual = sim.await(eventual(node), MINUTE);
+    List<Lifecycle> all =
+        List.of(
+            cluster,
+            cluster.raft(),
+            cluster.coordination(),
+            cluster.topics(),
+            sharded,
+            view,
+            quorum,
+            eventual);
+    all.forEach(each -> sim.await(each.ready(), MINUTE));
+    sim.await(view.shutdown(), MINUTE);
+    assertThat(all).noneMatch(each -> each.ended().isDone());
+
+    List<Supplier<CompletableFuture<?>>> writes =
+        List.of(
+            () -> view.put("mug", "2"),
+            () -> quorum.put("mug", "2"),
+            () -> eventual.put("mug", "2"));
+    for (Supplier<CompletableFuture<?>> write : writes) {
+      sim.node(A).disk().failNextSync();
+      sim.runUntil(write.get()::isDone, MINUTE);
+      sim.run(WHILE);
+    }
+
+    assertThat(all).allMatch(each -> each.ended().isCompletedExceptionally());
   }
 
   @ParameterizedTest
   @MethodSource("dependents")
   void a_component_that_closes_while_it_waits_is_never_ready(Component kind) throws Exception {
     AutoCloseable component = open(kind);
-    CompletableFuture<?> ready = call(kind, component, "ready").orElseThrow();
+    CompletableFuture<?> ready = call(kind, component, "ready");
     sim.run(Duration.ofSeconds(1));
 
-    sim.await(call(kind, component, "shutdown").orElseThrow(), MINUTE);
+    sim.await(call(kind, component, "shutdown"), MINUTE);
 
     sim.runUntil(ready::isCompletedExceptionally, MINUTE);
   }
@@ -267,12 +324,23 @@ class LifecycleConventionTest {
         (opened instanceof CompletableFuture<?> later ? sim.await(later, MINUTE) : opened);
   }
 
-  /** Empty if the type has no such method. */
-  private static Optional<CompletableFuture<?>> call(Component kind, Object component, String name)
+  /** Uses reflection, since the module {@code resilience} does not know {@link Lifecycle}. */
+  private static CompletableFuture<?> call(Component kind, Object component, String name)
       throws ReflectiveOperationException {
-    return Stream.of(kind.type.getMethods()).anyMatch(method -> method.getName().equals(name))
-        ? Optional.of((CompletableFuture<?>) kind.type.getMethod(name).invoke(component))
-        : Optional.empty();
+    return (CompletableFuture<?>) kind.type.getMethod(name).invoke(component);
+  }
+
+  private static Cluster cluster(Environment node) {
+    return Cluster.open(node, ClusterOptions.of("a", "a=" + SimNode.addressOf(A)));
+  }
+
+  private static CompletableFuture<QuorumStore<String, String>> quorum(Environment node) {
+    return QuorumStore.open(
+        node, Placement.everywhere(1, ALONE), TEXT, TEXT, QuorumOptions.in("q"));
+  }
+
+  private static CompletableFuture<EventualStore<String, String>> eventual(Environment node) {
+    return EventualStore.open(node, ALONE, TEXT, TEXT, EventualOptions.in("e"));
   }
 
   private static ConsistentStore<String, String> store(Environment node) {

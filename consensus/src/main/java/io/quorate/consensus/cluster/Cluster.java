@@ -12,10 +12,12 @@ import io.quorate.consensus.topic.ReplicatedTopics;
 import io.quorate.consensus.topic.TopicsOptions;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.JointEnd;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
@@ -49,7 +51,7 @@ import java.util.stream.Stream;
  * with new disks never form a second one. Other nodes wait until they are {@linkplain NodeList#add
  * added}. All nodes must open the same components. Thread-safe.
  */
-public final class Cluster implements AutoCloseable {
+public final class Cluster implements Lifecycle {
   private static final String TOPICS = "quorate-topics";
   private static final Duration PATIENCE = Duration.ofSeconds(20);
 
@@ -57,6 +59,7 @@ public final class Cluster implements AutoCloseable {
   private final Coordination coordination;
   private final Scope scope;
   private final Founding founding;
+  private final JointEnd end;
 
   /** The conditions of {@link #ready}; each may be tried again. */
   private final List<Supplier<CompletableFuture<?>>> conditions = new CopyOnWriteArrayList<>();
@@ -74,6 +77,8 @@ public final class Cluster implements AutoCloseable {
     this.coordination = coordination;
     this.scope = new Scope(environment.eventLoop("cluster"), environment.clock(), "the cluster");
     this.founding = new Founding(environment, scope, coordination);
+    this.end = new JointEnd(environment);
+    end.failWith(coordination.ended());
     CompletableFuture<Void> begun = founding.begin(start);
     conditions.add(() -> begun.thenCompose(done -> coordination.ready()));
     // A cluster that has not begun has no other record of its nodes.
@@ -122,6 +127,7 @@ public final class Cluster implements AutoCloseable {
     Cluster cluster = new Cluster(raft, coordination, start);
     cluster.parts.addLast(coordination::close);
     cluster.parts.addLast(environment::close);
+    cluster.end.await(environment.ended());
     cluster.parts.push(cluster.topics(options.topics())::close);
     cluster.parts.push(
         Admin.of(environment)
@@ -174,6 +180,7 @@ public final class Cluster implements AutoCloseable {
    * Completes when this node is a member and all components opened so far answer, however long that
    * takes. Fails if the node's files cannot be used, the node was removed, or it is closed.
    */
+  @Override
   public CompletableFuture<Void> ready() {
     CompletableFuture<?> all = raft.ready();
     for (Supplier<CompletableFuture<?>> condition : conditions) {
@@ -206,6 +213,7 @@ public final class Cluster implements AutoCloseable {
     AgreedValue<byte[]> layout = coordination.item(name);
     ShardedStore<K, V> store = ShardedStore.open(raft, name, layout, keys, values);
     parts.push(store::close);
+    end.await(store.ended());
     nodes().follow("sharded/" + name, listed -> store.changeNodes(listed, PATIENCE));
     CompletableFuture<Void> formed =
         founding.insist(
@@ -253,6 +261,7 @@ public final class Cluster implements AutoCloseable {
   public void follow(RaftNode<?, ?, ?> group) {
     CompletableFuture<Void> following = founding.follow(Objects.requireNonNull(group, "group"));
     conditions.add(() -> following);
+    end.failWith(group.ended());
   }
 
   /** The list of nodes, for adding, removing and replacing them. */
@@ -270,6 +279,12 @@ public final class Cluster implements AutoCloseable {
     return raft.environment();
   }
 
+  /** {@inheritDoc} The failure of any group that this cluster has opened or follows counts. */
+  @Override
+  public CompletableFuture<Void> ended() {
+    return end.reply();
+  }
+
   /** Closes this node in order; see {@link Coordination#close}. May be called twice. */
   @Override
   public void close() {
@@ -277,5 +292,6 @@ public final class Cluster implements AutoCloseable {
     for (Registration part = parts.poll(); part != null; part = parts.poll()) {
       part.close();
     }
+    end.closed();
   }
 }

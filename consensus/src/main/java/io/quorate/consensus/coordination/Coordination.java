@@ -11,6 +11,7 @@ import io.quorate.consensus.store.SharedSemaphore;
 import io.quorate.consensus.store.lease.Handover;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
@@ -43,7 +44,7 @@ import java.util.function.Consumer;
  * <p>Names are 1 to 64 of the characters {@code a-z A-Z 0-9 . _ -}, the first a letter or digit,
  * and refer to the same object on all processes. Thread-safe.
  */
-public final class Coordination implements AutoCloseable {
+public final class Coordination implements Lifecycle {
   static final String GROUP = "coordination";
   private static final Duration LOCK_TTL = Duration.ofSeconds(10);
   private static final int MAX_COUNTERS = 1_000;
@@ -127,6 +128,7 @@ public final class Coordination implements AutoCloseable {
   }
 
   /** Completes when the group answers this process; see {@link ConsistentStore#ready}. */
+  @Override
   public CompletableFuture<Void> ready() {
     return all.ready();
   }
@@ -257,6 +259,11 @@ public final class Coordination implements AutoCloseable {
    */
   public RaftNode<?, ?, ?> node() {
     return all.node();
+  }
+
+  @Override
+  public CompletableFuture<Void> ended() {
+    return all.ended();
   }
 
   /**

@@ -4,6 +4,7 @@ import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.time.Spans;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
@@ -28,7 +29,7 @@ import java.util.function.Consumer;
  *
  * <p>Safe for use by many threads.
  */
-public final class LeaderElection implements AutoCloseable {
+public final class LeaderElection implements Lifecycle {
   private static final Duration MIN_LEASE = Duration.ofMillis(100);
 
   private final Candidacy seat;
@@ -108,6 +109,7 @@ public final class LeaderElection implements AutoCloseable {
    * Completes once this process has reached a working group, however long that takes; the winner
    * may not be known yet. Fails if the election ends first.
    */
+  @Override
   public CompletableFuture<Void> ready() {
     return seat.participation().ready();
   }
@@ -116,14 +118,9 @@ public final class LeaderElection implements AutoCloseable {
    * Completes once this process has left the election. Fails if an error, such as a broken disk,
    * has stopped the group on this node.
    */
+  @Override
   public CompletableFuture<Void> ended() {
     return seat.participation().ended();
-  }
-
-  /** Calls {@link #close}, and returns {@link #ended}. */
-  public CompletableFuture<Void> shutdown() {
-    close();
-    return ended();
   }
 
   /** Returns whether this node leads, as far as it knows. */

@@ -57,6 +57,6 @@ final class Participation {
   }
 
   CompletableFuture<Void> ended() {
-    return Reply.of(environment, ended);
+    return Reply.ofEnd(environment, ended);
   }
 }

@@ -8,6 +8,7 @@ import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.node.NodeHost;
 import io.quorate.consensus.raft.node.RaftDriver;
 import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
 import io.quorate.core.codec.Codec;
@@ -33,7 +34,7 @@ import java.util.concurrent.CompletableFuture;
  *
  * <p>Safe for use by many threads.
  */
-public final class Raft implements AutoCloseable {
+public final class Raft implements Lifecycle {
   private final NodeHost host;
 
   private Raft(NodeHost host) {
@@ -60,6 +61,7 @@ public final class Raft implements AutoCloseable {
    * Completes when the log is open; fails with {@link StorageException} if it is another node's,
    * damaged and not to be {@linkplain RaftOptions#repair repaired}, of a newer format, or in use.
    */
+  @Override
   public CompletableFuture<Void> ready() {
     return host.opened();
   }
@@ -119,6 +121,12 @@ public final class Raft implements AutoCloseable {
   /** The number of resting groups, as in the gauge {@code raft_resting_groups}. */
   int restingGroups() {
     return host.restingGroups();
+  }
+
+  /** {@inheritDoc} Only a failure of the log counts, and not that of a single group. */
+  @Override
+  public CompletableFuture<Void> ended() {
+    return host.outcome();
   }
 
   /**

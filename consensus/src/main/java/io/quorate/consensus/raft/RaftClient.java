@@ -3,6 +3,7 @@ package io.quorate.consensus.raft;
 import io.quorate.consensus.raft.client.GroupClient;
 import io.quorate.consensus.raft.client.MemberRouter;
 import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.codec.Codec;
@@ -28,7 +29,7 @@ import java.util.concurrent.CompletableFuture;
  * @param <C> the type of commands
  * @param <R> the type of results
  */
-public final class RaftClient<C, R> implements AutoCloseable {
+public final class RaftClient<C, R> implements Lifecycle {
   private final GroupClient<C, R> client;
 
   /**
@@ -105,19 +106,15 @@ public final class RaftClient<C, R> implements AutoCloseable {
    * Completes once a member has answered and knows a leader, however long that takes. Fails if this
    * client is closed first.
    */
+  @Override
   public CompletableFuture<Void> ready() {
     return Reply.of(environment(), client.router().ready());
   }
 
   /** Completes once this client or its environment is closed, and no operation is pending. */
+  @Override
   public CompletableFuture<Void> ended() {
-    return Reply.of(environment(), client.ended());
-  }
-
-  /** Calls {@link #close}, and returns {@link #ended}. */
-  public CompletableFuture<Void> shutdown() {
-    close();
-    return ended();
+    return Reply.ofEnd(environment(), client.ended());
   }
 
   /** Fails pending operations; the group is not affected. Idempotent. */

@@ -9,6 +9,7 @@ import io.quorate.consensus.raft.node.RaftDriver;
 import io.quorate.consensus.time.Spans;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
@@ -43,7 +44,7 @@ import java.util.function.UnaryOperator;
  * @param <R> results
  * @param <M> the state machine
  */
-public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoCloseable {
+public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifecycle {
   private static final long CHANGE_RETRY_NANOS = 20_000_000;
   private static final List<Refusal> PASSING = List.of(Refusal.NOT_READY, Refusal.NO_MAJORITY);
 
@@ -66,6 +67,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
    * Completes when this node has recovered its state and takes part in the group; fails if it
    * cannot. The group may not have a leader yet.
    */
+  @Override
   public CompletableFuture<Void> ready() {
     return Reply.of(host.environment(), driver.started.copy());
   }
@@ -344,6 +346,11 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements AutoC
                   }
                 },
                 driver.scope()));
+  }
+
+  @Override
+  public CompletableFuture<Void> ended() {
+    return Reply.ofEnd(host.environment(), driver.ended);
   }
 
   /**

@@ -6,6 +6,7 @@ import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.StoreOptions;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
@@ -77,6 +78,9 @@ final class ShardHost implements AgreedLayout.Follower {
 
   /** The work that needs access to shards on other nodes. */
   interface Clients {
+    /** Reports a replica that this node has opened. */
+    void opened(Lifecycle replica);
+
     /** Ends the rest of a shard, so that its leader finds a member that has lost its data. */
     void wake(int shard);
 
@@ -293,6 +297,7 @@ final class ShardHost implements AgreedLayout.Follower {
         ConsistentStore.open(raft, group(name, shard), founders, sweeper, Codec.BYTES, options);
     sweeper.begin(() -> layout != null && store.node().status().role() == Role.LEADER);
     replicas.put(shard, new Replica(store, sweeper, receiving, rounds));
+    clients.opened(store);
   }
 
   private void round() {

@@ -14,12 +14,14 @@ import io.quorate.consensus.store.WatchOptions;
 import io.quorate.consensus.time.Spans;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.JointEnd;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
@@ -45,7 +47,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Thread-safe. Futures complete and fail as those of {@link ConsistentStore} do.
  */
-public final class ShardedStore<K, V> implements AutoCloseable {
+public final class ShardedStore<K, V> implements Lifecycle {
   private static final Logger log = LoggerFactory.getLogger(ShardedStore.class);
 
   static final String LOOP = "sharded-stores";
@@ -57,6 +59,7 @@ public final class ShardedStore<K, V> implements AutoCloseable {
   private final StoreCodecs<K, V> codecs;
   private final String name;
   private final Scope scope;
+  private final JointEnd end;
   private final ShardMembers members;
   private final ShardClients clients;
   private final ShardAccess access;
@@ -86,6 +89,7 @@ public final class ShardedStore<K, V> implements AutoCloseable {
     }
     this.codecs = new StoreCodecs<>(environment, keys, values, options.maxCommandBytes());
     this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), "store " + name);
+    this.end = new JointEnd(environment);
     this.members = new ShardMembers(environment, name);
     this.clients = new ShardClients(environment, name, options);
     Shards shards =
@@ -208,6 +212,7 @@ public final class ShardedStore<K, V> implements AutoCloseable {
    * reason if that takes more than a few seconds, for example because the store is not formed. Wait
    * for success before you restart the next node or replace its disk.
    */
+  @Override
   public CompletableFuture<Void> ready() {
     return Reply.of(
         environment,
@@ -479,6 +484,12 @@ public final class ShardedStore<K, V> implements AutoCloseable {
     return layout.newest();
   }
 
+  /** {@inheritDoc} The failure of any replica on this node counts. */
+  @Override
+  public CompletableFuture<Void> ended() {
+    return end.reply();
+  }
+
   /** Closes the replicas on this node; other nodes continue. */
   @Override
   public void close() {
@@ -487,10 +498,16 @@ public final class ShardedStore<K, V> implements AutoCloseable {
     layout.close();
     host.ifPresent(replicas -> scope.execute(replicas::close));
     clients.close();
+    scope.finish(end::closed);
   }
 
   /** Performs the work of the replicas on this node. */
   private final class Work implements ShardHost.Clients {
+    @Override
+    public void opened(Lifecycle replica) {
+      end.await(replica.ended());
+    }
+
     @Override
     public void wake(int shard) {
       CompletableFuture.completedFuture(shard)

@@ -35,6 +35,7 @@ import io.quorate.consensus.store.state.Turn;
 import io.quorate.consensus.time.Spans;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
@@ -63,7 +64,7 @@ import java.util.function.Consumer;
  * <p>Safe for use by many threads. Futures complete and fail as those of {@link RaftNode} do. Keys are
  * ordered by the unsigned bytes that their codec makes.
  */
-public final class ConsistentStore<K, V> implements AutoCloseable {
+public final class ConsistentStore<K, V> implements Lifecycle {
   private static final long WATCH_BYTES = 8L << 20;
   private static final int MIN_KEPT_MILLIS = 30;
   private static final int PAGE_ITEMS = 1_000;
@@ -170,6 +171,7 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
    * Completes when the store answers this process: it has recovered, has a leader, and is reached.
    * All works before too, but may fail with what is in the way.
    */
+  @Override
   public CompletableFuture<Void> ready() {
     return Reply.of(environment(), firstAnswer().thenApply(index -> (Void) null));
   }
@@ -501,6 +503,19 @@ public final class ConsistentStore<K, V> implements AutoCloseable {
    */
   public RaftNode<?, ?, ?> node() {
     return access.node();
+  }
+
+  /** {@inheritDoc} A view ends with its store. */
+  @Override
+  public CompletableFuture<Void> ended() {
+    return access.ended();
+  }
+
+  /** {@inheritDoc} A view has nothing to close, so its future is complete at once. */
+  @Override
+  public CompletableFuture<Void> shutdown() {
+    close();
+    return access instanceof ViewAccess ? CompletableFuture.completedFuture(null) : ended();
   }
 
   @Override

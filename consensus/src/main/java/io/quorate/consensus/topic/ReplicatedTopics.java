@@ -198,6 +198,11 @@ public final class ReplicatedTopics extends TopicsBus {
   }
 
   /** Runs {@code task} with pauses of {@code pauseNanos}, until {@code broker} has ended. */
+  @Override
+  public CompletableFuture<Void> ended() {
+    return node.ended();
+  }
+
   private static void repeat(
       Scope scope, long pauseNanos, RaftBroker broker, Supplier<CompletableFuture<?>> task) {
     scope.later(

@@ -78,6 +78,17 @@ class TopicsBus implements MessageBus {
     return bus.request(topic, message, deadline);
   }
 
+  @Override
+  public CompletableFuture<Void> ended() {
+    return bus.ended();
+  }
+
+  @Override
+  public CompletableFuture<Void> shutdown() {
+    close();
+    return ended();
+  }
+
   /**
    * Closes the bus, and then its broker. Does not close the {@code Raft} on which it was opened.
    */
@@ -85,6 +96,6 @@ class TopicsBus implements MessageBus {
   public void close() {
     bus.close();
     // A caller that may not wait returns before the bus has sent its last settlements.
-    bus.ended().whenComplete((done, failure) -> broker.close());
+    bus.released().whenComplete((done, failure) -> broker.close());
   }
 }

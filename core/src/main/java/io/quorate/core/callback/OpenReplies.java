@@ -49,8 +49,7 @@ public final class OpenReplies {
       part.close(open);
     }
     for (Reply<?> reply : open) {
-      reply.settle(
-          null, new IndeterminateException("the environment of node " + node + " was closed"));
+      reply.abandon(new IndeterminateException("the environment of node " + node + " was closed"));
     }
   }
 

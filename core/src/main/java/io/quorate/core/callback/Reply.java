@@ -1,6 +1,7 @@
 package io.quorate.core.callback;
 
 import io.quorate.core.Environment;
+import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -71,6 +72,28 @@ public class Reply<T> extends CompletableFuture<T> {
     Reply<T> reply = new Reply<>(environment);
     inner.whenComplete(reply::settle);
     return reply;
+  }
+
+  /** As {@link #of}, for the end of a component: succeeds if the environment closes first. */
+  public static CompletableFuture<Void> ofEnd(
+      Environment environment, CompletableFuture<Void> ended) {
+    Reply<Void> reply =
+        new Reply<>(environment) {
+          @Override
+          void abandon(OperationException reason) {
+            settle(null, null);
+          }
+        };
+    if (reply.isDone()) {
+      return ended.isDone() ? ended : CompletableFuture.completedFuture(null);
+    }
+    ended.whenComplete(reply::settle);
+    return reply;
+  }
+
+  /** Completes this future because its environment has closed. */
+  void abandon(OperationException reason) {
+    settle(null, reason);
   }
 
   /** Completes this future with {@code failure}, or with {@code value} if that is null. */

@@ -1,6 +1,7 @@
 package io.quorate.core.membership;
 
 import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.Registration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -16,7 +17,7 @@ import java.util.concurrent.Executor;
  * <p>Members tell each other where their transports are, so that {@link
  * io.quorate.core.transport.Transport} finds each of them, also when it comes back elsewhere.
  */
-public interface Membership extends AutoCloseable {
+public interface Membership extends Lifecycle {
   /** Joins the cluster. Returns at once; see {@link #ready}. */
   static Membership open(Environment environment, MembershipOptions options) {
     return SwimMembership.start(environment, options, Lifeguard.ON);
@@ -38,6 +39,7 @@ public interface Membership extends AutoCloseable {
    * are asked again and again until then. Fails with {@link io.quorate.core.RefusedException} if a
    * live node elsewhere has this node's id.
    */
+  @Override
   default CompletableFuture<Void> ready() {
     return joined();
   }
@@ -54,6 +56,7 @@ public interface Membership extends AutoCloseable {
    * Completes when this node no longer takes part: normally after {@link #leave} or {@link #close};
    * with {@link io.quorate.core.RefusedException} if it gave way to another live node of its id.
    */
+  @Override
   default CompletableFuture<Void> ended() {
     return stopped();
   }

@@ -1,6 +1,7 @@
 package io.quorate.core.pubsub;
 
 import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.pubsub.host.BrokerService;
@@ -17,7 +18,7 @@ import java.util.concurrent.CompletableFuture;
  *
  * <p>Clients that it remembers: 10,000; beyond it the one that was silent for longest is forgotten.
  */
-public final class BrokerHost implements AutoCloseable {
+public final class BrokerHost implements Lifecycle {
   private final Environment environment;
   private final BrokerService service;
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
@@ -40,19 +41,15 @@ public final class BrokerHost implements AutoCloseable {
   }
 
   /** Completes once this host accepts requests, and fails if it is closed. */
+  @Override
   public CompletableFuture<Void> ready() {
     return Reply.of(environment, service.ready());
   }
 
   /** Completes once this host or its environment is closed, and the name is free again. */
+  @Override
   public CompletableFuture<Void> ended() {
-    return Reply.of(environment, ended);
-  }
-
-  /** Calls {@link #close}, and returns {@link #ended}. */
-  public CompletableFuture<Void> shutdown() {
-    close();
-    return ended();
+    return Reply.ofEnd(environment, ended);
   }
 
   /** Stops answering; the sessions of others end when their leases do. May be called twice. */

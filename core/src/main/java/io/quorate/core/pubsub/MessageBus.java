@@ -1,6 +1,7 @@
 package io.quorate.core.pubsub;
 
 import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.RefusedException;
 import io.quorate.core.pubsub.bus.BrokerBus;
 import java.time.Duration;
@@ -21,7 +22,7 @@ import java.util.concurrent.CompletableFuture;
  * with {@link io.quorate.core.RefusedException}, which has had no effect, or with {@link
  * io.quorate.core.IndeterminateException}.
  */
-public interface MessageBus extends AutoCloseable {
+public interface MessageBus extends Lifecycle {
   /**
    * Opens a bus on {@code broker}; several buses may share a broker. Closing the bus does not close
    * the broker. Close the bus before the environment.
@@ -47,6 +48,7 @@ public interface MessageBus extends AutoCloseable {
    *
    * @return fails if the bus is closed first
    */
+  @Override
   default CompletableFuture<Void> ready() {
     return CompletableFuture.completedFuture(null);
   }
@@ -147,6 +149,18 @@ public interface MessageBus extends AutoCloseable {
    * @throws IllegalArgumentException if the name is malformed or {@code deadline} not positive
    */
   CompletableFuture<Message> request(String topic, Message message, Duration deadline);
+
+  /** {@inheritDoc} The default, for implementations outside this library, never completes. */
+  @Override
+  default CompletableFuture<Void> ended() {
+    return new CompletableFuture<>();
+  }
+
+  @Override
+  default CompletableFuture<Void> shutdown() {
+    close();
+    return CompletableFuture.completedFuture(null);
+  }
 
   /**
    * Ends all subscriptions in good order, as {@link Subscription#unsubscribe} does, then fails what

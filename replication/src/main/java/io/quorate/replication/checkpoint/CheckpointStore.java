@@ -3,6 +3,7 @@ package io.quorate.replication.checkpoint;
 import static io.quorate.replication.calls.Values.required;
 
 import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
 import java.io.OutputStream;
 import java.util.List;
 import java.util.Map;
@@ -19,7 +20,7 @@ import java.util.concurrent.CompletableFuture;
  * <p>Safe for use by many threads. What follows on futures, and progress, runs away from the event
  * loops; cancelling a future does not undo the operation.
  */
-public interface CheckpointStore extends AutoCloseable {
+public interface CheckpointStore extends Lifecycle {
   /**
    * Opens the checkpoints in {@code options.directory()} and removes what unfinished saves left.
    * Waits for the disk: not to be called on an event loop. Saves that another store has under way
@@ -158,14 +159,22 @@ public interface CheckpointStore extends AutoCloseable {
   CompletableFuture<List<CheckpointId>> collect();
 
   /** Completes once the directory has been read, and fails if it cannot be used. */
+  @Override
   default CompletableFuture<Void> ready() {
     return list().thenRun(() -> {});
   }
 
   /** Closes this store, and completes once the running operations have ended. */
+  @Override
   default CompletableFuture<Void> shutdown() {
     close();
     return CompletableFuture.completedFuture(null);
+  }
+
+  /** {@inheritDoc} The default, for implementations outside this library, never completes. */
+  @Override
+  default CompletableFuture<Void> ended() {
+    return new CompletableFuture<>();
   }
 
   /**

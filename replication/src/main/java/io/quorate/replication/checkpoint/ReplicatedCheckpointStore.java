@@ -45,6 +45,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   private final EventLoop loop;
   private final Executor directory;
   private final Scope scope;
+  private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final Calls calls;
   private final Lanes saveLanes;
   private final Lanes readLanes;
@@ -423,6 +424,11 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   }
 
   @Override
+  public CompletableFuture<Void> ended() {
+    return Reply.ofEnd(environment, ended);
+  }
+
+  @Override
   public void close() {
     stop();
   }
@@ -434,7 +440,6 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   /** Lets what is under way end, for a second at most; what is being written then leaves nothing. */
   private CompletableFuture<Void> stop() {
-    CompletableFuture<Void> ended = new CompletableFuture<>();
     if (!scope.offer(
         () -> calls.close().thenRun(this::release).thenRun(() -> ended.complete(null)))) {
       // The environment has closed, and ended this store with it.

@@ -8,6 +8,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.replication.Tag;
 import io.quorate.replication.calls.Calls;
@@ -60,6 +61,9 @@ final class EventualNode {
   private final InitialSync initialSync;
   private final AgreedMembers agreed;
   private final Registration environmentEnd;
+
+  /** Completes when the store has released its files, unless they fail first. */
+  private final CompletableFuture<Void> outcome = new CompletableFuture<>();
   private Arrival arrival;
 
   /** To whom news go. */
@@ -125,6 +129,7 @@ final class EventualNode {
             table.topology().nodes(),
             members -> goOverTo(Everywhere.among(members)),
             this::left);
+    table.store().onFailure(outcome::completeExceptionally);
     this.environmentEnd = environment.onClose(this::shutdown);
     calls.explainLateness(
         () -> table.store().isWritable() ? "" : ": the disk of this node is full or has failed");
@@ -405,6 +410,7 @@ final class EventualNode {
   CompletableFuture<Void> shutdown() {
     CompletableFuture<Void> done = new CompletableFuture<>();
     Endings.of(environment).begun(done);
+    done.thenRun(() -> outcome.complete(null));
     Runnable begin =
         () -> {
           if (ended == null) {
@@ -417,6 +423,10 @@ final class EventualNode {
       done.complete(null);
     }
     return done;
+  }
+
+  CompletableFuture<Void> outcome() {
+    return Reply.ofEnd(environment, outcome);
   }
 
   private CompletableFuture<Void> end() {

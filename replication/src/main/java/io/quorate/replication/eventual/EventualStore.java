@@ -1,6 +1,7 @@
 package io.quorate.replication.eventual;
 
 import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.Tag;
@@ -27,7 +28,7 @@ import java.util.concurrent.CompletableFuture;
  * seconds; what follows on it runs away from the event loops. Failures are {@link io.quorate.core.RefusedException} (no effect) and, for a write that the disk did
  * not confirm, {@link io.quorate.core.IndeterminateException}.
  */
-public interface EventualStore<K, V> extends KeyValue<K, V> {
+public interface EventualStore<K, V> extends KeyValue<K, V>, Lifecycle {
   /**
    * Opens this node's copy. The future completes once its disk has been read, on the store's event
    * loop; it does not wait for other nodes. Fails with {@link
@@ -152,7 +153,14 @@ public interface EventualStore<K, V> extends KeyValue<K, V> {
    * Stops accepting, lets what is under way end for a second at most, then lets go of the disk; tells
    * when it has.
    */
+  @Override
   CompletableFuture<Void> shutdown();
+
+  /** {@inheritDoc} The default, for implementations outside this library, never completes. */
+  @Override
+  default CompletableFuture<Void> ended() {
+    return new CompletableFuture<>();
+  }
 
   /** Begins {@link #shutdown} and returns at once. */
   @Override

@@ -126,6 +126,10 @@ abstract class MemberStore {
     return node.shutdown();
   }
 
+  public CompletableFuture<Void> ended() {
+    return node.outcome();
+  }
+
   public void close() {
     operations.close();
     node.shutdown();

@@ -1,6 +1,7 @@
 package io.quorate.replication.eventual;
 
 import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.crdt.Actor;
@@ -23,7 +24,7 @@ import java.util.function.BiConsumer;
  * <p>Threads, futures and failures as with {@link EventualStore}. A change whose outcome is not known
  * must not be repeated unless repeating it does no harm: a counter would count twice.
  */
-public interface MergingStore<K, V> extends AutoCloseable {
+public interface MergingStore<K, V> extends Lifecycle {
   /**
    * Opens this node's copy, as {@link EventualStore#open} does.
    *
@@ -120,6 +121,7 @@ public interface MergingStore<K, V> extends AutoCloseable {
    * <p>Fails with {@link io.quorate.core.RefusedException} if a member answers and cannot be compared
    * with, as when it does not know this node as a member.
    */
+  @Override
   default CompletableFuture<Void> ready() {
     return CompletableFuture.completedFuture(null);
   }
@@ -157,7 +159,14 @@ public interface MergingStore<K, V> extends AutoCloseable {
    * Stops accepting, lets what is under way end for a second at most, then lets go of the disk; tells
    * when it has.
    */
+  @Override
   CompletableFuture<Void> shutdown();
+
+  /** {@inheritDoc} The default, for implementations outside this library, never completes. */
+  @Override
+  default CompletableFuture<Void> ended() {
+    return new CompletableFuture<>();
+  }
 
   /** Begins {@link #shutdown} and returns at once. */
   @Override

@@ -1,6 +1,7 @@
 package io.quorate.replication.parameters;
 
 import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.pubsub.MessageBus;
@@ -27,7 +28,7 @@ import java.util.function.Supplier;
  * step depend only on the options, the seed and the data, not on failures of nodes. Without lock
  * step, each step of each shard counts once.
  */
-public final class ParameterStore implements AutoCloseable {
+public final class ParameterStore implements Lifecycle {
   private final ParameterNode node;
 
   private ParameterStore(ParameterNode node) {
@@ -158,19 +159,15 @@ public final class ParameterStore implements AutoCloseable {
    * must therefore open its master, or call {@link #serve}, without waiting for this. Fails if the
    * leader refuses this node's options, or if this store is closed first.
    */
+  @Override
   public CompletableFuture<Void> ready() {
     return node.ready();
   }
 
   /** Completes once this store or its environment is closed, and its writes to disk have ended. */
+  @Override
   public CompletableFuture<Void> ended() {
     return node.ended();
-  }
-
-  /** Calls {@link #close}, and returns {@link #ended}. */
-  public CompletableFuture<Void> shutdown() {
-    close();
-    return ended();
   }
 
   /** The recent memory and disk usage of this node's rows. Also available as metrics. */

@@ -1,6 +1,7 @@
 package io.quorate.replication.quorum;
 
 import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.Tag;
@@ -29,7 +30,7 @@ import java.util.function.Consumer;
  * callbacks run outside the event loops. Cancelling it does not undo the operation. At most {@link
  * QuorumOptions.Limits#maxOperations} are in flight; more are refused at once.
  */
-public interface QuorumStore<K, V> extends KeyValue<K, V> {
+public interface QuorumStore<K, V> extends KeyValue<K, V>, Lifecycle {
   /**
    * Opens this node's replica and begins to serve. The future completes once its disk has been
    * read, on the store's event loop; it does not wait for other nodes. Fails with {@link
@@ -195,7 +196,19 @@ public interface QuorumStore<K, V> extends KeyValue<K, V> {
   CompletableFuture<PlacementState> placement();
 
   /** Refuses new operations, gives running ones a second, and completes once files are closed. */
+  @Override
   CompletableFuture<Void> shutdown();
+
+  /** {@inheritDoc} The default, for implementations outside this library, never completes. */
+  @Override
+  default CompletableFuture<Void> ended() {
+    return new CompletableFuture<>();
+  }
+
+  @Override
+  default CompletableFuture<Void> ready() {
+    return KeyValue.super.ready();
+  }
 
   /** Begins {@link #shutdown} and returns at once. */
   @Override

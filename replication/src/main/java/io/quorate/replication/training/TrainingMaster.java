@@ -1,6 +1,7 @@
 package io.quorate.replication.training;
 
 import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.RefusedException;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
@@ -21,7 +22,7 @@ import java.util.concurrent.CompletableFuture;
  * listener, and up to twice {@link MasterBuilder#bufferBytes}. A stateful codec adds a residual for
  * each shard and a copy of the state.
  */
-public final class TrainingMaster implements AutoCloseable {
+public final class TrainingMaster implements Lifecycle {
   /** For the driver, which cannot reach the constructors of this package. */
   private static final MasterDriver.Views VIEWS =
       new MasterDriver.Views() {
@@ -177,6 +178,7 @@ public final class TrainingMaster implements AutoCloseable {
    * Completes once the newest checkpoint is loaded and workers can join. Fails as {@link #report}
    * does if the master stops first.
    */
+  @Override
   public CompletableFuture<Void> ready() {
     return driver.ready();
   }
@@ -185,11 +187,13 @@ public final class TrainingMaster implements AutoCloseable {
    * Completes when the job is done or this master is closed. Fails as {@link #report} does if an
    * error has stopped the job.
    */
+  @Override
   public CompletableFuture<Void> ended() {
     return driver.outcome();
   }
 
   /** Closes this master, and completes once it has stopped leading. */
+  @Override
   public CompletableFuture<Void> shutdown() {
     return driver.close();
   }

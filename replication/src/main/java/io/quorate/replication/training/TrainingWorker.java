@@ -1,6 +1,7 @@
 package io.quorate.replication.training;
 
 import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.replication.training.node.WorkerDriver;
 import java.util.Optional;
@@ -15,7 +16,7 @@ import java.util.function.Supplier;
  * local steps for two vectors more, and with a stateful codec for a residual of each of its shards.
  * If the workers add the gradients, it also holds the results of its shards until the step ends.
  */
-public final class TrainingWorker implements AutoCloseable {
+public final class TrainingWorker implements Lifecycle {
   private final WorkerDriver driver;
 
   TrainingWorker(WorkerDriver driver) {
@@ -96,6 +97,7 @@ public final class TrainingWorker implements AutoCloseable {
    * #close}, also that of the environment. Dependent actions may block. Fails with {@link
    * TrainingException} if the master refuses this worker. To cancel the future changes nothing.
    */
+  @Override
   public CompletableFuture<Void> ended() {
     return driver.finished();
   }
@@ -104,11 +106,13 @@ public final class TrainingWorker implements AutoCloseable {
    * Completes once a master has accepted this worker. Fails as {@link #ended} does, or with {@link
    * io.quorate.core.RefusedException} if the worker ends first.
    */
+  @Override
   public CompletableFuture<Void> ready() {
     return driver.ready();
   }
 
   /** Closes this worker, and completes once the master has been informed or did not answer. */
+  @Override
   public CompletableFuture<Void> shutdown() {
     return driver.close();
   }

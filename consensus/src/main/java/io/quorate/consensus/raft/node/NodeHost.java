@@ -77,6 +77,9 @@ public final class NodeHost {
   /** Completes when all groups and the log have closed. */
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
+  /** Completes with {@link #ended}, unless the log fails first. */
+  private final CompletableFuture<Void> outcome = ended.copy();
+
   private boolean openingLog;
 
   /** Holds the present host of a node, if any. */
@@ -142,6 +145,11 @@ public final class NodeHost {
    */
   public CompletableFuture<Void> opened() {
     return opened.copy();
+  }
+
+  /** Completes when this host has closed; fails when the log does. */
+  public CompletableFuture<Void> outcome() {
+    return Reply.ofEnd(environment, outcome);
   }
 
   /** The id of this node. */
@@ -340,6 +348,7 @@ public final class NodeHost {
               openingLog = false;
               if (error != null) {
                 opened.completeExceptionally(Failures.cause(error));
+                outcome.completeExceptionally(Failures.cause(error));
                 if (closed) {
                   ended.complete(null);
                 }
@@ -389,6 +398,7 @@ public final class NodeHost {
     @Override
     public void failed(StorageException cause) {
       List.copyOf(drivers.values()).forEach(driver -> driver.failed(cause));
+      outcome.completeExceptionally(cause);
     }
   }
 

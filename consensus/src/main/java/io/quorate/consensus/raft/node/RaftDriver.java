@@ -46,6 +46,10 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   private static final Logger log = LoggerFactory.getLogger(RaftDriver.class);
 
   public final CompletableFuture<Void> started = new CompletableFuture<>();
+
+  /** Completes when the group is closed; fails when an error stops it or its state machine. */
+  public final CompletableFuture<Void> ended = new CompletableFuture<>();
+
   private final NodeResources node;
   private final Group<C, R> group;
   private final GroupState<C, R> state;
@@ -285,6 +289,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
             : "";
     stop(new RaftStoppedException(group.name() + ": " + what + ": " + cause + remedy, cause));
     started.completeExceptionally(cause);
+    ended.completeExceptionally(failure());
   }
 
   /** If this node leads, asks another one to campaign and steps down. */
@@ -302,6 +307,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
       started.completeExceptionally(failure());
     }
     state.closed.complete(null);
+    ended.complete(null);
   }
 
   private void stop(RaftStoppedException why) {
@@ -408,6 +414,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
         why.getMessage(),
         why);
     board.meters().applierStopped();
+    ended.completeExceptionally(why);
     scope()
         .execute(
             () -> {

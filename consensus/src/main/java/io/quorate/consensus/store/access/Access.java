@@ -75,6 +75,9 @@ public interface Access extends AutoCloseable {
   /** Declines a turn that was granted to the caller. */
   void decline(Turn turn);
 
+  /** Completes when the replica or the client has closed; fails when the replica does. */
+  CompletableFuture<Void> ended();
+
   @Override
   void close();
 

@@ -178,6 +178,11 @@ public final class LocalAccess implements Access {
   }
 
   @Override
+  public CompletableFuture<Void> ended() {
+    return node.ended();
+  }
+
+  @Override
   public void close() {
 
     member.close();

@@ -175,6 +175,11 @@ public final class RemoteAccess implements Access {
   }
 
   @Override
+  public CompletableFuture<Void> ended() {
+    return Reply.ofEnd(environment(), client.ended());
+  }
+
+  @Override
   public void close() {
 
     client.close();

@@ -170,6 +170,11 @@ public final class ViewAccess implements Access {
     store.decline(full(turn));
   }
 
+  @Override
+  public CompletableFuture<Void> ended() {
+    return store.ended();
+  }
+
   /** Does nothing: the opener of the store closes it. */
   @Override
   public void close() {}

@@ -101,8 +101,7 @@ public final class KafkaBus implements MessageBus {
   /** After this time a closing bus passes no more messages to the producer. */
   private volatile long closeByNanos;
 
-  /** Guarded by this; null while the bus is open. */
-  private CompletableFuture<Void> ending;
+  private final CompletableFuture<Void> ending = new CompletableFuture<>();
 
   private KafkaBus(Environment environment, KafkaClients clients, KafkaBusOptions options) {
     this.environment = environment;
@@ -375,7 +374,7 @@ public final class KafkaBus implements MessageBus {
   }
 
   private synchronized CompletableFuture<Void> beginClose() {
-    if (ending != null) {
+    if (phase != Phase.OPEN) {
       return ending;
     }
     closeByNanos = nowNanos() + options.timeout().toNanos();
@@ -383,17 +382,35 @@ public final class KafkaBus implements MessageBus {
     requests.close();
     List<Reader> all = List.copyOf(readers);
     all.forEach(reader -> reader.end("bus was closed", options.timeout()));
-    ending =
-        CompletableFuture.allOf(
-                all.stream().map(reader -> reader.over).toArray(CompletableFuture[]::new))
-            .thenCompose(
-                over -> {
-                  phase = Phase.CLOSED;
-                  return outbox.whenEmpty();
-                })
-            .thenRunAsync(topics::close, admin)
-            .whenComplete((over, failure) -> names.release(name));
+    CompletableFuture.allOf(
+            all.stream().map(reader -> reader.over).toArray(CompletableFuture[]::new))
+        .thenCompose(
+            over -> {
+              phase = Phase.CLOSED;
+              return outbox.whenEmpty();
+            })
+        .thenRunAsync(topics::close, admin)
+        .whenComplete(
+            (over, failure) -> {
+              names.release(name);
+              if (failure == null) {
+                ending.complete(null);
+              } else {
+                ending.completeExceptionally(failure);
+              }
+            });
     return ending;
+  }
+
+  @Override
+  public CompletableFuture<Void> ended() {
+    return Reply.ofEnd(environment, ending);
+  }
+
+  @Override
+  public CompletableFuture<Void> shutdown() {
+    close();
+    return ended();
   }
 
   @Override

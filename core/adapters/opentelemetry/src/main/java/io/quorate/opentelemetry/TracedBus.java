@@ -106,6 +106,16 @@ public final class TracedBus implements MessageBus {
   }
 
   @Override
+  public CompletableFuture<Void> ended() {
+    return bus.ended();
+  }
+
+  @Override
+  public CompletableFuture<Void> shutdown() {
+    return bus.shutdown();
+  }
+
+  @Override
   public void close() {
     bus.close();
   }

@@ -378,6 +378,17 @@ public final class BrokerBus implements MessageBus {
   }
 
   @Override
+  public CompletableFuture<Void> ended() {
+    return Reply.ofEnd(environment, closing.over);
+  }
+
+  @Override
+  public CompletableFuture<Void> shutdown() {
+    close();
+    return ended();
+  }
+
+  @Override
   public void close() {
     onLoop(() -> beginToClose(timeoutNanos()));
     if (subscriptions.all().stream().noneMatch(BusSubscription::isCalledHere)) {
@@ -385,8 +396,8 @@ public final class BrokerBus implements MessageBus {
     }
   }
 
-  /** Completes when the bus has closed, and needs its broker no more. */
-  public CompletableFuture<Void> ended() {
+  /** Completes on the loop when the bus has closed, and no longer needs its broker. */
+  public CompletableFuture<Void> released() {
     return closing.over.copy();
   }
 

@@ -190,6 +190,11 @@ final class JointCheckpoints implements ScheduledCheckpoints {
   }
 
   @Override
+  public CompletableFuture<Void> ended() {
+    return store.ended();
+  }
+
+  @Override
   public void close() {
     store.close();
   }

@@ -381,7 +381,7 @@ public final class ParameterNode {
 
   /** Completes after {@link #close}. Thread-safe. */
   public CompletableFuture<Void> ended() {
-    return Reply.of(environment, ended);
+    return Reply.ofEnd(environment, ended);
   }
 
   /**

@@ -7,6 +7,7 @@ import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.Wakeup;
 import io.quorate.core.codec.MalformedException;
@@ -100,6 +101,9 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
   private final SilentReplicas silences;
   private final ClockComparison comparison;
   private final Registration environmentEnd;
+
+  /** Completes when the store has released its files, unless they fail first. */
+  private final CompletableFuture<Void> outcome = new CompletableFuture<>();
 
   /** Empty if the placement is fixed. */
   private final Optional<Placing> placing;
@@ -199,6 +203,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     metrics.gauge("quorum_operations_in_flight", admission::count, name.labels());
     metrics.describe("quorum_hints", "Writes kept for replicas that have not answered.");
     metrics.gauge("quorum_hints", hints.log()::count, name.labels());
+    table.store().onFailure(outcome::completeExceptionally);
     this.environmentEnd = environment.onClose(this::shutdown);
   }
 
@@ -549,6 +554,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     closed = true;
     CompletableFuture<Void> done = new CompletableFuture<>();
     Endings.of(environment).begun(done);
+    done.thenRun(() -> outcome.complete(null));
     Runnable begin =
         () -> {
           beginShutdown();
@@ -560,6 +566,10 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
       done.complete(null);
     }
     return done;
+  }
+
+  CompletableFuture<Void> outcome() {
+    return Reply.ofEnd(environment, outcome);
   }
 
   private void beginShutdown() {

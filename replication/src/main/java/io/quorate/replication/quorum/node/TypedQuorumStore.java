@@ -314,6 +314,11 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   }
 
   @Override
+  public CompletableFuture<Void> ended() {
+    return node.outcome();
+  }
+
+  @Override
   public void close() {
     operations.close();
     node.shutdown();

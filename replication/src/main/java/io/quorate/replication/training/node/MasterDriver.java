@@ -195,7 +195,7 @@ public final class MasterDriver {
 
   /** Completes with the job or after {@link #close}, and fails if an error has ended the job. */
   public CompletableFuture<Void> outcome() {
-    return Reply.of(
+    return Reply.ofEnd(
         environment,
         report.handle(
             (result, failure) -> {

@@ -137,7 +137,7 @@ public final class WorkerDriver {
 
   /** Completes when the job is over, or after {@link #close}. */
   public CompletableFuture<Void> finished() {
-    return Reply.of(environment, finished);
+    return Reply.ofEnd(environment, finished);
   }
 
   /** The job is over for this worker. */

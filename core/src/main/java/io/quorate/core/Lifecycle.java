@@ -1,0 +1,36 @@
+package io.quorate.core;
+
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * The start and the end of a component. Cancelling a returned future affects no other caller.
+ *
+ * <pre>{@code
+ * store.ready().join();
+ * store.ended().whenComplete((closed, failure) -> stopAcceptingRequests());
+ * store.shutdown().join();
+ * }</pre>
+ */
+public interface Lifecycle extends AutoCloseable {
+  /** Completes when the component can serve requests. */
+  CompletableFuture<Void> ready();
+
+  /**
+   * Completes once the component or its environment has closed. Fails as soon as an error, such as
+   * a broken disk, stops this node's part of the component, which must still be closed.
+   */
+  CompletableFuture<Void> ended();
+
+  /**
+   * Closes the component, and completes once it has ended. Blocks no longer than {@link #close}.
+   * The future may fail with an error that had stopped the component.
+   */
+  default CompletableFuture<Void> shutdown() {
+    close();
+    return ended();
+  }
+
+  /** Closes the component. Idempotent. */
+  @Override
+  void close();
+}

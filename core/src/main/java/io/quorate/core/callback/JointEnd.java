@@ -1,0 +1,58 @@
+package io.quorate.core.callback;
+
+import io.quorate.core.Environment;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/**
+ * The end of a component that consists of other components. It fails with the first part that
+ * fails, and completes once the component is closed and all parts have ended. Thread-safe.
+ */
+public final class JointEnd {
+  private final Environment environment;
+  private final CompletableFuture<Void> ended = new CompletableFuture<>();
+  private final AtomicInteger running = new AtomicInteger();
+  private volatile boolean closed;
+
+  /** Creates the end of an open component without parts. */
+  public JointEnd(Environment environment) {
+    this.environment = environment;
+  }
+
+  /** Adds the end of a part that closes with the component, or earlier. */
+  public void await(CompletableFuture<Void> part) {
+    running.incrementAndGet();
+    failWith(part);
+    part.thenRun(
+        () -> {
+          running.decrementAndGet();
+          completeIfOver();
+        });
+  }
+
+  /** Adds the end of a part that may outlive the component. */
+  public void failWith(CompletableFuture<Void> part) {
+    part.exceptionally(
+        failure -> {
+          ended.completeExceptionally(Failures.cause(failure));
+          return null;
+        });
+  }
+
+  /** Records that the component has begun to close all its parts. */
+  public void closed() {
+    closed = true;
+    completeIfOver();
+  }
+
+  private void completeIfOver() {
+    if (closed && running.get() == 0) {
+      ended.complete(null);
+    }
+  }
+
+  /** A future for users, which also completes when the environment closes. */
+  public CompletableFuture<Void> reply() {
+    return Reply.ofEnd(environment, ended);
+  }
+}
