@@ -1,6 +1,7 @@
 package io.quorate.resilience;
 
 import java.net.SocketTimeoutException;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
 
@@ -21,6 +22,10 @@ public enum Verdict {
   FAILED(Outcome.FAILURE),
   /** The attempt was not sent, or its caller stopped waiting before the time was up. */
   CANCELLED(Outcome.IGNORED);
+
+  /** By name, since this module does not require {@code java.net.http}. */
+  private static final Set<String> HTTP_TIMEOUTS =
+      Set.of("java.net.http.HttpTimeoutException", "java.net.http.HttpConnectTimeoutException");
 
   private final Outcome outcome;
 
@@ -87,7 +92,6 @@ public enum Verdict {
     return failure instanceof TimedOutException
         || failure instanceof TimeoutException
         || failure instanceof SocketTimeoutException
-        || failure != null
-            && failure.getClass().getName().equals("java.net.http.HttpTimeoutException");
+        || failure != null && HTTP_TIMEOUTS.contains(failure.getClass().getName());
   }
 }

@@ -8,6 +8,7 @@ import io.quorate.resilience.balance.Policy;
 import io.quorate.resilience.balance.Replica;
 import java.io.IOException;
 import java.net.ConnectException;
+import java.net.http.HttpConnectTimeoutException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -216,5 +217,11 @@ class VerdictTest {
                     }))
         .hasMessage("no ranking");
     assertThat(attempts).hasValue(3);
+  }
+
+  @Test
+  void a_time_out_while_an_http_client_connects_is_a_time_out() {
+    assertThat(Verdict.of(Outcome.FAILURE, new HttpConnectTimeoutException("late")))
+        .isEqualTo(Verdict.TIMED_OUT);
   }
 }
