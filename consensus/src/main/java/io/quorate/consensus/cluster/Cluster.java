@@ -111,8 +111,8 @@ public final class Cluster implements Lifecycle {
   }
 
   /**
-   * As {@link #open(ClusterOptions)} on {@code environment}, such as that of a simulated node.
-   * Uses only the addresses of {@link ClusterOptions#environment}; closing the cluster closes the
+   * As {@link #open(ClusterOptions)} on {@code environment}, such as that of a simulated node. Uses
+   * only the addresses of {@link ClusterOptions#environment}; closing the cluster closes the
    * environment.
    */
   public static Cluster open(Environment environment, ClusterOptions options) {
