@@ -8,7 +8,7 @@ import java.time.Duration;
  */
 public final class Line {
   /** A sender is no longer read while the line needs this long for the bytes that wait. */
-  private static final long MAX_BACKLOG_NANOS = 50_000_000;
+  private static final long MAX_BACKLOG_NANOS = 500_000_000;
 
   private static final int PACKET_BYTES = 1_500;
   private static final long CHUNK_NANOS = 200_000;

@@ -19,8 +19,14 @@ class DelayProxyTest {
     long nowNanos = System.nanoTime();
 
     assertThat(line.pass(nowNanos, 1_000) - nowNanos).isEqualTo(51_000_000);
-    assertThat(line.pass(nowNanos, 60_000) - nowNanos).isEqualTo(111_000_000);
+    assertThat(line.pass(nowNanos, 600_000) - nowNanos).isEqualTo(651_000_000);
     assertThat(line.busyNanos(nowNanos)).isPositive();
+  }
+
+  @Test
+  void a_short_narrow_line_delivers_a_burst_in_small_chunks() {
+    assertThat(Line.of(Duration.ofMillis(1), 100_000_000).chunkBytes()).isBetween(1_500, 3_000);
+    assertThat(Line.of(Duration.ofMillis(1)).chunkBytes()).isEqualTo(Integer.MAX_VALUE);
   }
 
   @Test
