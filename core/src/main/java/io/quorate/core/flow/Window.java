@@ -167,7 +167,8 @@ public final class Window {
     boolean current = piece.number >= firstAfterDecrease;
     boolean shorter = nanos * EMPTY_STRETCH < baseNanos;
     // The smallest window builds no queue, so a longer round trip is then the path's own.
-    baseNanos = current && limitBytes == MIN_BYTES ? nanos : Math.min(baseNanos, nanos);
+    boolean smallest = limitBytes == MIN_BYTES && piece.flyingBytes - piece.bytes < MIN_BYTES;
+    baseNanos = current && smallest ? nanos : Math.min(baseNanos, nanos);
     measureJitter(piece, nanos);
     if (!current || probes(nanos, shorter)) {
       return;
@@ -190,7 +191,9 @@ public final class Window {
     if (probing) {
       probeRounds = shorter ? MIN_PROBE_ROUNDS : Math.min(MAX_PROBE_ROUNDS, 2 * probeRounds);
     }
-    probing = limitBytes > MIN_BYTES && (probing ? shorter : roundsSinceProbe >= probeRounds);
+    // A window that no queue could hold is mostly on its way, and would take long to grow again.
+    boolean due = roundsSinceProbe >= probeRounds && limitBytes < 4 * maxQueueBytes;
+    probing = limitBytes > MIN_BYTES && (probing ? shorter : due);
     if (probing) {
       roundsSinceProbe = 0;
       decrease((long) (PROBE_PART * limitBytes * baseNanos / nanos));

@@ -1,6 +1,7 @@
 package io.quorate.replication.training.node;
 
 import io.quorate.core.OperationException;
+import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.Window;
@@ -45,6 +46,11 @@ final class Transfers {
 
   private boolean sending;
 
+  /**
+   * True once a piece beyond the window was refused: the transport's queue is too short for them.
+   */
+  private boolean overflowed;
+
   /** The round trip of the last answered piece. */
   private long roundTripNanos;
 
@@ -70,7 +76,7 @@ final class Transfers {
    * core. A smaller window would then only leave cores idle.
    */
   private boolean isFast() {
-    return quickBytes >= FAST_BYTES;
+    return quickBytes >= FAST_BYTES && !overflowed;
   }
 
   private boolean hasRoom() {
@@ -144,6 +150,7 @@ final class Transfers {
       if (next == bytes) {
         ready.remove(this);
       }
+      boolean beyond = !window.hasRoom();
       Window.Piece piece = window.sent(count, scope.nowNanos());
       mover
           .move(from, count)
@@ -161,6 +168,7 @@ final class Transfers {
                 } else {
                   window.lost(piece);
                   quickBytes = 0;
+                  overflowed |= beyond && Failures.cause(problem) instanceof RefusedException;
                   if (failure == null || from < failedFrom) {
                     failure = problem;
                     failedFrom = from;
