@@ -17,7 +17,8 @@ public interface Lifecycle extends AutoCloseable {
 
   /**
    * Completes once the component or its environment has closed. Fails as soon as an error, such as
-   * a broken disk, stops this node's part of the component, which must still be closed.
+   * a broken disk, stops this node's part of the component, which must still be closed. Each call
+   * holds a little memory until then, so keep the future if you poll it.
    */
   CompletableFuture<Void> ended();
 

@@ -17,6 +17,7 @@ import io.quorate.consensus.topic.ReplicatedTopics;
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.OpenReplies;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.membership.Membership;
 import io.quorate.core.membership.MembershipOptions;
@@ -50,7 +51,10 @@ import io.quorate.resilience.serving.ModelServer;
 import io.quorate.resilience.serving.ServingOptions;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -82,6 +86,8 @@ class LifecycleConventionTest {
 
   private final Simulation sim = Simulation.of(SimulationOptions.seeded(1).withBuggify(false));
 
+  private final Map<NodeId, Environment> nodes = new TreeMap<>();
+
   @AfterEach
   void close() {
     sim.close();
@@ -92,12 +98,6 @@ class LifecycleConventionTest {
         dependents(),
         Stream.of(
             alone(Raft.class, Raft::open),
-            alone(
-                ConsistentStore.class,
-                node -> {
-                  store(node);
-                  return ConsistentStore.remote(node, "store", ALONE, TEXT, TEXT);
-                }),
             alone(RaftNode.class, node -> store(node).node()),
             alone(ConsistentStore.class, node -> store(node)),
             alone(Coordination.class, node -> Coordination.open(Raft.open(node), ALONE)),
@@ -203,6 +203,54 @@ class LifecycleConventionTest {
     assertThat(awaited).isCompleted();
     assertThat(callback).isCompleted();
     assertThat(component.ended()).isCompleted();
+  }
+
+  @ParameterizedTest
+  @MethodSource("ofAnEnvironment")
+  void a_component_ends_with_the_error_that_ends_its_environment(Component kind) {
+    Lifecycle component = (Lifecycle) open(kind);
+    CompletableFuture<Void> ended = component.ended();
+
+    OpenReplies.of(node(A)).endWith(new IllegalStateException("the heap is full"));
+    sim.node(A).stop();
+    sim.run(WHILE);
+
+    assertThat(ended).isCompletedExceptionally();
+    assertThat(component.ended()).isCompletedExceptionally();
+  }
+
+  static Stream<Component> reopenable() {
+    // These close their environment, or leave other components open.
+    Set<Class<?>> others = Set.of(Cluster.class, ShardedStore.class, RaftNode.class);
+    return Stream.concat(
+        components().filter(kind -> !others.contains(kind.type)),
+        Stream.of(
+            alone(
+                ConsistentStore.class,
+                node -> ConsistentStore.remote(node, "store", List.of(B), TEXT, TEXT)),
+            alone(MessageBus.class, node -> ReplicatedTopics.remote(node, "topics", List.of(B)))));
+  }
+
+  @ParameterizedTest
+  @MethodSource("reopenable")
+  void a_component_opens_again_right_after_its_shutdown(Component kind) throws Exception {
+    for (int time = 0; time < 2; time++) {
+      AutoCloseable component = open(kind);
+      sim.run(Duration.ofSeconds(2));
+      assertThat(call(kind, component, "ended")).isNotDone();
+      sim.await(call(kind, component, "shutdown"), MINUTE);
+    }
+  }
+
+  @Test
+  void a_group_shuts_down_while_the_former_log_of_its_node_is_closing() {
+    Raft former = Raft.open(node(A));
+    sim.await(former.ready(), MINUTE);
+    former.close();
+
+    sim.await(store(node(A)).shutdown(), MINUTE);
+
+    assertThat(sim.await(store(node(A)).get("mug"), MINUTE)).isEmpty();
   }
 
   @Test
@@ -312,7 +360,7 @@ class LifecycleConventionTest {
   }
 
   private Environment node(NodeId id) {
-    Environment node = sim.environment(id);
+    Environment node = nodes.computeIfAbsent(id, sim::environment);
     NodeId other = id.equals(A) ? B : A;
     node.transport().setPeer(other, SimNode.addressOf(other));
     return node;

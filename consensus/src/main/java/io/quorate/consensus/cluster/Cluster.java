@@ -70,6 +70,8 @@ public final class Cluster implements Lifecycle {
   /** Null until the topics are open. Guarded by this. */
   private ReplicatedTopics topics;
 
+  private volatile boolean ownsEnvironment;
+
   private Cluster(Raft raft, Coordination coordination, Founding.Start start) {
     SortedSet<NodeId> founders = start.founders();
     Environment environment = raft.environment();
@@ -127,7 +129,7 @@ public final class Cluster implements Lifecycle {
     Cluster cluster = new Cluster(raft, coordination, start);
     cluster.parts.addLast(coordination::close);
     cluster.parts.addLast(environment::close);
-    cluster.end.await(environment.ended());
+    cluster.ownsEnvironment = true;
     cluster.parts.push(cluster.topics(options.topics())::close);
     cluster.parts.push(
         Admin.of(environment)
@@ -282,7 +284,7 @@ public final class Cluster implements Lifecycle {
   /** {@inheritDoc} The failure of any group that this cluster has opened or follows counts. */
   @Override
   public CompletableFuture<Void> ended() {
-    return end.reply();
+    return ownsEnvironment ? end.reply().thenCompose(done -> environment().ended()) : end.reply();
   }
 
   /** Closes this node in order; see {@link Coordination#close}. May be called twice. */

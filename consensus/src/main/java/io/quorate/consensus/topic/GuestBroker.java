@@ -42,6 +42,7 @@ final class GuestBroker implements Broker {
   private final Scope scope;
   private final RaftClient<TopicCommand, TopicResult> group;
   private final Outbound outbound;
+  private final CompletableFuture<Void> released = new CompletableFuture<>();
   private final RemoteBroker members;
   private final GuestSessions sessions;
   private final FittingCredits credits;
@@ -206,8 +207,13 @@ final class GuestBroker implements Broker {
     outbound.close(
         () -> {
           group.close();
-          members.close();
+          members.close(() -> scope.finish(() -> released.complete(null)));
           sessions.close();
         });
+  }
+
+  /** Completes after {@link #close}, once the endpoints are free. */
+  CompletableFuture<Void> released() {
+    return released;
   }
 }

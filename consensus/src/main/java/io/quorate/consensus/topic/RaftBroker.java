@@ -217,8 +217,8 @@ final class RaftBroker implements Broker {
     listeners.sessions().forEach(session -> submit(new BrokerCommand.CloseSession(session)));
     outbound.close(
         () -> {
-          node.close();
           whenClosed.run();
+          node.close();
           listeners.end("the topics are closed");
         });
   }

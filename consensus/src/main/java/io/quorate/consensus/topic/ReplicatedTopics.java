@@ -9,6 +9,7 @@ import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Admin;
+import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BusOptions;
@@ -66,7 +67,7 @@ public final class ReplicatedTopics extends TopicsBus {
       RaftNode<TopicCommand, TopicResult, TopicMachine> node,
       RaftBroker broker,
       BusOptions options) {
-    super(environment, broker, options);
+    super(environment, broker, options, node::ended);
     this.environment = environment;
     this.node = node;
     this.broker = broker;
@@ -193,16 +194,12 @@ public final class ReplicatedTopics extends TopicsBus {
   /** As {@link #remote(Environment, String, Collection)}, with options. */
   public static MessageBus remote(
       Environment environment, String name, Collection<NodeId> members, BusOptions options) {
-    Broker broker = new GuestBroker(environment, name, members, options.timeout());
-    return new TopicsBus(environment, broker, options);
+    GuestBroker broker = new GuestBroker(environment, name, members, options.timeout());
+    return new TopicsBus(
+        environment, broker, options, () -> Reply.ofEnd(environment, broker.released()));
   }
 
   /** Runs {@code task} with pauses of {@code pauseNanos}, until {@code broker} has ended. */
-  @Override
-  public CompletableFuture<Void> ended() {
-    return node.ended();
-  }
-
   private static void repeat(
       Scope scope, long pauseNanos, RaftBroker broker, Supplier<CompletableFuture<?>> task) {
     scope.later(

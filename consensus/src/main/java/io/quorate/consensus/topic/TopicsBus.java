@@ -16,15 +16,22 @@ import io.quorate.core.pubsub.bus.BrokerBus;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 /** A bus and its broker, which are closed together. */
 class TopicsBus implements MessageBus {
   private final BrokerBus bus;
   private final Broker broker;
+  private final Supplier<CompletableFuture<Void>> brokerEnd;
 
-  TopicsBus(Environment environment, Broker broker, BusOptions options) {
+  TopicsBus(
+      Environment environment,
+      Broker broker,
+      BusOptions options,
+      Supplier<CompletableFuture<Void>> brokerEnd) {
     this.bus = new BrokerBus(environment, broker, options);
     this.broker = broker;
+    this.brokerEnd = brokerEnd;
   }
 
   @Override
@@ -80,7 +87,7 @@ class TopicsBus implements MessageBus {
 
   @Override
   public CompletableFuture<Void> ended() {
-    return bus.ended();
+    return brokerEnd.get();
   }
 
   @Override

@@ -21,6 +21,8 @@ public final class OpenReplies {
    */
   private int turn;
 
+  private volatile Throwable fatal;
+
   private OpenReplies() {
     for (int i = 0; i < PARTS; i++) {
       parts[i] = new Part();
@@ -30,6 +32,16 @@ public final class OpenReplies {
   /** Returns the open replies of {@code environment}. */
   public static OpenReplies of(Environment environment) {
     return environment.shared(OpenReplies.class, OpenReplies::new);
+  }
+
+  /** Records the error that ends the environment. Allocates nothing, since the heap may be full. */
+  public void endWith(Throwable error) {
+    fatal = error;
+  }
+
+  /** The error that ends the environment; null if there is none. */
+  Throwable fatal() {
+    return fatal;
   }
 
   /**

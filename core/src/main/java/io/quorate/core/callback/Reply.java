@@ -74,21 +74,30 @@ public class Reply<T> extends CompletableFuture<T> {
     return reply;
   }
 
-  /** As {@link #of}, for the end of a component: succeeds if the environment closes first. */
+  /**
+   * As {@link #of}, for the end of a component. Succeeds if the environment closes in order first,
+   * and fails if an error ends the environment.
+   */
   public static CompletableFuture<Void> ofEnd(
       Environment environment, CompletableFuture<Void> ended) {
+    OpenReplies replies = OpenReplies.of(environment);
     Reply<Void> reply =
         new Reply<>(environment) {
           @Override
           void abandon(OperationException reason) {
-            settle(null, null);
+            settle(null, replies.fatal());
           }
         };
-    if (reply.isDone()) {
-      return ended.isDone() ? ended : CompletableFuture.completedFuture(null);
+    if (!reply.isDone()) {
+      ended.whenComplete(
+          (done, failure) -> reply.settle(null, failure == null ? replies.fatal() : failure));
+      return reply;
+    } else if (ended.isCompletedExceptionally()) {
+      return ended;
     }
-    ended.whenComplete(reply::settle);
-    return reply;
+    return replies.fatal() == null
+        ? CompletableFuture.completedFuture(null)
+        : CompletableFuture.failedFuture(replies.fatal());
   }
 
   /** Completes this future because its environment has closed. */

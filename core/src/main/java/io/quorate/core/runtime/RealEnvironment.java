@@ -50,6 +50,8 @@ public final class RealEnvironment implements Environment {
   /** The time that components may take to close before the environment does. */
   private final ClosingTime closingTime;
 
+  private final OpenReplies replies;
+
   private final EnvironmentOptions options;
   private final Clock clock = new SystemClock();
   private final SecureRandom seeds = new SecureRandom();
@@ -98,6 +100,7 @@ public final class RealEnvironment implements Environment {
     components.shared(MemoryShares.class, () -> shares);
     components.shared(MemoryBudget.class, () -> budget);
     this.closingTime = ClosingTime.of(this);
+    this.replies = OpenReplies.of(this);
     this.storage = options.dataDirectory().map(Storage::directory);
     String threadPrefix = "quorate-" + options.self() + "-";
     this.network =
@@ -250,6 +253,7 @@ public final class RealEnvironment implements Environment {
   /** Tells the application first: whether the rest can still be closed is not certain. */
   private void end(CompletionException reason, Throwable cause) {
     reason.getCause().initCause(cause);
+    replies.endWith(reason.getCause());
     if (reason == noMemory) {
       heapIsFull.complete(null);
     }
@@ -313,7 +317,7 @@ public final class RealEnvironment implements Environment {
               network::close,
               () -> disconnected.complete(null),
               blocking::close,
-              () -> OpenReplies.of(this).close(self()),
+              () -> replies.close(self()),
               callbacks::close,
               () -> storage.ifPresent(Storage::close))
           .forEach(this::closePart);

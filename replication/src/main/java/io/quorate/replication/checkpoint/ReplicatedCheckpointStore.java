@@ -440,8 +440,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   /** Lets what is under way end, for a second at most; what is being written then leaves nothing. */
   private CompletableFuture<Void> stop() {
-    if (!scope.offer(
-        () -> calls.close().thenRun(this::release).thenRun(() -> ended.complete(null)))) {
+    if (!scope.offer(() -> calls.close().thenRun(this::release))) {
       // The environment has closed, and ended this store with it.
       ended.complete(null);
     }
@@ -467,6 +466,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
                 if (failure != null) {
                   log.warn("locks of unfinished saves remain", failure);
                 }
+                ended.complete(null);
               });
     }
   }

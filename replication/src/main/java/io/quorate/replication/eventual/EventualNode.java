@@ -425,6 +425,11 @@ final class EventualNode {
     return done;
   }
 
+  /** As {@link #shutdown}, with a future for users. */
+  CompletableFuture<Void> shutdownForUser() {
+    return Reply.ofEnd(environment, shutdown());
+  }
+
   CompletableFuture<Void> outcome() {
     return Reply.ofEnd(environment, outcome);
   }

@@ -123,7 +123,7 @@ abstract class MemberStore {
 
   public CompletableFuture<Void> shutdown() {
     operations.close();
-    return node.shutdown();
+    return node.shutdownForUser();
   }
 
   public CompletableFuture<Void> ended() {

@@ -316,7 +316,8 @@ public final class NodeHost {
     onLoop(
         () -> {
           driver.leave();
-          node.endpoint().flush();
+          // There is no endpoint while the node's former log is closing.
+          Optional.ofNullable(node.endpoint()).ifPresent(Endpoint::flush);
           driver.close();
           drivers.values().remove(driver);
           compaction.remove(driver.snapshots());
@@ -368,7 +369,7 @@ public final class NodeHost {
   }
 
   private void add(Group<?, ?> group, RaftDriver<?, ?> driver) {
-    if (closed) {
+    if (closed || driver.state().isStopped()) {
       driver.close();
       return;
     }

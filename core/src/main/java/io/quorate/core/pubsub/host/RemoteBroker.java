@@ -456,6 +456,12 @@ public final class RemoteBroker implements Broker {
     scope.finish(this::end);
   }
 
+  /** Closes this broker, and then runs {@code next} once its endpoint is free. */
+  public void close(Runnable next) {
+    close();
+    scope.finish(next);
+  }
+
   private void end() {
     if (retry != null) {
       retry.cancel();

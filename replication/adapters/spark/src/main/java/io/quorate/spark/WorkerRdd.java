@@ -13,6 +13,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
@@ -20,7 +21,6 @@ import org.apache.spark.NarrowDependency;
 import org.apache.spark.Partition;
 import org.apache.spark.SparkEnv;
 import org.apache.spark.TaskContext;
-import org.apache.spark.TaskContext$;
 import org.apache.spark.broadcast.Broadcast;
 import org.apache.spark.rdd.RDD;
 import org.apache.spark.serializer.SerializerInstance;
@@ -114,11 +114,12 @@ final class WorkerRdd<E> extends RDD<Integer> {
               .parameters(job.parameters())
               .master(leader)
               .open()) {
+        CompletableFuture<Void> ended = worker.ended();
         partitions.serve(
             index -> read(index == own.index() ? own.data() : description(index), context),
-            () -> worker.ended().isDone() || context.isInterrupted());
+            () -> ended.isDone() || context.isInterrupted());
         context.killTaskIfInterrupted();
-        worker.ended().get();
+        ended.get();
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
