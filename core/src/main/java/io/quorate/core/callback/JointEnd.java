@@ -22,9 +22,9 @@ public final class JointEnd {
   /** Adds the end of a part that closes with the component, or earlier. */
   public void await(CompletableFuture<Void> part) {
     running.incrementAndGet();
-    failWith(part);
-    part.thenRun(
-        () -> {
+    part.whenComplete(
+        (done, failure) -> {
+          failIf(failure);
           running.decrementAndGet();
           completeIfOver();
         });
@@ -32,11 +32,13 @@ public final class JointEnd {
 
   /** Adds the end of a part that may outlive the component. */
   public void failWith(CompletableFuture<Void> part) {
-    part.exceptionally(
-        failure -> {
-          ended.completeExceptionally(Failures.cause(failure));
-          return null;
-        });
+    part.whenComplete((done, failure) -> failIf(failure));
+  }
+
+  private void failIf(Throwable failure) {
+    if (failure != null) {
+      ended.completeExceptionally(Failures.cause(failure));
+    }
   }
 
   /** Records that the component has begun to close all its parts. */

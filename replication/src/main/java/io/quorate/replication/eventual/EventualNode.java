@@ -410,7 +410,7 @@ final class EventualNode {
   CompletableFuture<Void> shutdown() {
     CompletableFuture<Void> done = new CompletableFuture<>();
     Endings.of(environment).begun(done);
-    done.thenRun(() -> outcome.complete(null));
+    Calls.pipe(done, outcome);
     Runnable begin =
         () -> {
           if (ended == null) {

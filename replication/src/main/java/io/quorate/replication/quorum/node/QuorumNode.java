@@ -554,7 +554,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     closed = true;
     CompletableFuture<Void> done = new CompletableFuture<>();
     Endings.of(environment).begun(done);
-    done.thenRun(() -> outcome.complete(null));
+    Calls.pipe(done, outcome);
     Runnable begin =
         () -> {
           beginShutdown();
