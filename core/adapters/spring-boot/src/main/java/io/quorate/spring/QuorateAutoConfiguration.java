@@ -54,8 +54,8 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
 
 /**
  * A node of a cluster as Spring beans. The node starts when a bean is first needed, so an
- * application that only uses breakers has none. The application can replace most beans.
- * Spring closes them after the web server, and the stores before the node.
+ * application that only uses breakers has none. The application can replace most beans. Spring
+ * closes them after the web server, and the stores before the node.
  */
 @AutoConfiguration(
     afterName = {
