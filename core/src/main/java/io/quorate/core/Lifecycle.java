@@ -17,8 +17,9 @@ public interface Lifecycle extends AutoCloseable {
 
   /**
    * Completes once the component or its environment has closed. Fails as soon as an error, such as
-   * a broken disk, stops this node's part of the component, which must still be closed. Each call
-   * holds a little memory until then, so keep the future if you poll it.
+   * a broken disk, stops this node's part of the component. Close the component even then.
+   *
+   * <p>Each call holds a little memory until the component ends. To poll, keep one future.
    */
   CompletableFuture<Void> ended();
 

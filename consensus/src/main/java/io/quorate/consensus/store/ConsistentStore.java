@@ -514,8 +514,9 @@ public final class ConsistentStore<K, V> implements Lifecycle {
   /** {@inheritDoc} A view has nothing to close, so its future is complete at once. */
   @Override
   public CompletableFuture<Void> shutdown() {
-    close();
-    return access instanceof ViewAccess ? CompletableFuture.completedFuture(null) : ended();
+    return access instanceof ViewAccess
+        ? CompletableFuture.completedFuture(null)
+        : Lifecycle.super.shutdown();
   }
 
   @Override

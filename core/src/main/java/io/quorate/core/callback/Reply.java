@@ -75,8 +75,8 @@ public class Reply<T> extends CompletableFuture<T> {
   }
 
   /**
-   * As {@link #of}, for the end of a component. Succeeds if the environment closes in order first,
-   * and fails if an error ends the environment.
+   * As {@link #of}, for the end of a component. The reply also succeeds when the environment is
+   * closed, and fails when an error stops the environment.
    */
   public static CompletableFuture<Void> ofEnd(
       Environment environment, CompletableFuture<Void> ended) {

@@ -62,7 +62,7 @@ public final class Window {
 
   private static final int MAX_PROBE_ROUNDS = 256;
 
-  /** A probe leaves this part of the bytes in flight that the shortest round trip explains. */
+  /** A probe lowers the limit to this share of the estimated bandwidth-delay product. */
   private static final double PROBE_PART = 0.6;
 
   private final long maxBytes;
@@ -191,7 +191,7 @@ public final class Window {
     if (probing) {
       probeRounds = shorter ? MIN_PROBE_ROUNDS : Math.min(MAX_PROBE_ROUNDS, 2 * probeRounds);
     }
-    // A window that no queue could hold is mostly on its way, and would take long to grow again.
+    // Large windows are not probed: few of their bytes are queued, and they grow back slowly.
     boolean due = roundsSinceProbe >= probeRounds && limitBytes < 4 * maxQueueBytes;
     probing = limitBytes > MIN_BYTES && (probing ? shorter : due);
     if (probing) {

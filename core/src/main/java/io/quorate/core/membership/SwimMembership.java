@@ -154,7 +154,7 @@ final class SwimMembership implements Membership {
   @Deprecated
   @Override
   public CompletableFuture<Void> stopped() {
-    return Reply.ofEnd(environment, stopped.copy());
+    return Reply.ofEnd(environment, stopped);
   }
 
   @Override

@@ -156,6 +156,7 @@ public interface MessageBus extends Lifecycle {
     return new CompletableFuture<>();
   }
 
+  /** {@inheritDoc} The default, for implementations outside this library, is complete at once. */
   @Override
   default CompletableFuture<Void> shutdown() {
     close();

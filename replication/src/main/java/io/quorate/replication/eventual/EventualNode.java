@@ -62,7 +62,7 @@ final class EventualNode {
   private final AgreedMembers agreed;
   private final Registration environmentEnd;
 
-  /** Completes when the store has released its files, unless they fail first. */
+  /** Completes when the store has released its files; fails after a fatal disk error. */
   private final CompletableFuture<Void> outcome = new CompletableFuture<>();
   private Arrival arrival;
 

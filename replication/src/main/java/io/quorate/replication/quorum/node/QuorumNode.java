@@ -102,7 +102,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
   private final ClockComparison comparison;
   private final Registration environmentEnd;
 
-  /** Completes when the store has released its files, unless they fail first. */
+  /** Completes when the store has released its files; fails after a fatal disk error. */
   private final CompletableFuture<Void> outcome = new CompletableFuture<>();
 
   /** Empty if the placement is fixed. */

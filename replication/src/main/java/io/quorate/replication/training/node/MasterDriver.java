@@ -219,7 +219,7 @@ public final class MasterDriver {
 
   /** The environment has closed, and so has this master. */
   private void abandon() {
-    report.completeExceptionally(new RefusedException("training master was closed"));
+    report.completeExceptionally(closed);
   }
 
   private void begin(TrainingMaster master, TrainingState state, Throwable failure) {

@@ -46,9 +46,7 @@ final class Transfers {
 
   private boolean sending;
 
-  /**
-   * True once a piece beyond the window was refused: the transport's queue is too short for them.
-   */
+  /** True once a piece beyond the window was refused. From then on, the window always applies. */
   private boolean overflowed;
 
   /** The round trip of the last answered piece. */
