@@ -79,6 +79,15 @@ final class ProcessCluster implements AutoCloseable {
 
   /** As above, with processes that run {@code main} and print what {@link MemberProcess} does. */
   ProcessCluster(int size, Class<?> main, String mode, String... prefix) throws Exception {
+    try {
+      start(size, main, mode, prefix);
+    } catch (Exception | AssertionError e) {
+      close();
+      throw e;
+    }
+  }
+
+  private void start(int size, Class<?> main, String mode, String... prefix) throws Exception {
     for (int i = 0; i < size; i++) {
       List<String> command = new ArrayList<>(List.of(prefix));
       command.addAll(

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.net.ServerSocket;
 import java.util.LinkedHashSet;
+import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jgroups.Event;
@@ -11,6 +12,8 @@ import org.jgroups.JChannel;
 import org.jgroups.PhysicalAddress;
 import org.jgroups.Receiver;
 import org.jgroups.View;
+import org.jgroups.conf.ConfiguratorFactory;
+import org.jgroups.conf.ProtocolStackConfigurator;
 import org.jgroups.protocols.FD_ALL3;
 import org.jgroups.stack.IpAddress;
 import org.jgroups.util.UUID;
@@ -30,11 +33,8 @@ final class JGroupsMember {
     PrintStream out = System.out;
     // JGroups prints to what it takes for the console.
     System.setOut(System.err);
-    System.setProperty("jgroups.bind_addr", "127.0.0.1");
-    System.setProperty("jgroups.bind_port", "" + freePort());
-    System.setProperty("jgroups.tcpping.initial_hosts", "127.0.0.1[" + arguments[1] + "]");
     long silenceMillis = 1_000 * Long.parseLong(arguments[2]);
-    try (JChannel channel = new JChannel("tcp.xml")) {
+    try (JChannel channel = new JChannel(stack(Integer.parseInt(arguments[1])))) {
       FD_ALL3 heartbeats = channel.getProtocolStack().findProtocol(FD_ALL3.class);
       // Eight heartbeats within the time, as in tcp.xml.
       heartbeats.setTimeout(silenceMillis).setInterval(silenceMillis / 8);
@@ -53,6 +53,23 @@ final class JGroupsMember {
       }
       out.println("stalled " + stall.worstNanos / 1_000_000);
     }
+  }
+
+  /** The stack of {@code tcp.xml}, restricted to the loopback address and the seed's port. */
+  private static ProtocolStackConfigurator stack(int seedPort) throws Exception {
+    int port = freePort();
+    System.setProperty("jgroups.bind_addr", "127.0.0.1");
+    System.setProperty("jgroups.tcp.port_range", "0");
+    System.setProperty(
+        "jgroups.tcpping.initial_hosts", "127.0.0.1[" + (seedPort == 0 ? port : seedPort) + "]");
+    ProtocolStackConfigurator stack = ConfiguratorFactory.getStackConfigurator("tcp.xml");
+    // The diagnostics would join a multicast group.
+    stack
+        .getProtocolStack()
+        .get(0)
+        .getProperties()
+        .putAll(Map.of("bind_addr", "127.0.0.1", "bind_port", "" + port, "diag.enabled", "false"));
+    return stack;
   }
 
   private static int freePort() throws IOException {

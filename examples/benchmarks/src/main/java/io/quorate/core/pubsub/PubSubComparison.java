@@ -19,9 +19,9 @@ import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /**
  * Publishing 100 bytes to three subscribers, until all have got them, beside Hazelcast's ITopic and
@@ -35,13 +35,15 @@ public final class PubSubComparison {
   private static final byte[] PAYLOAD = new byte[100];
   private static final int SUBSCRIBERS = 3;
   private static final int KEYS = 64;
+  private static final int MAX_LAG = 5_000;
+  private static final int MAX_WAIT_MILLIS = 30_000;
 
   private PubSubComparison() {}
 
   /** A publisher with three subscribers. */
   private abstract static class Peer {
     final String name;
-    final AtomicLong received = new AtomicLong();
+    final List<AtomicLong> received = Stream.generate(AtomicLong::new).limit(SUBSCRIBERS).toList();
 
     Peer(String name) {
       this.name = name;
@@ -54,14 +56,12 @@ public final class PubSubComparison {
     /** Messages a second that all subscribers got, with at most {@code window} unconfirmed. */
     double run(long nanos, int window) throws Exception {
       Semaphore room = new Semaphore(window);
-      long before = received.get();
+      long before = received.get(0).get();
       long begin = System.nanoTime();
       int sent = 0;
       while (System.nanoTime() - begin < nanos) {
         // Subscribers that fall behind would lose what is not kept, with either library.
-        while (sent - (received.get() - before) / SUBSCRIBERS > 5_000) {
-          Thread.onSpinWait();
-        }
+        awaitReceived(before + sent - MAX_LAG);
         room.acquire();
         publish(sent++)
             .whenComplete(
@@ -72,15 +72,20 @@ public final class PubSubComparison {
                   room.release();
                 });
       }
-      long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
-      while (received.get() - before < (long) SUBSCRIBERS * sent && System.nanoTime() < deadline) {
-        Thread.sleep(1);
-      }
-      if (received.get() - before != (long) SUBSCRIBERS * sent) {
-        System.err.printf(
-            "%s: %d of %d arrived%n", name, received.get() - before, SUBSCRIBERS * sent);
-      }
+      awaitReceived(before + sent);
       return sent * 1e9 / (System.nanoTime() - begin);
+    }
+
+    /** Waits until each subscriber has {@code count} messages. */
+    private void awaitReceived(long count) throws InterruptedException {
+      for (AtomicLong subscriber : received) {
+        for (int millis = 0; subscriber.get() < count; millis++) {
+          if (millis == MAX_WAIT_MILLIS) {
+            throw new IllegalStateException(name + ": " + subscriber + " of " + count + " arrived");
+          }
+          Thread.sleep(1);
+        }
+      }
     }
   }
 
@@ -107,7 +112,8 @@ public final class PubSubComparison {
         MessageBus bus = buses.apply("subscriber" + i);
         closing.add(0, bus);
         SubscribeOptions options = SubscribeOptions.defaults().withCredits(4_096);
-        bus.subscribe("t", options, delivery -> received.incrementAndGet()).get();
+        AtomicLong count = received.get(i);
+        bus.subscribe("t", options, delivery -> count.incrementAndGet()).get();
       }
       for (int i = 0; i < KEYS; i++) {
         messages[i] = Message.of(PAYLOAD).withKey("key" + i);
@@ -163,7 +169,8 @@ public final class PubSubComparison {
       topic = topic(members.get(0), reliable);
       for (int i = 0; i < SUBSCRIBERS; i++) {
         HazelcastInstance member = members.get(remote ? i + 1 : 0);
-        topic(member, reliable).addMessageListener(message -> received.incrementAndGet());
+        AtomicLong count = received.get(i);
+        topic(member, reliable).addMessageListener(message -> count.incrementAndGet());
       }
     }
 
@@ -190,7 +197,8 @@ public final class PubSubComparison {
   public static void main(String[] args) throws Exception {
     long nanos = (long) (Double.parseDouble(args.length > 0 ? args[0] : "0.5") * 1e9);
     int rounds = args.length > 1 ? Integer.parseInt(args[1]) : 7;
-    Path directory = Files.createTempDirectory(Path.of("target"), "pubsub-bench");
+    Path directory =
+        Files.createTempDirectory(Files.createDirectories(Path.of("target")), "pubsub");
     for (boolean remote : new boolean[] {false, true}) {
       String where = remote ? "tcp" : "process";
       List<Peer> peers = new ArrayList<>();
@@ -200,11 +208,14 @@ public final class PubSubComparison {
       peers.add(new Quorate("fsynced", TopicKind.DURABLE, remote, own));
       peers.add(new HazelcastTopic("itopic", false, remote));
       peers.add(new HazelcastTopic("reliable", true, remote));
-      for (int window : new int[] {1, 1_024}) {
-        compare(peers, where, window, nanos, rounds);
-      }
-      for (Peer peer : peers) {
-        peer.close();
+      try {
+        for (int window : new int[] {1, 1_024}) {
+          compare(peers, where, window, nanos, rounds);
+        }
+      } finally {
+        for (Peer peer : peers) {
+          peer.close();
+        }
       }
     }
     System.exit(0);
