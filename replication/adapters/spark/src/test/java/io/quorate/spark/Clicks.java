@@ -54,8 +54,8 @@ public class Clicks implements Job<double[]> {
       double loss = 0;
       for (double[] row : rows) {
         double chance = 1 / (1 + Math.exp(-weights[0] * row[1] - weights[1] * row[2]));
-        sum[0] += (chance - row[0]) * row[1];
-        sum[1] += (chance - row[0]) * row[2];
+        sum[0] += (float) ((chance - row[0]) * row[1]);
+        sum[1] += (float) ((chance - row[0]) * row[2]);
         loss -= Math.log(row[0] == 1 ? chance : 1 - chance);
       }
       return new Loss(loss, rows.size());

@@ -92,9 +92,9 @@ class SparkTrainingTest {
       double loss = 0;
       for (double[] row : rows) {
         double error = parameters[0] * row[0] + parameters[1] * row[1] + parameters[2] - row[2];
-        sum[0] += error * row[0];
-        sum[1] += error * row[1];
-        sum[2] += error;
+        sum[0] += (float) (error * row[0]);
+        sum[1] += (float) (error * row[1]);
+        sum[2] += (float) error;
         loss += error * error;
       }
       return new Loss(loss, rows.size());
