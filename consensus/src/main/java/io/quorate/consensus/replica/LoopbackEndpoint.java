@@ -63,6 +63,11 @@ public final class LoopbackEndpoint implements Endpoint {
   }
 
   @Override
+  public boolean isCrowded(NodeId to) {
+    return !to.equals(self) && network.isCrowded(to);
+  }
+
+  @Override
   public int maxPayloadBytes() {
     return network.maxPayloadBytes();
   }

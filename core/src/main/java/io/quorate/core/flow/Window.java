@@ -81,12 +81,17 @@ public final class Window {
 
   private long jumpNanos;
 
+  /** The shortest round trip of the last round, and that of the present round so far. */
+  private long standingNanos;
+
+  private long shortestNanos = Long.MAX_VALUE;
+
   /** The round trip of the last answered piece, and the bytes that were in flight with it. */
   private long lastNanos;
 
   private long lastFlyingBytes;
 
-  /** The piece whose answer ends the present search for the largest jump. */
+  /** The piece whose answer ends the present round. */
   private long lastOfRound;
 
   private long sentPieces;
@@ -139,6 +144,16 @@ public final class Window {
     return flyingBytes < limitBytes;
   }
 
+  /**
+   * As {@link #hasRoom()}, for a sender of large pieces. Many answers may arrive at once, and the
+   * pieces that replace them must not overflow the transport's queue. Ask again after each answer.
+   *
+   * @param crowded see {@link io.quorate.core.transport.Endpoint#isCrowded}
+   */
+  public boolean hasRoom(boolean crowded) {
+    return crowded ? flyingBytes == 0 : hasRoom();
+  }
+
   /** The size for the next piece, if the sender can choose it. */
   public int pieceBytes() {
     return (int) Math.max(MIN_PIECE_BYTES, Math.min(MAX_PIECE_BYTES, limitBytes / PIECES));
@@ -169,21 +184,29 @@ public final class Window {
     // The smallest window builds no queue, so a longer round trip is then the path's own.
     boolean smallest = limitBytes == MIN_BYTES && piece.flyingBytes - piece.bytes < MIN_BYTES;
     baseNanos = current && smallest ? nanos : Math.min(baseNanos, nanos);
-    measureJitter(piece, nanos);
+    measureRound(piece, nanos);
     if (!current || probes(nanos, shorter)) {
       return;
     }
     long quietNanos = baseNanos + NOISE_NANOS;
     double stretch = (double) (nanos + NOISE_NANOS) / (quietNanos + 2 * jitterNanos);
     double factor = stretch < EMPTY_STRETCH ? 2 : TARGET_STRETCH / stretch;
-    double partOnTheWay = (double) quietNanos / (nanos + NOISE_NANOS);
-    factor = Math.min(factor, partOnTheWay + (double) maxQueueBytes / piece.flyingBytes);
-    factor -= (double) EXCESS_BYTES / Math.max(piece.flyingBytes, MIN_BYTES);
-    if (factor >= 1) {
+    double excess = (double) EXCESS_BYTES / Math.max(piece.flyingBytes, MIN_BYTES);
+    double room = factorForQueue(piece, nanos) - excess;
+    // If the queue was short at some time in the last round, a late answer only stops the growth.
+    double excuse = Math.min(1, factorForQueue(piece, standingNanos) - excess);
+    factor = Math.min(factor - excess, Math.max(room, excuse));
+    if (factor > 1) {
       limitBytes = Math.min(maxBytes, Math.max(limitBytes, (long) (piece.flyingBytes * factor)));
-    } else {
+    } else if (factor < 1) {
       decrease((long) (limitBytes * Math.max(0.5, factor)));
     }
+  }
+
+  /** The factor for the bytes in flight that would just fill the allowed queue. */
+  private double factorForQueue(Piece piece, long nanos) {
+    double partOnTheWay = (double) (baseNanos + NOISE_NANOS) / (nanos + NOISE_NANOS);
+    return partOnTheWay + (double) maxQueueBytes / piece.flyingBytes;
   }
 
   /** Begins, continues or ends a probe. Returns true if that has lowered the limit. */
@@ -201,17 +224,20 @@ public final class Window {
     return probing;
   }
 
-  private void measureJitter(Piece piece, long nanos) {
+  private void measureRound(Piece piece, long nanos) {
     // Only drops count, and only beyond the share that a shorter queue of this transfer explains.
     double fewer = Math.max(0, lastFlyingBytes - piece.flyingBytes + piece.bytes);
     long explainedNanos = NOISE_NANOS + (long) (lastNanos * fewer / Math.max(1, lastFlyingBytes));
     jumpNanos = Math.max(jumpNanos, Math.min(MAX_JUMP_NANOS, lastNanos - nanos - explainedNanos));
+    shortestNanos = Math.min(shortestNanos, nanos);
     lastNanos = nanos;
     lastFlyingBytes = piece.flyingBytes;
     if (piece.number >= lastOfRound) {
       // Only stalls that recur are worth a longer queue.
       jitterNanos += (Math.min(jumpNanos, 32 * jitterNanos + NOISE_NANOS) - jitterNanos) / 8;
       jumpNanos = 0;
+      standingNanos = shortestNanos;
+      shortestNanos = Long.MAX_VALUE;
       lastOfRound = sentPieces;
       roundsSinceProbe++;
     }

@@ -125,6 +125,11 @@ final class SimEndpoint implements Endpoint {
   }
 
   @Override
+  public boolean isCrowded(NodeId to) {
+    return transport.isCrowded(to);
+  }
+
+  @Override
   public int maxPayloadBytes() {
     return transport.maxFrameBytes();
   }

@@ -258,6 +258,15 @@ final class SimTransport implements Transport {
     return peer != null && (peer.dialled == null || !peer.dialled.congested);
   }
 
+  boolean isCrowded(NodeId to) {
+    Peer peer = peer(to);
+    if (peer == null || peer.dialled == null) {
+      return false;
+    }
+    TransportLimits limits = peer.dialled.acceptor.incoming.options().limits();
+    return peer.dialled.queuedBytes() > limits.highWaterBytes() / 2;
+  }
+
   /** A frame has arrived at this process. */
   void receive(Connection.Side side, Frame frame) {
     if (frame.payload().length > 0 && checksum(frame.payload()) != frame.checksum()) {

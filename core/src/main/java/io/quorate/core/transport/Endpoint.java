@@ -41,6 +41,14 @@ public interface Endpoint extends AutoCloseable {
   boolean isWritable(NodeId to);
 
   /**
+   * Returns whether more than half the high-water mark waits to be sent to {@code to}. A bulk
+   * transfer should then pause, so that the messages of other services are not refused.
+   */
+  default boolean isCrowded(NodeId to) {
+    return false;
+  }
+
+  /**
    * The largest payload that may be sent: what is larger is an {@link IllegalArgumentException} here.
    * A peer that takes less refuses what is above its own limit.
    */

@@ -77,6 +77,10 @@ final class InMemoryLink {
     return !closed && !budget.isFull();
   }
 
+  boolean isCrowded() {
+    return budget.isCrowded();
+  }
+
   boolean send(String service, byte[] payload) {
     ServiceEndpoint endpoint = to.services().find(service);
     int bytes = payload.length;

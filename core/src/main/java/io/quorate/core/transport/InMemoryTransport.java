@@ -123,6 +123,12 @@ final class InMemoryTransport implements Transport, Carrier, AutoCloseable {
   }
 
   @Override
+  public boolean isCrowded(NodeId to) {
+    InMemoryLink link = linkTo(to);
+    return link != null && link.isCrowded();
+  }
+
+  @Override
   public void closed(ServiceEndpoint endpoint) {
     services.remove(endpoint);
     String reason = "endpoint of service " + endpoint.service() + " was closed";

@@ -70,7 +70,7 @@ class WindowTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"100,1,2", "100,1,10", "1000,1,2", "1000,1,10", "100,150,30"})
+  @CsvSource({"100,1,2", "100,1,10", "1000,1,2", "1000,1,10", "100,150,30", "1000,150,30"})
   void a_transfer_fills_the_link_to_a_receiver_that_stalls_half_the_time(
       int megabit, int millis, int stallMillis) {
     Path path = new Path();
@@ -108,6 +108,18 @@ class WindowTest {
 
     assertThat(path.run(100, ofMillis(150), ofSeconds(20))).isGreaterThan(0.9);
     assertThat(path.longestQueueNanos).isLessThan(ofMillis(150).toNanos());
+  }
+
+  @Test
+  void one_stall_of_a_distant_receiver_does_not_shrink_the_window() {
+    Path path = new Path();
+    path.run(1_000, ofMillis(150), ofSeconds(5));
+    long before = path.window.limitBytes();
+
+    Flight late = path.flights.removeLast();
+    path.window.answered(late.piece, late.answerNanos + ofMillis(40).toNanos());
+
+    assertThat(path.window.limitBytes()).isGreaterThan(before * 95 / 100);
   }
 
   @Test

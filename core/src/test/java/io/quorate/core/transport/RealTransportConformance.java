@@ -42,11 +42,13 @@ abstract class RealTransportConformance extends TransportConformance {
       }
     } while (happensSoon(pair.atA.writable(refills++)));
 
+    assertThat(pair.a.isCrowded(B)).isTrue();
     assertThat(pair.a.isWritable(B)).isFalse();
     assertRefused(pair.a.request(B, bytes("echo:"), LONG), "the send queue is full");
     busy.countDown();
     assertThat(await(pair.atA.writable(refills - 1))).isEqualTo(B);
     assertThat(pair.a.isWritable(B)).isTrue();
+    assertThat(pair.a.isCrowded(B)).isFalse();
     await(pair.atB.message(taken - 1));
   }
 

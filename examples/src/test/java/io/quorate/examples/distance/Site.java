@@ -85,6 +85,13 @@ final class Site {
   private LongStream.Builder echoNanos = LongStream.builder();
   private long medianNanos;
 
+  /**
+   * A failure of a small request since the last {@code ECHOES}, and in the period before; or null.
+   */
+  private Throwable echoFailure;
+
+  private Throwable measuredFailure;
+
   /** Null unless the subject needs them. */
   private ConsistentStore<String, byte[]> store;
 
@@ -146,21 +153,22 @@ final class Site {
   }
 
   CompletableFuture<Long> perform(Command command, long number) {
-    return CompletableFuture.supplyAsync(() -> command, loop)
-        .thenCompose(
+    return CompletableFuture.completedFuture(command)
+        .thenComposeAsync(
             onLoop ->
                 switch (command) {
                   case FILL -> timed(() -> fill(0, number));
                   case AWAIT -> timed(() -> retry(() -> requireValues(number)));
                   case SEND -> timed(() -> send(Math.toIntExact(number)));
                   case ECHOES -> CompletableFuture.completedFuture(takeEchoes());
-                  case MEDIAN -> CompletableFuture.completedFuture(medianNanos);
+                  case MEDIAN -> CompletableFuture.completedFuture(requireMedian());
                   case WRITE -> retry(() -> timed(() -> store.put("key", new byte[100])));
                   case LEASE_READ -> retry(() -> timed(() -> store.get("key", Read.LEASE)));
                   case QUORUM_WRITE ->
                       retry(() -> timed(() -> quorum.thenCompose(s -> s.put("k", new byte[100]))));
                   case QUORUM_READ -> retry(() -> timed(() -> quorum.thenCompose(s -> s.get("k"))));
-                });
+                },
+            loop);
   }
 
   private CompletableFuture<?> fill(long from, long count) {
@@ -255,13 +263,25 @@ final class Site {
               // The node at the far end is down for a part of each measurement.
               if (failure == null) {
                 echoNanos.accept(nanos);
+              } else {
+                echoFailure = failure;
               }
               loop.schedule(PAUSE_NANOS, this::sendEcho);
             },
             loop);
   }
 
+  private long requireMedian() {
+    if (medianNanos == 0 || measuredFailure != null) {
+      throw new IllegalStateException(
+          "requests beside the transfer had no answer: " + measuredFailure);
+    }
+    return medianNanos;
+  }
+
   private long takeEchoes() {
+    measuredFailure = echoFailure;
+    echoFailure = null;
     long[] nanos = echoNanos.build().sorted().toArray();
     echoNanos = LongStream.builder();
     medianNanos = nanos.length == 0 ? 0 : nanos[nanos.length / 2];

@@ -77,7 +77,7 @@ public final class Pipeline {
     if (inTurn
         || turns.isEmpty()
         || !postponed.isEmpty()
-        || !window.hasRoom()
+        || !window.hasRoom(requests.isCrowded(peer))
         || heldBytes + window.flyingBytes() >= window.maxBytes()) {
       return;
     }
@@ -112,10 +112,10 @@ public final class Pipeline {
       window.lost(piece);
       return false;
     }
-    boolean isCrowded = !isAlone && !requests.isWritable(peer);
+    boolean isFull = !isAlone && !requests.isWritable(peer);
     asked.whenCompleteAsync(
         (answer, failure) -> {
-          if (isCrowded && failure instanceof RefusedException) {
+          if (isFull && failure instanceof RefusedException) {
             // A transport may also report its full queue in a later turn of the loop.
             window.lost(piece);
             postponed.addFirst(call);

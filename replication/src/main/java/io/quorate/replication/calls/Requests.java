@@ -110,6 +110,10 @@ public final class Requests {
     return endpoint.isWritable(to);
   }
 
+  boolean isCrowded(NodeId to) {
+    return endpoint.isCrowded(to);
+  }
+
   long nowNanos() {
     return clock.monotonicNanos();
   }

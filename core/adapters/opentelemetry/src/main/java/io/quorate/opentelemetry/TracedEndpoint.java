@@ -68,6 +68,11 @@ public final class TracedEndpoint implements Endpoint {
   }
 
   @Override
+  public boolean isCrowded(NodeId to) {
+    return endpoint.isCrowded(to);
+  }
+
+  @Override
   public int maxPayloadBytes() {
     return endpoint.maxPayloadBytes() - Envelope.HEADER_BYTES;
   }

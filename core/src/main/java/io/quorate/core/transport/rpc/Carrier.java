@@ -18,6 +18,11 @@ public interface Carrier {
 
   boolean isWritable(NodeId to);
 
+  /** See {@link Endpoint#isCrowded}. */
+  default boolean isCrowded(NodeId to) {
+    return false;
+  }
+
   /** {@code endpoint} takes nothing any more; its requests are to fail. */
   void closed(ServiceEndpoint endpoint);
 

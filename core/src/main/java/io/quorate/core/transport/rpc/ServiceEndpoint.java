@@ -88,6 +88,11 @@ public final class ServiceEndpoint implements Endpoint {
   }
 
   @Override
+  public boolean isCrowded(NodeId to) {
+    return carrier.isCrowded(to);
+  }
+
+  @Override
   public int maxPayloadBytes() {
     return carrier.maxPayloadBytes();
   }

@@ -23,6 +23,11 @@ public final class WriteBudget {
     return (state.get() & 1) != 0;
   }
 
+  /** Returns whether more than half the high-water mark waits. */
+  public boolean isCrowded() {
+    return waitingBytes() > highBytes / 2;
+  }
+
   long waitingBytes() {
     return state.get() >>> 1;
   }

@@ -147,6 +147,10 @@ final class Link {
     return !closed && !unreachable && !budget.isFull();
   }
 
+  boolean isCrowded() {
+    return budget.isCrowded();
+  }
+
   boolean send(ServiceEndpoint from, byte[] payload) {
     long cost = payload.length + OVERHEAD_BYTES;
     if (unreachable) {

@@ -369,6 +369,12 @@ public final class TcpTransport
   }
 
   @Override
+  public boolean isCrowded(NodeId to) {
+    Link link = links.get(to);
+    return link != null && link.isCrowded();
+  }
+
+  @Override
   public int level(NodeId peer) {
     Link link = links.get(peer);
     return link == null ? Hello.VERSION : link.level();

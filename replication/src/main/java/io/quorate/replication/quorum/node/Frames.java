@@ -54,6 +54,10 @@ final class Frames implements AutoCloseable {
     this.endpoint = name.open(environment.transport(), SERVICE, loop, handler);
   }
 
+  boolean isCrowded(NodeId to) {
+    return endpoint.isCrowded(to);
+  }
+
   int maxPayloadBytes() {
     return endpoint.maxPayloadBytes();
   }

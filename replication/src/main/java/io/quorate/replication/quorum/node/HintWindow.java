@@ -54,8 +54,8 @@ final class HintWindow {
     this.operations = operations;
   }
 
-  boolean hasRoom() {
-    return window.hasRoom();
+  boolean hasRoom(boolean crowded) {
+    return window.hasRoom(crowded);
   }
 
   int pieceBytes() {

@@ -130,7 +130,7 @@ final class Hints {
       if (scope.isClosed()
           || target.refusing
           || target.pass.isEmpty()
-          || !target.window.hasRoom()) {
+          || !target.window.hasRoom(node.isCrowded(target.id))) {
         target.busy = false;
         return;
       }

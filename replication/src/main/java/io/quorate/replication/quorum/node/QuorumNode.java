@@ -440,6 +440,10 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     frames.flushRequests(to, frameBytes);
   }
 
+  boolean isCrowded(NodeId to) {
+    return frames.isCrowded(to);
+  }
+
   private void answerOwn(QuorumMessage.Reply reply) {
     if (Hints.isHint(reply.operation())) {
       hints.answered(self, reply);

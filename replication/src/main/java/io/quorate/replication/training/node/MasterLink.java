@@ -111,8 +111,12 @@ final class MasterLink {
   /** Sends all requests through {@code channels}. */
   void open(Environment environment, Channels channels) {
     this.channels = channels;
-    this.uploads = new Transfers(scope, Window.of(environment));
-    this.downloads = new Transfers(scope, Window.of(environment));
+    this.uploads =
+        new Transfers(
+            scope,
+            Window.of(environment),
+            () -> joinedTo.filter(channels.endpoint()::isCrowded).isPresent());
+    this.downloads = new Transfers(scope, Window.of(environment), () -> false);
   }
 
   /** Warns from time to time while no master answers; {@code cause} is the last failure. */

@@ -38,6 +38,9 @@ final class Transfers {
   private final Scope scope;
   private final Window window;
 
+  /** Tells whether the transport's queue, in which the pieces wait, is half full. */
+  private final BooleanSupplier crowded;
+
   /** The transfers that have a piece to send, oldest first. */
   private final Deque<Transfer> ready = new ArrayDeque<>();
 
@@ -45,6 +48,7 @@ final class Transfers {
   private long quickBytes;
 
   private boolean sending;
+  private boolean paused;
 
   /** True once a piece beyond the window was refused. From then on, the window always applies. */
   private boolean overflowed;
@@ -52,7 +56,8 @@ final class Transfers {
   /** The round trip of the last answered piece. */
   private long roundTripNanos;
 
-  Transfers(Scope scope, Window window) {
+  Transfers(Scope scope, Window window, BooleanSupplier crowded) {
+    this.crowded = crowded;
     this.window = window;
     this.scope = scope;
   }
@@ -90,15 +95,29 @@ final class Transfers {
     try {
       long beforeBytes = window.flyingBytes();
       while (hasRoom() && !ready.isEmpty()) {
-        if (window.flyingBytes() - beforeBytes >= MAX_BURST_BYTES) {
-          scope.later(
-              roundTripNanos / Math.max(1, window.limitBytes() / MAX_BURST_BYTES), this::send);
+        if (window.flyingBytes() - beforeBytes >= MAX_BURST_BYTES
+            || (window.flyingBytes() > 0 && crowded.getAsBoolean())) {
+          sendLater();
           return;
         }
         ready.getFirst().sendNext();
       }
     } finally {
       sending = false;
+    }
+  }
+
+  /** Continues when the link has carried about one burst, even if no answer has come by then. */
+  private void sendLater() {
+    if (!paused) {
+      paused = true;
+      long burstNanos = roundTripNanos / Math.max(1, window.limitBytes() / MAX_BURST_BYTES);
+      scope.later(
+          Math.max(PIECE_NANOS, burstNanos),
+          () -> {
+            paused = false;
+            send();
+          });
     }
   }
 

@@ -21,9 +21,9 @@ class HintWindowTest {
   void the_time_out_doubles_and_the_answer_to_the_first_copy_still_counts() {
     long first = window.sent(KEY, TAG, 1 << 20, 0);
     window.expire(900 * MILLI);
-    assertThat(window.hasRoom()).isFalse();
+    assertThat(window.hasRoom(false)).isFalse();
     window.expire(1_100 * MILLI);
-    assertThat(window.hasRoom()).isTrue();
+    assertThat(window.hasRoom(false)).isTrue();
 
     window.sent(KEY, TAG, 1 << 20, 1_100 * MILLI);
     window.expire(3_000 * MILLI);

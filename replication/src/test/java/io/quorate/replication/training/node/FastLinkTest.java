@@ -19,6 +19,7 @@ class FastLinkTest {
   private long flyingBytes;
   private long mostBytes;
   private int refusals;
+  private boolean watchesQueue;
 
   @Test
   void only_a_fast_link_carries_more_than_its_window() {
@@ -36,11 +37,22 @@ class FastLinkTest {
     assertThat(refusals).isEqualTo(1);
   }
 
+  @Test
+  void a_queue_that_reports_its_state_never_overflows() {
+    watchesQueue = true;
+
+    transfer(Duration.ofNanos(100_000), 2 * MIB);
+
+    assertThat(refusals).isZero();
+  }
+
   private void transfer(Duration roundTrip, long queueBytes) {
     try (Simulation sim = Simulation.of(SimulationOptions.seeded(1).withBuggify(false))) {
       Environment node = sim.environment(NodeId.of("worker"));
       Scope scope = new Scope(node.eventLoop("training"), node.clock(), "worker");
-      Transfers transfers = new Transfers(scope, new Window(MIB / 2));
+      Transfers transfers =
+          new Transfers(
+              scope, new Window(MIB / 2), () -> watchesQueue && flyingBytes > queueBytes / 2);
       Transfers.Mover mover =
           (from, count) -> {
             if (flyingBytes >= queueBytes) {
