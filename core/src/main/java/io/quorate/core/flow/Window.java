@@ -13,7 +13,8 @@ import io.quorate.core.MemoryBudget;
  * mark, at which the messages of other components would be refused.
  *
  * <p>On a busy machine, threads and disks delay answers by more than a short link does. Such delays
- * jump from one answer to the next, unlike those of a queue, and the window grows to cover them.
+ * jump from one answer to the next, unlike those of a queue, and the window grows to cover them. No
+ * delay shrinks it below the bytes that the link has lately carried in a few milliseconds.
  *
  * <p>The first answers may be slow, for example from a process that has just started. The window
  * would then mistake its own queue for distance. It therefore probes from time to time, as BBR
@@ -51,6 +52,12 @@ public final class Window {
 
   private static final double TARGET_STRETCH = 1.5;
 
+  /** Jitter excuses no queue that stretches all round trips of a round by more than this. */
+  private static final double MAX_LASTING_STRETCH = 2.3;
+
+  /** Only short links need a floor: on others, the delays of threads are small in comparison. */
+  private static final long MAX_HARMLESS_NANOS = 4_000_000;
+
   /** Delays below this come from threads and disks, and say nothing about the link. */
   private static final long NOISE_NANOS = 500_000;
 
@@ -65,6 +72,7 @@ public final class Window {
   /** A probe lowers the limit to this share of the estimated bandwidth-delay product. */
   private static final double PROBE_PART = 0.6;
 
+  private final PeakRate peak = new PeakRate();
   private final long maxBytes;
   private final long maxQueueBytes;
 
@@ -185,22 +193,36 @@ public final class Window {
     boolean smallest = limitBytes == MIN_BYTES && piece.flyingBytes - piece.bytes < MIN_BYTES;
     baseNanos = current && smallest ? nanos : Math.min(baseNanos, nanos);
     measureRound(piece, nanos);
-    if (!current || probes(nanos, shorter)) {
-      return;
+    peak.answered(piece, nowNanos, baseNanos);
+    if (current && !probes(nanos, shorter)) {
+      adjust(piece, nanos);
     }
+  }
+
+  private void adjust(Piece piece, long nanos) {
     long quietNanos = baseNanos + NOISE_NANOS;
+    long lastingNanos = Math.min(nanos, standingNanos);
     double stretch = (double) (nanos + NOISE_NANOS) / (quietNanos + 2 * jitterNanos);
-    double factor = stretch < EMPTY_STRETCH ? 2 : TARGET_STRETCH / stretch;
+    double forDelay = stretch < EMPTY_STRETCH ? 2 : TARGET_STRETCH / stretch;
+    double forLastingDelay = MAX_LASTING_STRETCH * quietNanos / (lastingNanos + NOISE_NANOS);
     double excess = (double) EXCESS_BYTES / Math.max(piece.flyingBytes, MIN_BYTES);
-    double room = factorForQueue(piece, nanos) - excess;
     // If the queue was short at some time in the last round, a late answer only stops the growth.
-    double excuse = Math.min(1, factorForQueue(piece, standingNanos) - excess);
-    factor = Math.min(factor - excess, Math.max(room, excuse));
+    double forQueue =
+        Math.max(
+            factorForQueue(piece, nanos) - excess,
+            Math.min(1, factorForQueue(piece, lastingNanos) - excess));
+    double factor = Math.min(Math.min(forDelay, forLastingDelay) - excess, forQueue);
     if (factor > 1) {
       limitBytes = Math.min(maxBytes, Math.max(limitBytes, (long) (piece.flyingBytes * factor)));
     } else if (factor < 1) {
-      decrease((long) (limitBytes * Math.max(0.5, factor)));
+      decrease(Math.max(harmlessBytes(), (long) (limitBytes * Math.max(0.5, factor))));
     }
+  }
+
+  /** The limit that cannot be the cause of a delay, since the link carries it quickly enough. */
+  private long harmlessBytes() {
+    long nanos = Math.min(MAX_HARMLESS_NANOS, (long) (TARGET_STRETCH * (baseNanos + NOISE_NANOS)));
+    return Math.min(maxBytes, peak.bytesIn(nanos) - 3 * EXCESS_BYTES);
   }
 
   /** The factor for the bytes in flight that would just fill the allowed queue. */

@@ -123,6 +123,39 @@ class WindowTest {
   }
 
   @Test
+  void a_slow_phase_of_a_near_receiver_does_not_empty_the_window() {
+    Path path = new Path();
+    path.run(1_000, ofMillis(1), ofSeconds(5));
+
+    path.run(1_000, ofMillis(10), ofMillis(30));
+
+    assertThat(path.window.limitBytes()).as("one round trip of the link").isGreaterThan(125_000);
+  }
+
+  @Test
+  void the_queue_shrinks_soon_after_the_last_stall() {
+    Path path = new Path();
+    path.stallNanos = ofMillis(20).toNanos();
+    path.run(1_000, ofMillis(1), ofSeconds(5));
+    path.stallNanos = 0;
+    path.run(1_000, ofMillis(1), ofMillis(120));
+
+    path.run(1_000, ofMillis(1), ofMillis(50));
+
+    assertThat(path.longestQueueNanos).isLessThan(ofMillis(4).toNanos());
+  }
+
+  @Test
+  void the_peak_rate_of_a_short_link_is_forgotten_when_it_becomes_narrower() {
+    Path path = new Path();
+    path.run(1_000, ofMillis(1), ofSeconds(5));
+    path.run(100, ofMillis(1), ofSeconds(2));
+
+    assertThat(path.run(100, ofMillis(1), ofSeconds(5))).isGreaterThan(0.9);
+    assertThat(path.longestQueueNanos).isLessThan(ofMillis(5).toNanos());
+  }
+
+  @Test
   void the_losses_of_one_round_trip_halve_the_limit_once() {
     Window window = new Window(1 << 20);
     long before = window.limitBytes();

@@ -8,6 +8,7 @@ import io.quorate.examples.distance.Site.Command;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 /**
  * The figures of one bulk transfer over one link.
@@ -40,7 +41,7 @@ record Measurement(
     long bytes = bytesOf(subject, layout);
     prepare(world, subject, bytes / Site.VALUE_BYTES);
     long before = world.sentBytes();
-    CompletableFuture<Long> arrived = begin(world, subject, bytes);
+    Supplier<CompletableFuture<Long>> end = begin(world, subject, bytes);
     world.until(() -> world.sentBytes() - before > FLOWING_BYTES);
     long startNanos = world.nowNanos();
     world.until(() -> world.sentBytes() - before > FROM * bytes);
@@ -49,6 +50,7 @@ record Measurement(
     world.until(() -> world.sentBytes() - before > TO * bytes);
     long toNanos = world.nowNanos();
     CompletableFuture<Long> beside = world.begin(A, Command.ECHOES, 0);
+    CompletableFuture<Long> arrived = end.get();
     world.until(() -> arrived.isDone() && beside.isDone());
     arrived.join();
     double seconds = (world.nowNanos() - startNanos) / 1e9;
@@ -97,15 +99,17 @@ record Measurement(
     }
   }
 
-  static CompletableFuture<Long> begin(World world, Subject subject, long bytes) {
+  /** Begins the transfer. Ask for its end late, since counting keys slows the receiver down. */
+  static Supplier<CompletableFuture<Long>> begin(World world, Subject subject, long bytes) {
     if (subject == Subject.GRADIENTS) {
       world.begin(C, Command.SEND, bytes);
     }
     if (subject == Subject.MOVE || subject == Subject.CHECKPOINT || subject == Subject.GRADIENTS) {
-      return world.begin(A, Command.SEND, bytes);
+      CompletableFuture<Long> sent = world.begin(A, Command.SEND, bytes);
+      return () -> sent;
     }
     world.start(C);
-    return world.begin(C, Command.AWAIT, bytes / Site.VALUE_BYTES);
+    return () -> world.begin(C, Command.AWAIT, bytes / Site.VALUE_BYTES);
   }
 
   @Override

@@ -81,7 +81,8 @@ final class ProcessWorld implements World {
             Path.of(System.getProperty("java.home"), "bin", "java").toString(),
             "-Xmx2g",
             // The optimising compilers of three new JVMs would occupy a small machine throughout.
-            "-XX:TieredStopAtLevel=1",
+            // Training has few loops to compile, and needs their vector instructions.
+            "-XX:TieredStopAtLevel=" + (subject == Subject.GRADIENTS ? 4 : 1),
             "-XX:+IgnoreUnrecognizedVMOptions",
             "-XX:+UseTransparentHugePages",
             "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",

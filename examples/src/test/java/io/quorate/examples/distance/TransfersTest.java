@@ -54,7 +54,7 @@ class TransfersTest {
     try (SimulatedWorld world = new SimulatedWorld(subject, layout)) {
       Measurement.prepare(world, subject, bytes / Site.VALUE_BYTES);
       long before = world.sentBytes();
-      CompletableFuture<Long> arrived = Measurement.begin(world, subject, bytes);
+      CompletableFuture<Long> arrived = Measurement.begin(world, subject, bytes).get();
       world.until(() -> world.sentBytes() - before > bytes * 6 / 10);
       world.interrupt(Layout.C, Duration.ofSeconds(4));
       long healedNanos = world.nowNanos();

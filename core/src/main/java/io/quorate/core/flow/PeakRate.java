@@ -1,0 +1,36 @@
+package io.quorate.core.flow;
+
+/** The highest rate at which a transfer's bytes were answered lately. Not thread-safe. */
+final class PeakRate {
+  /** A sample spans several round trips, since answers may arrive in bursts. */
+  private static final int SAMPLE_TRIPS = 4;
+
+  /** The peak fades, since the link may have become narrower. */
+  private static final double HALF_LIFE_NANOS = 500e6;
+
+  private double bytesPerNano;
+  private long sampleBytes;
+
+  /** The time at which the first piece of the present sample was sent. */
+  private long fromNanos;
+
+  /** Counts an answer; {@code tripNanos} is the round trip of the empty link. */
+  void answered(Window.Piece piece, long nowNanos, long tripNanos) {
+    if (sampleBytes == 0) {
+      fromNanos = piece.sentNanos();
+    }
+    sampleBytes += piece.bytes();
+    // All pieces but one have crossed the link within this time, however late their answers were.
+    long nanos = nowNanos - fromNanos - tripNanos;
+    if (nanos >= SAMPLE_TRIPS * tripNanos) {
+      double faded = bytesPerNano * StrictMath.pow(0.5, nanos / HALF_LIFE_NANOS);
+      bytesPerNano = Math.max(faded, (double) (sampleBytes - piece.bytes()) / nanos);
+      sampleBytes = 0;
+    }
+  }
+
+  /** The bytes that the link carries in {@code nanos} at the peak rate. */
+  long bytesIn(long nanos) {
+    return (long) (bytesPerNano * nanos);
+  }
+}
