@@ -62,7 +62,11 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
       "org.springframework.boot.actuate.autoconfigure.metrics.CompositeMeterRegistryAutoConfiguration",
       "org.springframework.boot.micrometer.metrics.autoconfigure.CompositeMeterRegistryAutoConfiguration"
     })
-@EnableConfigurationProperties({QuorateProperties.class, GrowthProperties.class})
+@EnableConfigurationProperties({
+  QuorateProperties.class,
+  GrowthProperties.class,
+  ZoneProperties.class
+})
 public class QuorateAutoConfiguration {
   private static final Logger log = LoggerFactory.getLogger(QuorateAutoConfiguration.class);
 
@@ -78,7 +82,7 @@ public class QuorateAutoConfiguration {
   @Lazy
   @ConditionalOnMissingBean
   Environment quorateEnvironment(
-      QuorateProperties properties, Metrics metrics, WatchedGroups groups) {
+      QuorateProperties properties, ZoneProperties zones, Metrics metrics, WatchedGroups groups) {
     NodeId self = properties.self(QuorateAutoConfiguration::hostName);
     EnvironmentOptions options =
         EnvironmentOptions.of(self, properties.cluster())
@@ -101,7 +105,7 @@ public class QuorateAutoConfiguration {
       // Nodes that these settings do not name yet announce themselves.
       options = options.withPeers(List.copyOf(properties.addresses().values()));
     }
-    Environment node = Environment.real(options);
+    Environment node = Environment.real(zones.applyTo(options));
     groups.noteNode();
     properties
         .addresses()
@@ -118,8 +122,8 @@ public class QuorateAutoConfiguration {
   @Bean
   @Lazy
   @ConditionalOnMissingBean
-  Raft quorateRaft(Environment quorateEnvironment) {
-    return Raft.open(quorateEnvironment);
+  Raft quorateRaft(Environment quorateEnvironment, ZoneProperties zones) {
+    return zones.openRaft(quorateEnvironment);
   }
 
   @Bean

@@ -87,6 +87,33 @@ class QuorateAutoConfigurationTest {
         });
   }
 
+  @Test
+  void the_settings_give_the_zone_of_the_node_and_of_the_leaders() {
+    application
+        .withPropertyValues("quorate.zone=us", "quorate.leader-zone=eu")
+        .run(
+            context -> {
+              Raft raft = context.getBean(Raft.class);
+              assertThat(raft.environment().zone()).contains("us");
+              assertThat(raft.options().leaderZone()).contains("eu");
+            });
+  }
+
+  @Test
+  void an_empty_zone_is_none_and_a_wrong_one_names_its_setting() {
+    application
+        .withPropertyValues("quorate.zone=")
+        .run(context -> assertThat(context.getBean(Raft.class).environment().zone()).isEmpty());
+    application
+        .withPropertyValues("quorate.leader-zone=eu west")
+        .run(
+            context ->
+                assertThat(context)
+                    .getFailure()
+                    .rootCause()
+                    .hasMessageContainingAll("quorate.leader-zone", "eu west"));
+  }
+
   @Configuration
   static class Shop {
     @Bean
