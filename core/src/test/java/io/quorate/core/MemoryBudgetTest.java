@@ -3,12 +3,30 @@ package io.quorate.core;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.io.IOException;
+import java.io.StringWriter;
 import org.junit.jupiter.api.Test;
 
 class MemoryBudgetTest {
   private static final long MIB = 1 << 20;
 
   private final MemoryBudget budget = MemoryBudget.ofBytes(100 * MIB);
+
+  @Test
+  void a_node_reports_the_budget_of_its_process() throws IOException {
+    MetricsRegistry metrics = new MetricsRegistry();
+    EnvironmentOptions options = EnvironmentOptions.of(NodeId.of("a"), "test").withMetrics(metrics);
+    try (Environment node = Environment.real(options);
+        MemoryBudget.Account messages = MemoryBudget.of(node).account("messages")) {
+      messages.add(MIB);
+      StringWriter text = new StringWriter();
+      metrics.writePrometheus(text);
+
+      assertThat(text.toString())
+          .contains("memory_budget_limit_bytes " + MemoryBudget.of(node).limitBytes())
+          .containsPattern("memory_budget_used_bytes [0-9]{7,}");
+    }
+  }
 
   @Test
   void all_accounts_together_take_no_more_than_the_limit() {

@@ -99,6 +99,7 @@ public final class RealEnvironment implements Environment {
         new Thread(null, this::close, "quorate-" + options.self() + "-close", 0, false);
     components.shared(MemoryShares.class, () -> shares);
     components.shared(MemoryBudget.class, () -> budget);
+    report(budget, options.metrics());
     this.closingTime = ClosingTime.of(this);
     this.replies = OpenReplies.of(this);
     this.storage = options.dataDirectory().map(Storage::directory);
@@ -208,6 +209,14 @@ public final class RealEnvironment implements Environment {
   @Override
   public Metrics metrics() {
     return options.metrics();
+  }
+
+  private static void report(MemoryBudget budget, Metrics metrics) {
+    metrics.describe("memory_budget_used_bytes", "Heap that the data of this process takes.");
+    metrics.describe(
+        "memory_budget_limit_bytes", "Heap for data, beyond which writes are refused.");
+    metrics.gauge("memory_budget_used_bytes", budget::usedBytes);
+    metrics.gauge("memory_budget_limit_bytes", budget::limitBytes);
   }
 
   @Override
