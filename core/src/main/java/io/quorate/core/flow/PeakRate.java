@@ -11,21 +11,25 @@ final class PeakRate {
   private double bytesPerNano;
   private long sampleBytes;
 
-  /** The time at which the first piece of the present sample was sent. */
+  /** The time at which the oldest piece of the present sample was sent. */
   private long fromNanos;
+
+  private long fadedNanos;
 
   /** Counts an answer; {@code tripNanos} is the round trip of the empty link. */
   void answered(Window.Piece piece, long nowNanos, long tripNanos) {
-    if (sampleBytes == 0) {
+    if (sampleBytes == 0 || piece.sentNanos() - fromNanos < 0) {
       fromNanos = piece.sentNanos();
     }
     sampleBytes += piece.bytes();
     // All pieces but one have crossed the link within this time, however late their answers were.
     long nanos = nowNanos - fromNanos - tripNanos;
     if (nanos >= SAMPLE_TRIPS * tripNanos) {
-      double faded = bytesPerNano * StrictMath.pow(0.5, nanos / HALF_LIFE_NANOS);
+      double halfLives = Math.max(0, nowNanos - fadedNanos) / HALF_LIFE_NANOS;
+      double faded = bytesPerNano * StrictMath.pow(0.5, halfLives);
       bytesPerNano = Math.max(faded, (double) (sampleBytes - piece.bytes()) / nanos);
       sampleBytes = 0;
+      fadedNanos = nowNanos;
     }
   }
 

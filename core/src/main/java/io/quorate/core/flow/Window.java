@@ -159,7 +159,7 @@ public final class Window {
    * @param crowded see {@link io.quorate.core.transport.Endpoint#isCrowded}
    */
   public boolean hasRoom(boolean crowded) {
-    return crowded ? flyingBytes == 0 : hasRoom();
+    return crowded ? flyingBytes < MIN_BYTES : hasRoom();
   }
 
   /** The size for the next piece, if the sender can choose it. */
@@ -219,10 +219,10 @@ public final class Window {
     }
   }
 
-  /** The limit that cannot be the cause of a delay, since the link carries it quickly enough. */
+  /** The part of the limit that causes no delay, since the link carries it quickly enough. */
   private long harmlessBytes() {
     long nanos = Math.min(MAX_HARMLESS_NANOS, (long) (TARGET_STRETCH * (baseNanos + NOISE_NANOS)));
-    return Math.min(maxBytes, peak.bytesIn(nanos) - 3 * EXCESS_BYTES);
+    return Math.min(limitBytes, peak.bytesIn(nanos) - 3 * EXCESS_BYTES);
   }
 
   /** The factor for the bytes in flight that would just fill the allowed queue. */

@@ -156,6 +156,18 @@ class WindowTest {
   }
 
   @Test
+  void a_crowded_queue_leaves_the_smallest_window() {
+    Window window = new Window(1 << 20);
+    window.sent(100, 0);
+    assertThat(window.hasRoom(true)).isTrue();
+
+    window.sent(Window.MIN_BYTES, 0);
+
+    assertThat(window.hasRoom(true)).isFalse();
+    assertThat(window.hasRoom(false)).isTrue();
+  }
+
+  @Test
   void the_losses_of_one_round_trip_halve_the_limit_once() {
     Window window = new Window(1 << 20);
     long before = window.limitBytes();
