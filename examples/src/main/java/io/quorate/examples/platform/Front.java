@@ -35,8 +35,8 @@ final class Front implements AutoCloseable {
   /** The limit for a prediction from another region; enough for two attempts there. */
   static final Duration DEADLINE = Duration.ofMillis(600);
 
-  /** More could not be answered in time, and would keep others from being so. */
-  private static final int MOST_AT_ONCE = 1_000;
+  /** Bounds the queues in an overload, and admits 25,000 calls a second to a region 150 ms away. */
+  private static final int MOST_AT_ONCE = 4_000;
 
   /** Shorter delays come from the machine that all replicas share, where a hedge only adds work. */
   private static final Duration HEDGE_AFTER = Duration.ofMillis(50);

@@ -79,7 +79,11 @@ final class ProcessWorld implements World {
     List<String> command =
         List.of(
             Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+            // Growing the heap and collecting concurrently would take the cores from the transfer.
+            "-Xms2g",
             "-Xmx2g",
+            "-XX:+AlwaysPreTouch",
+            "-XX:+UseParallelGC",
             // The optimising compilers of three new JVMs would occupy a small machine throughout.
             // Training has few loops to compile, and needs their vector instructions.
             "-XX:TieredStopAtLevel=" + (subject == Subject.GRADIENTS ? 4 : 1),
