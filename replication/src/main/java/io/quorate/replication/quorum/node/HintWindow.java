@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /**
  * The hints that one replica has not answered. A hint takes room in the window until its answer or
@@ -19,7 +20,7 @@ import java.util.function.LongSupplier;
 final class HintWindow {
   private static final long MIN_TIMEOUT_NANOS = 1_000_000_000;
 
-  private final Window window;
+  private final Supplier<Window> windows;
   private final LongSupplier operations;
   private final Map<Key, Delivery> byKey = new LinkedHashMap<>();
   private final Map<Long, Delivery> byOperation = new LinkedHashMap<>();
@@ -27,6 +28,7 @@ final class HintWindow {
   /** The deliveries that take room in the window, oldest first. */
   private final Set<Delivery> flying = new LinkedHashSet<>();
 
+  private Window window;
   private RoundTrip roundTrip = new RoundTrip(MIN_TIMEOUT_NANOS);
 
   /** One version of a key. All its copies have the same operation number. */
@@ -49,8 +51,9 @@ final class HintWindow {
   }
 
   /** Creates an empty window that takes unused operation numbers from {@code operations}. */
-  HintWindow(Window window, LongSupplier operations) {
-    this.window = window;
+  HintWindow(Supplier<Window> windows, LongSupplier operations) {
+    this.windows = windows;
+    this.window = windows.get();
     this.operations = operations;
   }
 
@@ -135,6 +138,8 @@ final class HintWindow {
   void reconnected() {
     roundTrip = new RoundTrip(MIN_TIMEOUT_NANOS);
     releaseAll();
+    // Losses while the replica was down say nothing about the link.
+    window = windows.get();
   }
 
   /** Empties the window, so that its hints may be sent again. */

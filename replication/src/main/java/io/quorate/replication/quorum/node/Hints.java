@@ -106,8 +106,7 @@ final class Hints {
     for (NodeId id : ids) {
       Target target =
           targets.computeIfAbsent(
-              id,
-              its -> new Target(its, new HintWindow(windows.get(), this::nextOperation), hintLog));
+              id, its -> new Target(its, new HintWindow(windows, this::nextOperation), hintLog));
       target.refusing = false;
       target.window.expire(scope.nowNanos());
       if (target.pass.isEmpty()) {

@@ -15,7 +15,19 @@ class HintWindowTest {
   private static final Tag TAG = new Tag(5, NodeId.of("a"), 1);
 
   private final HintWindow window =
-      new HintWindow(new Window(4 << 20), new AtomicLong()::incrementAndGet);
+      new HintWindow(() -> new Window(4 << 20), new AtomicLong()::incrementAndGet);
+
+  @Test
+  void a_new_connection_forgets_the_losses_of_the_outage() {
+    int before = window.pieceBytes();
+    window.sent(KEY, TAG, 1 << 20, 0);
+    window.expire(1_100 * MILLI);
+    assertThat(window.pieceBytes()).isLessThan(before);
+
+    window.reconnected();
+
+    assertThat(window.pieceBytes()).isEqualTo(before);
+  }
 
   @Test
   void the_time_out_doubles_and_the_answer_to_the_first_copy_still_counts() {
