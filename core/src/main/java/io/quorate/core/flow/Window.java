@@ -13,8 +13,8 @@ import io.quorate.core.MemoryBudget;
  * mark, at which the messages of other components would be refused.
  *
  * <p>On a busy machine, threads and disks delay answers by more than a short link does. Such delays
- * jump from one answer to the next, unlike those of a queue, and the window grows to cover them. No
- * delay shrinks it below the bytes that the link has lately carried in a few milliseconds.
+ * jump from one answer to the next, unlike those of a queue, and the window grows to cover them.
+ * Only a loss or a probe shrinks it below a few milliseconds of its recent peak rate.
  *
  * <p>The first answers may be slow, for example from a process that has just started. The window
  * would then mistake its own queue for distance. It therefore probes from time to time, as BBR
@@ -52,10 +52,10 @@ public final class Window {
 
   private static final double TARGET_STRETCH = 1.5;
 
-  /** Jitter excuses no queue that stretches all round trips of a round by more than this. */
+  /** The window shrinks, despite jitter, if all answers of a round take this many times as long. */
   private static final double MAX_LASTING_STRETCH = 2.3;
 
-  /** Only short links need a floor: on others, the delays of threads are small in comparison. */
+  /** Covers the delays of threads, which do not grow with distance; see {@link #harmlessBytes}. */
   private static final long MAX_HARMLESS_NANOS = 4_000_000;
 
   /** Delays below this come from threads and disks, and say nothing about the link. */
@@ -153,8 +153,9 @@ public final class Window {
   }
 
   /**
-   * As {@link #hasRoom()}, for a sender of large pieces. Many answers may arrive at once, and the
-   * pieces that replace them must not overflow the transport's queue. Ask again after each answer.
+   * As {@link #hasRoom()}, but allows only the smallest window while the send queue is crowded.
+   * Many answers may arrive at once, and the pieces that replace them must not overflow the
+   * transport's queue. Ask again after each answer.
    *
    * @param crowded see {@link io.quorate.core.transport.Endpoint#isCrowded}
    */

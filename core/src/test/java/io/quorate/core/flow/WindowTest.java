@@ -100,14 +100,16 @@ class WindowTest {
     assertThat(path.longestQueueNanos).isLessThan(ofMillis(Math.max(5, millis)).toNanos());
   }
 
-  @Test
-  void the_queue_shrinks_when_the_link_becomes_narrower() {
+  @ParameterizedTest
+  @CsvSource({"150,10,20,150", "1,2,5,5"})
+  void the_queue_shrinks_when_the_link_becomes_narrower(
+      int millis, int settlingSeconds, int measuredSeconds, int maxQueueMillis) {
     Path path = new Path();
-    path.run(1_000, ofMillis(150), ofSeconds(5));
-    path.run(100, ofMillis(150), ofSeconds(10));
+    path.run(1_000, ofMillis(millis), ofSeconds(5));
+    path.run(100, ofMillis(millis), ofSeconds(settlingSeconds));
 
-    assertThat(path.run(100, ofMillis(150), ofSeconds(20))).isGreaterThan(0.9);
-    assertThat(path.longestQueueNanos).isLessThan(ofMillis(150).toNanos());
+    assertThat(path.run(100, ofMillis(millis), ofSeconds(measuredSeconds))).isGreaterThan(0.9);
+    assertThat(path.longestQueueNanos).isLessThan(ofMillis(maxQueueMillis).toNanos());
   }
 
   @Test
@@ -143,16 +145,6 @@ class WindowTest {
     path.run(1_000, ofMillis(1), ofMillis(50));
 
     assertThat(path.longestQueueNanos).isLessThan(ofMillis(4).toNanos());
-  }
-
-  @Test
-  void the_peak_rate_of_a_short_link_is_forgotten_when_it_becomes_narrower() {
-    Path path = new Path();
-    path.run(1_000, ofMillis(1), ofSeconds(5));
-    path.run(100, ofMillis(1), ofSeconds(2));
-
-    assertThat(path.run(100, ofMillis(1), ofSeconds(5))).isGreaterThan(0.9);
-    assertThat(path.longestQueueNanos).isLessThan(ofMillis(5).toNanos());
   }
 
   @Test

@@ -85,11 +85,10 @@ final class Site {
   private LongStream.Builder echoNanos = LongStream.builder();
   private long medianNanos;
 
-  /**
-   * A failure of a small request since the last {@code ECHOES}, and in the period before; or null.
-   */
+  /** A failure of a small request since the last {@code ECHOES}; or null. */
   private Throwable echoFailure;
 
+  /** A failure among the requests that the last {@code ECHOES} has covered; or null. */
   private Throwable measuredFailure;
 
   /** Null unless the subject needs them. */

@@ -7,7 +7,6 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.flow.Window;
 import io.quorate.core.sim.Simulation;
-import io.quorate.core.sim.SimulationOptions;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
@@ -21,7 +20,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 class PipelineTest {
-  private final Simulation sim = Simulation.of(SimulationOptions.seeded(1).withBuggify(false));
+  private final Simulation sim = Simulation.seeded(1);
   private final Environment sender = sim.environment(NodeId.of("a"));
   private final Environment receiver = sim.environment(NodeId.of("b"));
   private final EventLoop loop = sender.eventLoop("bulk");

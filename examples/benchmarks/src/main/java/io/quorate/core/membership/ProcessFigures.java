@@ -43,7 +43,8 @@ final class ProcessFigures {
    * Takes what to measure, how many members, and how often or for how many seconds: {@code hung 10
    * 4} (one member after the other is stopped and stays so), {@code killed 10 4}, {@code one 10 60}
    * (one member gets slices of the processor from its first second) or {@code all 10 60} (busy
-   * loops of a higher priority take the machine). {@code idle 10 45} measures CPU time after an equal warm-up.
+   * loops of a higher priority take the machine). {@code idle 10 45} waits for 45 s, and then
+   * measures CPU time for 45 s.
    */
   static void run(String[] arguments, List<Contender> contenders) throws Exception {
     ProcessFigures figures = new ProcessFigures(contenders, Integer.parseInt(arguments[1]));

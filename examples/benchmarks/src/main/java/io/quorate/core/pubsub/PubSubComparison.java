@@ -72,7 +72,11 @@ public final class PubSubComparison {
                   room.release();
                 });
       }
-      awaitReceived(before + sent);
+      long expected = before + sent;
+      awaitReceived(expected);
+      if (received.stream().anyMatch(count -> count.get() > expected)) {
+        System.err.printf("%s: %s arrived, but only %d were sent%n", name, received, expected);
+      }
       return sent * 1e9 / (System.nanoTime() - begin);
     }
 

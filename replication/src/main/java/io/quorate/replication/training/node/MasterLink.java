@@ -116,6 +116,7 @@ final class MasterLink {
             scope,
             Window.of(environment),
             () -> joinedTo.filter(channels.endpoint()::isCrowded).isPresent());
+    // Downloaded pieces wait in the master's queue, which a worker cannot see.
     this.downloads = new Transfers(scope, Window.of(environment), () -> false);
   }
 

@@ -48,7 +48,7 @@ final class Transfers {
   private long quickBytes;
 
   private boolean sending;
-  private boolean paused;
+  private boolean sendScheduled;
 
   /** True once a piece beyond the window was refused. From then on, the window always applies. */
   private boolean overflowed;
@@ -109,13 +109,13 @@ final class Transfers {
 
   /** Continues when the link has carried about one burst, even if no answer has come by then. */
   private void sendLater() {
-    if (!paused) {
-      paused = true;
+    if (!sendScheduled) {
+      sendScheduled = true;
       long burstNanos = roundTripNanos / Math.max(1, window.limitBytes() / MAX_BURST_BYTES);
       scope.later(
           Math.max(PIECE_NANOS, burstNanos),
           () -> {
-            paused = false;
+            sendScheduled = false;
             send();
           });
     }
