@@ -214,10 +214,22 @@ public final class Window {
             Math.min(1, factorForQueue(piece, lastingNanos) - excess));
     double factor = Math.min(Math.min(forDelay, forLastingDelay) - excess, forQueue);
     if (factor > 1) {
-      limitBytes = Math.min(maxBytes, Math.max(limitBytes, (long) (piece.flyingBytes * factor)));
+      limitBytes = Math.min(maxBytes, Math.max(limitBytes, grown(piece, factor)));
     } else if (factor < 1) {
       decrease(Math.max(harmlessBytes(), (long) (limitBytes * Math.max(0.5, factor))));
     }
+  }
+
+  /**
+   * Three large values fill a short, narrow link without a queue, and six would double its delay.
+   * Such a window grows by one piece at a time, unless it has to cover jitter.
+   */
+  private long grown(Piece piece, double factor) {
+    long bytes = (long) (piece.flyingBytes * factor);
+    boolean coarse = piece.bytes > EXCESS_BYTES && piece.flyingBytes < 3 * MIN_BYTES;
+    return coarse && jitterNanos < NOISE_NANOS
+        ? Math.min(bytes, piece.flyingBytes + piece.bytes / 2)
+        : bytes;
   }
 
   /** The part of the limit that causes no delay, since the link carries it quickly enough. */

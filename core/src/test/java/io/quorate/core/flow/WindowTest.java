@@ -23,6 +23,9 @@ class WindowTest {
     long freeNanos;
     long longestQueueNanos;
 
+    /** The size of the values, which the sender cannot divide. */
+    int valueBytes;
+
     /** The mean length of the receiver's runs and of its stalls; 0 if it never stalls. */
     long stallNanos;
 
@@ -45,7 +48,7 @@ class WindowTest {
       longestQueueNanos = 0;
       while (nowNanos < endNanos) {
         while (window.hasRoom()) {
-          Window.Piece piece = window.sent(window.pieceBytes(), nowNanos);
+          Window.Piece piece = window.sent(Math.max(valueBytes, window.pieceBytes()), nowNanos);
           freeNanos = Math.max(freeNanos, nowNanos) + piece.bytes() * 8_000L / megabit;
           flights.add(new Flight(piece, afterStall(freeNanos + roundTrip.toNanos())));
         }
@@ -78,6 +81,17 @@ class WindowTest {
     path.run(megabit, ofMillis(millis), ofSeconds(5));
 
     assertThat(path.run(megabit, ofMillis(millis), ofSeconds(20))).isGreaterThan(0.7);
+  }
+
+  @Test
+  void at_most_three_large_values_wait_for_a_short_narrow_link() {
+    Path path = new Path();
+    path.valueBytes = 10_000;
+    Duration roundTrip = Duration.ofNanos(1_400_000);
+    path.run(100, roundTrip, ofSeconds(5));
+
+    assertThat(path.run(100, roundTrip, ofSeconds(20))).isGreaterThan(0.9);
+    assertThat(path.longestQueueNanos).isLessThanOrEqualTo(3 * 800_000);
   }
 
   @Test
