@@ -1,31 +1,28 @@
 package io.quorate.replication.replica;
 
+import io.quorate.core.Clock;
 import io.quorate.core.EventLoop;
-import java.util.ArrayDeque;
-import java.util.Deque;
 
 /** Spends bytes no faster than at a rate. Belongs to the loop. */
 final class Pace {
   /** Shorter waits are saved up: timers are not that exact. */
   private static final long MIN_WAIT_NANOS = 1_000_000;
 
+  /** So much unused time is made up for, which covers late timers and short stalls. */
+  private static final long MAX_CREDIT_NANOS = 20_000_000;
+
   private final EventLoop loop;
+  private final Clock clock;
   private final long bytesPerSecond;
-  private long owedNanos;
 
-  /** The waits of concurrent transfers, which follow each other. Only the first has a timer. */
-  private final Deque<Wait> waits = new ArrayDeque<>();
+  /** The time by which the rate allows all bytes that have been spent. */
+  private long paidNanos;
 
-  private record Wait(long nanos, Runnable then) {}
-
-  Pace(EventLoop loop, long bytesPerSecond) {
+  Pace(EventLoop loop, Clock clock, long bytesPerSecond) {
     this.loop = loop;
+    this.clock = clock;
     this.bytesPerSecond = bytesPerSecond;
-  }
-
-  /** Without a limit. */
-  static Pace unlimited(EventLoop loop) {
-    return new Pace(loop, Long.MAX_VALUE);
+    this.paidNanos = clock.monotonicNanos();
   }
 
   /**
@@ -33,23 +30,14 @@ final class Pace {
    * wait.
    */
   void spend(int bytes, Runnable then) {
-    owedNanos += (long) (bytes * 1e9 / bytesPerSecond);
-    if (owedNanos < MIN_WAIT_NANOS) {
+    long nowNanos = clock.monotonicNanos();
+    long waitNanos =
+        Math.max(-MAX_CREDIT_NANOS, paidNanos - nowNanos) + (long) (bytes * 1e9 / bytesPerSecond);
+    paidNanos = nowNanos + waitNanos;
+    if (bytes == 0 || waitNanos < MIN_WAIT_NANOS) {
       then.run();
-      return;
+    } else {
+      loop.schedule(waitNanos, then);
     }
-    waits.add(new Wait(owedNanos, then));
-    owedNanos = 0;
-    if (waits.size() == 1) {
-      loop.schedule(waits.element().nanos, this::endWait);
-    }
-  }
-
-  private void endWait() {
-    Wait ended = waits.remove();
-    if (!waits.isEmpty()) {
-      loop.schedule(waits.element().nanos, this::endWait);
-    }
-    ended.then.run();
   }
 }

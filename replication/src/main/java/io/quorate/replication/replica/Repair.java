@@ -194,7 +194,7 @@ public final class Repair implements AutoCloseable {
                         this::firstContactWith,
                         peer -> onNewerTopology.accept(peer),
                         loop));
-    this.pace = new Pace(loop, options.bytesPerSecond());
+    this.pace = new Pace(loop, environment.clock(), options.bytesPerSecond());
     this.tools =
         new Exchanges.Tools(environment, loop, table, this::take, endpoint, leftOut, intake);
     this.transfer =
@@ -569,7 +569,7 @@ public final class Repair implements AutoCloseable {
   }
 
   private Pace pace() {
-    return table.topology().isMoving() ? pace : Pace.unlimited(loop);
+    return table.topology().isMoving() ? pace : new Pace(loop, tools.environment.clock(), Long.MAX_VALUE);
   }
 
   /**
