@@ -29,6 +29,13 @@ public final class ReadAhead {
     this.reader = reader;
   }
 
+  /** Creates a reader for other keys, which begins with this one's estimate of their size. */
+  ReadAhead successor() {
+    ReadAhead next = new ReadAhead(reader);
+    next.cellBytes = cellBytes;
+    return next;
+  }
+
   /** Reads {@code key}; the caller will probably ask for {@code following} next. */
   public CompletableFuture<Optional<Cell>> read(Key key, Iterable<Key> following) {
     CompletableFuture<Optional<Cell>> early = begun.remove(key);

@@ -36,6 +36,9 @@ final class RepairServer implements Handler {
   private final Intake intake;
   private final IntSupplier maxPayloadBytes;
 
+  /** Knows the size of the cells in the last answer, so that the next reads all its cells at once. */
+  private ReadAhead lastReads;
+
   RepairServer(
       CellTable table,
       Arrival arrival,
@@ -48,6 +51,7 @@ final class RepairServer implements Handler {
       Intake intake,
       IntSupplier maxPayloadBytes) {
     this.table = table;
+this.lastReads = new ReadAhead(table::read);
     this.arrival = arrival;
     this.standing = standing;
     this.firstContact = firstContact;
@@ -110,7 +114,9 @@ final class RepairServer implements Handler {
     } else if (ask instanceof RepairMessage.Fetch fetch) {
       Answer answer = new Answer();
       fill(answer, fetch.keys(), 0)
-          .whenComplete((full, e) -> answer(request, new RepairMessage.Cells(answer.cells)));
+          .whenComplete((full, e) -> {
+lastReads = answer.reads.successor();
+answer(request, new RepairMessage.Cells(answer.cells));});
     } else if (ask instanceof RepairMessage.Push push) {
       intake.arrived(set, request.from(), request.payload().length);
       Arrivals.takeAll(arrival, push.cells())
@@ -187,7 +193,7 @@ final class RepairServer implements Handler {
   /** Cells for a peer, as many as one message carries. */
   private final class Answer {
     final List<RepairMessage.Held> cells = new ArrayList<>();
-    final ReadAhead reads = new ReadAhead(table::read);
+    final ReadAhead reads = lastReads.successor();
     private int bytes;
 
     /** Adds a cell; false if that has to wait for the next answer. */
