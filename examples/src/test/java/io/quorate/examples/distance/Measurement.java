@@ -16,20 +16,24 @@ import java.util.function.Supplier;
  * @param share of the link that useful bytes take, while 50 to 95 % of the data pass
  * @param traffic all bytes sent, as a multiple of the data
  * @param seconds from the first bytes until the receiver has everything
- * @param besideMillis the mean time of a small request over the link while the share is measured
- * @param medianMillis the median of these times
- * @param usualMillis the mean time without a transfer
+ * @param beside the operations over the link while the share is measured
+ * @param usual the same operations without a transfer
  */
-record Measurement(
-    double share,
-    double traffic,
-    double seconds,
-    double besideMillis,
-    double medianMillis,
-    double usualMillis) {
+record Measurement(double share, double traffic, double seconds, Times beside, Times usual) {
   private static final double FROM = 0.5;
   private static final double TO = 0.95;
   private static final long FLOWING_BYTES = 100_000;
+
+  /** The milliseconds of the operations in one period. */
+  record Times(double echoMedian, double echoMean, double writeMedian, double writeMean) {
+    static Times ofLastPeriod(World world) {
+      return new Times(
+          world.call(A, Command.MEDIAN, Site.ECHOES) / 1e6,
+          world.call(A, Command.MEAN, Site.ECHOES) / 1e6,
+          world.call(A, Command.MEDIAN, Site.WRITES) / 1e6,
+          world.call(A, Command.MEAN, Site.WRITES) / 1e6);
+    }
+  }
 
   /** The data of a transfer: four seconds of the link, or two for each pass of a model. */
   static long bytesOf(Subject subject, Layout layout) {
@@ -46,27 +50,27 @@ record Measurement(
     long startNanos = world.nowNanos();
     world.until(() -> world.sentBytes() - before > FROM * bytes);
     long fromNanos = world.nowNanos();
-    world.begin(A, Command.ECHOES, 0);
+    world.begin(A, Command.PERIOD, 0);
     world.until(() -> world.sentBytes() - before > TO * bytes);
     long toNanos = world.nowNanos();
-    CompletableFuture<Long> beside = world.begin(A, Command.ECHOES, 0);
+    CompletableFuture<Long> ended = world.begin(A, Command.PERIOD, 0);
     CompletableFuture<Long> arrived = end.get();
-    world.until(() -> arrived.isDone() && beside.isDone());
+    world.until(() -> arrived.isDone() && ended.isDone());
     arrived.join();
     double seconds = (world.nowNanos() - startNanos) / 1e9;
     double traffic = (double) (world.sentBytes() - before) / bytes;
-    long medianNanos = world.call(A, Command.MEDIAN, 0);
+    Times beside = Times.ofLastPeriod(world);
     world.pause(Duration.ofSeconds(1));
-    world.call(A, Command.ECHOES, 0);
-    world.pause(Duration.ofSeconds(1));
+    world.call(A, Command.PERIOD, 0);
+    world.pause(Duration.ofSeconds(2));
+    world.call(A, Command.PERIOD, 0);
     double bitsPerSecond = (TO - FROM) * bytes * 8e9 / (toNanos - fromNanos);
     return new Measurement(
         bitsPerSecond / layout.bitsPerSecond() / traffic,
         traffic,
         seconds,
-        beside.join() / 1e6,
-        medianNanos / 1e6,
-        world.call(A, Command.ECHOES, 0) / 1e6);
+        beside,
+        Times.ofLastPeriod(world));
   }
 
   static void prepare(World world, Subject subject, long values) {
@@ -75,7 +79,7 @@ record Measurement(
       world.start(C);
       do {
         world.pause(Duration.ofMillis(500));
-      } while (world.call(A, Command.ECHOES, 0) == 0);
+      } while (world.call(A, Command.PERIOD, 0) == 0);
       return;
     }
     world.start(B);
@@ -116,13 +120,16 @@ record Measurement(
   public String toString() {
     return String.format(
         Locale.ROOT,
-        "%3.0f %% of the link, traffic %.2f, %4.1f s; a request takes %.1f ms (median %.1f),"
-            + " usually %.1f",
+        "%3.0f %% of the link, traffic %.2f, %4.1f s; echo %.1f ms (mean %.1f), usually %.1f;"
+            + " write %.1f ms (mean %.1f), usually %.1f",
         100 * share,
         traffic,
         seconds,
-        besideMillis,
-        medianMillis,
-        usualMillis);
+        beside.echoMedian,
+        beside.echoMean,
+        usual.echoMedian,
+        beside.writeMedian,
+        beside.writeMean,
+        usual.writeMedian);
   }
 }

@@ -2,6 +2,7 @@ package io.quorate.examples.distance;
 
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
+import io.quorate.core.sim.DiskOptions;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
@@ -17,12 +18,21 @@ final class SimulatedWorld implements World {
   /** The budget of a process with a heap of 2 GiB. */
   private static final long BUDGET_BYTES = 896L << 20;
 
-  private final Simulation sim =
-      Simulation.of(SimulationOptions.seeded(1).withBuggify(false).withMaxEvents(50_000_000));
+  private final Simulation sim;
   private final Map<NodeId, SimNode<Site>> nodes = new TreeMap<>();
   private final Subject subject;
 
   SimulatedWorld(Subject subject, Layout layout) {
+    this(subject, layout, DiskOptions.defaults());
+  }
+
+  SimulatedWorld(Subject subject, Layout layout, DiskOptions disk) {
+    this.sim =
+        Simulation.of(
+            SimulationOptions.seeded(1)
+                .withBuggify(false)
+                .withMaxEvents(50_000_000)
+                .withDisk(disk));
     this.subject = subject;
     arrange(sim, layout);
   }

@@ -48,11 +48,16 @@ final class Site {
   /** Each step sends the parameters one way and the gradient the other. */
   static final int STEPS = 2;
 
+  /** The operations beside a transfer: requests that touch no disk, and writes to both its ends. */
+  static final int ECHOES = 0;
+
+  static final int WRITES = 1;
+
   private static final int WRITES_AT_ONCE = 64;
   private static final long PAUSE_NANOS = 20_000_000;
 
   /** More than one packet, so that it cannot overtake the queue of a link. */
-  private static final int ECHO_BYTES = 1_600;
+  private static final int SMALL_BYTES = 1_600;
 
   private static final TrainingOptions JOB = TrainingOptions.of("job", "v1", 1, 1);
 
@@ -64,11 +69,10 @@ final class Site {
     AWAIT,
     /** Begins this node's part in a transfer of so many bytes. */
     SEND,
-    /**
-     * Returns the mean nanoseconds of the small requests to {@link Layout#C} since the last call.
-     */
-    ECHOES,
-    /** Returns the median of the requests that the last {@link #ECHOES} has covered. */
+    /** Ends a period of the operations beside a transfer; returns 0 unless both kinds succeeded. */
+    PERIOD,
+    /** These return the nanoseconds of {@link #ECHOES} or {@link #WRITES} in the last period. */
+    MEAN,
     MEDIAN,
     /** Each of these returns the nanoseconds of one operation. */
     WRITE,
@@ -80,16 +84,8 @@ final class Site {
   private final Environment environment;
   private final Subject subject;
   private final EventLoop loop;
-  private final Endpoint echo;
+  private final List<Sampler> samplers;
   private final byte[] value = new byte[VALUE_BYTES];
-  private LongStream.Builder echoNanos = LongStream.builder();
-  private long medianNanos;
-
-  /** A failure of a small request since the last {@code ECHOES}; or null. */
-  private Throwable echoFailure;
-
-  /** A failure among the requests that the last {@code ECHOES} has covered; or null. */
-  private Throwable measuredFailure;
 
   /** Null unless the subject needs them. */
   private ConsistentStore<String, byte[]> store;
@@ -97,6 +93,9 @@ final class Site {
   private CompletableFuture<QuorumStore<String, byte[]>> quorum;
   private CompletableFuture<EventualStore<String, byte[]>> eventual;
   private CheckpointStore checkpoints;
+
+  /** Has a replica at each end of the link, so a write needs both. Null on {@link Layout#B}. */
+  private CompletableFuture<QuorumStore<String, byte[]>> beside;
 
   Site(Environment environment, Subject subject) {
     this.environment = environment;
@@ -110,14 +109,28 @@ final class Site {
             request.respond(new byte[0]);
           }
         };
-    this.echo = environment.transport().open("echo", loop, answering);
+    Endpoint echo = environment.transport().open("echo", loop, answering);
+    byte[] small = new byte[SMALL_BYTES];
+    this.samplers =
+        List.of(
+            new Sampler(loop, () -> timed(() -> echo.request(C, small, World.LIMIT))),
+            new Sampler(loop, () -> timed(() -> beside.thenCompose(its -> its.put("key", small)))));
     open();
     if (environment.self().equals(A)) {
-      loop.execute(this::sendEcho);
+      samplers.forEach(sampler -> loop.execute(sampler::begin));
     }
   }
 
   private void open() {
+    if (!environment.self().equals(B)) {
+      beside =
+          QuorumStore.open(
+              environment,
+              Placement.everywhere(1, List.of(A, C)),
+              Codec.STRING,
+              Codec.BYTES,
+              QuorumOptions.in("beside").withName("beside"));
+    }
     if (List.of(Subject.SNAPSHOT, Subject.MOVE, Subject.LATENCIES).contains(subject)) {
       Raft raft = Raft.open(environment, RaftOptions.defaults().withLeaderZone("eu"));
       store = ConsistentStore.open(raft, "store", NODES, Codec.STRING, Codec.BYTES);
@@ -159,8 +172,13 @@ final class Site {
                   case FILL -> timed(() -> fill(0, number));
                   case AWAIT -> timed(() -> retry(() -> requireValues(number)));
                   case SEND -> timed(() -> send(Math.toIntExact(number)));
-                  case ECHOES -> CompletableFuture.completedFuture(takeEchoes());
-                  case MEDIAN -> CompletableFuture.completedFuture(requireMedian());
+                  case PERIOD ->
+                      CompletableFuture.completedFuture(
+                          samplers.stream().mapToLong(Sampler::endPeriod).min().orElseThrow());
+                  case MEAN ->
+                      CompletableFuture.completedFuture(samplers.get((int) number).meanNanos());
+                  case MEDIAN ->
+                      CompletableFuture.completedFuture(samplers.get((int) number).medianNanos());
                   case WRITE -> retry(() -> timed(() -> store.put("key", new byte[100])));
                   case LEASE_READ -> retry(() -> timed(() -> store.get("key", Read.LEASE)));
                   case QUORUM_WRITE ->
@@ -253,38 +271,6 @@ final class Site {
         .master(A)
         .open()
         .ended();
-  }
-
-  private void sendEcho() {
-    timed(() -> echo.request(C, new byte[ECHO_BYTES], World.LIMIT))
-        .whenCompleteAsync(
-            (nanos, failure) -> {
-              // The node at the far end is down for a part of each measurement.
-              if (failure == null) {
-                echoNanos.accept(nanos);
-              } else {
-                echoFailure = failure;
-              }
-              loop.schedule(PAUSE_NANOS, this::sendEcho);
-            },
-            loop);
-  }
-
-  private long requireMedian() {
-    if (medianNanos == 0 || measuredFailure != null) {
-      throw new IllegalStateException(
-          "requests beside the transfer had no answer: " + measuredFailure);
-    }
-    return medianNanos;
-  }
-
-  private long takeEchoes() {
-    measuredFailure = echoFailure;
-    echoFailure = null;
-    long[] nanos = echoNanos.build().sorted().toArray();
-    echoNanos = LongStream.builder();
-    medianNanos = nanos.length == 0 ? 0 : nanos[nanos.length / 2];
-    return Math.round(LongStream.of(nanos).average().orElse(0));
   }
 
   private CompletableFuture<Long> timed(Supplier<CompletableFuture<?>> operation) {

@@ -3,6 +3,7 @@ package io.quorate.examples.distance;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.Environment;
+import io.quorate.core.sim.DiskOptions;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import io.quorate.replication.checkpoint.CheckpointOptions;
@@ -43,6 +44,16 @@ class TransfersTest {
   @Test
   void a_checkpoint_fills_a_long_link() {
     check(Subject.CHECKPOINT, Layout.link(100, 300));
+  }
+
+  @Test
+  void hints_for_a_slow_disk_fill_a_short_link_without_a_queue() {
+    Layout layout = Layout.link(100, 1);
+    DiskOptions disk = DiskOptions.defaults().withSlowSync(0);
+    DiskOptions slow = disk.withLatency(disk.read(), disk.write(), Duration.ofMillis(10));
+    try (World world = new SimulatedWorld(Subject.HINTS, layout, slow)) {
+      check(Measurement.of(world, Subject.HINTS, layout));
+    }
   }
 
   @ParameterizedTest
@@ -96,15 +107,22 @@ class TransfersTest {
 
   private static void check(Subject subject, Layout layout) {
     try (World world = new SimulatedWorld(subject, layout)) {
-      Measurement measured = Measurement.of(world, subject, layout);
+      check(Measurement.of(world, subject, layout));
+    }
+  }
 
-      assertThat(measured.share()).as("%s", measured).isGreaterThan(0.7);
-      assertThat(measured.traffic()).as("%s", measured).isLessThan(1.25);
-      assertThat(measured.medianMillis()).isPositive().isLessThan(2 * measured.usualMillis());
-      // On a short link, the rare stalls of the simulated network dominate the mean.
-      if (measured.usualMillis() > 100) {
-        assertThat(measured.besideMillis()).isPositive().isLessThan(2 * measured.usualMillis());
-      }
+  private static void check(Measurement measured) {
+
+    assertThat(measured.share()).as("%s", measured).isGreaterThan(0.7);
+    assertThat(measured.traffic()).as("%s", measured).isLessThan(1.25);
+    Measurement.Times beside = measured.beside();
+    Measurement.Times usual = measured.usual();
+    assertThat(beside.echoMedian()).isLessThan(2 * usual.echoMean());
+    assertThat(beside.writeMedian()).isLessThan(2 * usual.writeMedian());
+    // On a short link, the rare stalls of the simulated network dominate the mean.
+    if (usual.echoMean() > 100) {
+      assertThat(beside.echoMean()).isLessThan(2 * usual.echoMean());
+      assertThat(beside.writeMean()).isLessThan(2 * usual.writeMean());
     }
   }
 }

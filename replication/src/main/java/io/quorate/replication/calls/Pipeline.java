@@ -6,6 +6,9 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.flow.Window;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.LinkedHashSet;
+import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
@@ -18,24 +21,33 @@ public final class Pipeline {
   private final Requests requests;
   private final NodeId peer;
   private final Window window;
+  private final DiskCredit credit;
   private final EventLoop loop;
   private final Deque<Supplier<CompletableFuture<?>>> turns = new ArrayDeque<>();
 
   /** Requests that the transport has refused while others were in flight, oldest first. */
   private final Deque<Call> postponed = new ArrayDeque<>();
 
+  /** The pieces that take room in the window. */
+  private final Set<Window.Piece> flying = new LinkedHashSet<>();
+
   /** The bytes that have arrived and are not stored yet. */
   private long heldBytes;
 
   private boolean inTurn;
 
-  private record Call(byte[] payload, int answerBytes, CompletableFuture<byte[]> answer) {}
+  private record Call(
+      byte[] payload,
+      int answerBytes,
+      Optional<byte[]> receipt,
+      CompletableFuture<byte[]> answer) {}
 
   /** Creates a pipeline; {@code loop} is that of the endpoint of {@code requests}. */
   public Pipeline(Requests requests, NodeId peer, Window window, EventLoop loop) {
     this.requests = requests;
     this.peer = peer;
     this.window = window;
+    this.credit = new DiskCredit(window);
     this.loop = loop;
   }
 
@@ -55,7 +67,29 @@ public final class Pipeline {
 
   /** Sends a request of the present turn, whose answer has about {@code answerBytes}. */
   public CompletableFuture<byte[]> request(byte[] payload, int answerBytes) {
-    Call call = new Call(payload, answerBytes, new CompletableFuture<>());
+    return begin(new Call(payload, answerBytes, Optional.empty(), new CompletableFuture<>()));
+  }
+
+  /**
+   * Sends a request of the present turn that the peer answers after a sync; see {@link DiskCredit}.
+   *
+   * @param receipt a small request without effect, which the peer answers at once
+   */
+  public CompletableFuture<byte[]> store(byte[] payload, byte[] receipt) {
+    Call call = new Call(payload, 0, Optional.of(receipt), new CompletableFuture<>());
+    credit.sent(payload.length);
+    return begin(call)
+        .whenComplete(
+            (answer, failure) -> {
+              if (failure == null) {
+                credit.stored(payload.length);
+              } else {
+                credit.lost(payload.length);
+              }
+            });
+  }
+
+  private CompletableFuture<byte[]> begin(Call call) {
     if (!postponed.isEmpty() || !send(call)) {
       postponed.add(call);
     }
@@ -78,6 +112,7 @@ public final class Pipeline {
         || turns.isEmpty()
         || !postponed.isEmpty()
         || !window.hasRoom(requests.isCrowded(peer))
+        || !credit.hasRoom()
         || heldBytes + window.flyingBytes() >= window.maxBytes()) {
       return;
     }
@@ -113,30 +148,48 @@ public final class Pipeline {
       return false;
     }
     boolean isFull = !isAlone && !requests.isWritable(peer);
+    flying.add(piece);
+    call.receipt.ifPresent(receipt -> askForReceipt(receipt, piece));
     asked.whenCompleteAsync(
         (answer, failure) -> {
+          land(piece, failure == null);
           if (isFull && failure instanceof RefusedException) {
             // A transport may also report its full queue in a later turn of the loop.
-            window.lost(piece);
             postponed.addFirst(call);
-            resume();
+          } else if (failure == null) {
+            call.answer.complete(answer);
           } else {
-            ended(call, piece, answer, failure);
+            call.answer.completeExceptionally(failure);
           }
+          resume();
         },
         loop);
     return true;
   }
 
-  private void ended(Call call, Window.Piece piece, byte[] answer, Throwable failure) {
-    if (failure == null) {
+  private void askForReceipt(byte[] receipt, Window.Piece piece) {
+    requests
+        .sendUnmeasured(peer, receipt)
+        .whenCompleteAsync(
+            (answer, failure) -> {
+              // If the receipt fails, the outcome of the piece takes its place.
+              if (failure == null) {
+                land(piece, true);
+                resume();
+              }
+            },
+            loop);
+  }
+
+  private void land(Window.Piece piece, boolean hasArrived) {
+    if (!flying.remove(piece)) {
+      return;
+    }
+    if (hasArrived) {
       window.answered(piece, requests.nowNanos());
-      call.answer.complete(answer);
     } else {
       window.lost(piece);
-      call.answer.completeExceptionally(failure);
     }
-    resume();
   }
 
   private void resume() {

@@ -106,6 +106,11 @@ public final class Requests {
     peers.remove(peer);
   }
 
+  /** Sends a request whose quick answer must not shorten the time-out of the others. */
+  CompletableFuture<byte[]> sendUnmeasured(NodeId to, byte[] payload) {
+    return endpoint.request(to, payload, Duration.ofNanos(minTimeoutNanos));
+  }
+
   boolean isWritable(NodeId to) {
     return endpoint.isWritable(to);
   }

@@ -416,11 +416,14 @@ final class RepairExchange {
     }
     byte[] question = encode(new RepairMessage.Push(scope, batch));
     long sentNanos = all.nowNanos();
-    sent += batch.size();
+    // Every release answers a question about no nodes at once.
+byte[] receipt = encode(new RepairMessage.Children(scope, 0, List.of()));
+sent += batch.size();
     pushes++;
     then(
-        ask(all.cells, question, 0).thenApply(answer -> decode(answer, RepairMessage.Taken.class)),
-        taken -> {
+        all.cells.store(question, receipt), answer -> {
+decode(answer, RepairMessage.Taken.class);
+bytes += question.length + answer.length;
           pushes--;
           pushed(all.nowNanos() - sentNanos);
           proceed();

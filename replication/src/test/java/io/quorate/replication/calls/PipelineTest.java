@@ -15,11 +15,19 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 class PipelineTest {
+  /** The first byte of a request tells the receiver what to do. */
+  private static final byte ANSWER = 0;
+
+  private static final byte SYNC = 1;
+  private static final byte REFUSE = 2;
+  private static final int STORED_BYTES = 64 << 10;
+
   private final Simulation sim = Simulation.seeded(1);
   private final Environment sender = sim.environment(NodeId.of("a"));
   private final Environment receiver = sim.environment(NodeId.of("b"));
@@ -30,13 +38,20 @@ class PipelineTest {
   private final Pipeline pipeline = new Pipeline(requests, receiver.self(), window, loop);
   private final List<CompletableFuture<byte[]>> answers = new ArrayList<>();
 
+  /** The requests that wait for the receiver's disk. */
+  private final List<Request> unsynced = new ArrayList<>();
+
   @BeforeEach
-  void answerAllRequests() {
+  void openReceiver() {
     Handler answering =
         new Handler() {
           @Override
           public void onRequest(Request request) {
-            request.respond(new byte[0]);
+            switch (request.payload()[0]) {
+              case SYNC -> unsynced.add(request);
+              case REFUSE -> request.refuse("as asked");
+              default -> request.respond(new byte[0]);
+            }
           }
         };
     receiver.transport().open("bulk", receiver.eventLoop("bulk"), answering);
@@ -79,6 +94,57 @@ class PipelineTest {
 
     assertThat(writable).containsOnly(true);
     assertThat(answers).hasSize(20).allSatisfy(answer -> assertThat(answer).isCompleted());
+  }
+
+  @Test
+  void a_receipt_frees_the_window_but_does_not_answer_the_piece() {
+    store(100, ANSWER);
+
+    assertThat(window.flyingBytes()).isZero();
+    assertThat(answers).as("the first window").hasSize(2).noneMatch(CompletableFuture::isDone);
+  }
+
+  @Test
+  void at_most_four_mebibytes_wait_for_a_slow_disk_beside_the_window() {
+    sim.network().bandwidth(100_000_000);
+    store(1_000, ANSWER);
+
+    for (int i = 0; i < 6; i++) {
+      sync();
+    }
+
+    assertThat(unsynced.size() * STORED_BYTES).isBetween(4 << 20, 5 << 20);
+  }
+
+  @Test
+  void the_answer_to_a_piece_replaces_a_failed_receipt() {
+    store(1, REFUSE);
+    assertThat(window.flyingBytes()).isEqualTo(STORED_BYTES);
+
+    sync();
+
+    assertThat(window.flyingBytes()).isZero();
+    assertThat(answers.get(0)).isCompleted();
+  }
+
+  private void store(int pieces, byte receipt) {
+    byte[] piece = new byte[STORED_BYTES];
+    piece[0] = SYNC;
+    Supplier<CompletableFuture<?>> turn =
+        () -> {
+          answers.add(pipeline.store(piece, new byte[] {receipt}));
+          return CompletableFuture.completedFuture(null);
+        };
+    for (int i = 0; i < pieces; i++) {
+      loop.execute(() -> pipeline.inTurn(turn));
+    }
+    sim.run(Duration.ofSeconds(1));
+  }
+
+  private void sync() {
+    unsynced.forEach(request -> request.respond(new byte[0]));
+    unsynced.clear();
+    sim.run(Duration.ofSeconds(1));
   }
 
   private void sendPiece() {

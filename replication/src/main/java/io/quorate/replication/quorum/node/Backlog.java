@@ -10,6 +10,9 @@ final class Backlog {
   private static final long MAX_WRITE_BYTES = 32 << 20;
   private static final long MAX_READ_BYTES = 16 << 20;
 
+  /** Hints are refused earlier, so that those of many senders leave room for other writes. */
+  private static final long MAX_HINT_BYTES = 24 << 20;
+
   /** The estimated memory of a request and its callbacks, without key and value. */
   private static final int REQUEST_BYTES = 200;
 
@@ -21,7 +24,7 @@ final class Backlog {
   boolean add(QuorumMessage.Request request) {
     boolean isFull =
         request instanceof QuorumMessage.Write
-            ? writeBytes >= MAX_WRITE_BYTES
+            ? writeBytes >= (Hints.isHint(request.operation()) ? MAX_HINT_BYTES : MAX_WRITE_BYTES)
             : readBytes >= MAX_READ_BYTES;
     if (isFull && !diskFailed) {
       return false;

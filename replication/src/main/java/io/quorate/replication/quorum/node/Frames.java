@@ -80,10 +80,10 @@ final class Frames implements AutoCloseable {
     written(to, lane.requests);
   }
 
-  /** Sends the gathered requests to a peer now, if they have at least {@code bytes}. */
-  void flushRequests(NodeId to, int bytes) {
+  /** Sends the gathered requests to a peer now. */
+  void flushRequests(NodeId to) {
     Lane lane = lanes.get(to);
-    if (lane != null && lane.requests.size() >= bytes) {
+    if (lane != null) {
       flush(to, lane.requests);
     }
   }

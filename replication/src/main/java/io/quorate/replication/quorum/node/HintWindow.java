@@ -3,19 +3,24 @@ package io.quorate.replication.quorum.node;
 import io.quorate.core.flow.RoundTrip;
 import io.quorate.core.flow.Window;
 import io.quorate.replication.Tag;
+import io.quorate.replication.calls.DiskCredit;
 import io.quorate.replication.local.Key;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * The hints that one replica has not answered. A hint takes room in the window until its answer or
- * its time-out. Its record stays after a time-out, so that a late acknowledgement counts. There is
- * at most one record for each key, without the value. Not thread-safe.
+ * The hints that one replica has not answered. Not thread-safe.
+ *
+ * <p>A piece of hints takes room in the window until its receipt. Each hint takes {@link
+ * DiskCredit} until its answer or its time-out. Its record stays after a time-out, so that a late
+ * acknowledgement counts. There is at most one record for each key, without the value.
  */
 final class HintWindow {
   private static final long MIN_TIMEOUT_NANOS = 1_000_000_000;
@@ -25,10 +30,14 @@ final class HintWindow {
   private final Map<Key, Delivery> byKey = new LinkedHashMap<>();
   private final Map<Long, Delivery> byOperation = new LinkedHashMap<>();
 
-  /** The deliveries that take room in the window, oldest first. */
+  /** The deliveries that await their acknowledgement, oldest first. */
   private final Set<Delivery> flying = new LinkedHashSet<>();
 
+  /** The pieces on the link, by the operation number of their receipt. */
+  private final Map<Long, Window.Piece> pieces = new LinkedHashMap<>();
+
   private Window window;
+  private DiskCredit credit;
   private RoundTrip roundTrip = new RoundTrip(MIN_TIMEOUT_NANOS);
 
   /** One version of a key. All its copies have the same operation number. */
@@ -36,15 +45,17 @@ final class HintWindow {
     final Key key;
     final Tag tag;
     private final long operation;
+    private final int bytes;
 
-    /** The last copy. */
-    private Window.Piece piece;
+    /** The time of the last copy. */
+    private long sentNanos;
 
     /** The number of copies that have no answer. */
     private int copies;
 
-    private Delivery(long operation, Key key, Tag tag) {
+    private Delivery(long operation, Key key, Tag tag, int bytes) {
       this.operation = operation;
+      this.bytes = bytes;
       this.key = key;
       this.tag = tag;
     }
@@ -54,15 +65,16 @@ final class HintWindow {
   HintWindow(Supplier<Window> windows, LongSupplier operations) {
     this.windows = windows;
     this.window = windows.get();
+    this.credit = new DiskCredit(window);
     this.operations = operations;
   }
 
   boolean hasRoom(boolean crowded) {
-    return window.hasRoom(crowded);
+    return window.hasRoom(crowded) && credit.hasRoom();
   }
 
   int pieceBytes() {
-    return window.pieceBytes();
+    return credit.pieceBytes();
   }
 
   boolean isInFlight(Key key) {
@@ -74,14 +86,31 @@ final class HintWindow {
     Delivery delivery = byKey.get(key);
     if (delivery == null || !delivery.tag.equals(tag)) {
       remove(key);
-      delivery = new Delivery(operations.getAsLong(), key, tag);
+      delivery = new Delivery(operations.getAsLong(), key, tag, bytes);
       byKey.put(key, delivery);
       byOperation.put(delivery.operation, delivery);
     }
     delivery.copies++;
-    delivery.piece = window.sent(bytes, nowNanos);
+    delivery.sentNanos = nowNanos;
     flying.add(delivery);
+    credit.sent(delivery.bytes);
     return delivery.operation;
+  }
+
+  /** Records a piece that enters the link now; returns the operation number of its receipt. */
+  long pieceSent(int bytes, long nowNanos) {
+    long operation = operations.getAsLong();
+    pieces.put(operation, window.sent(bytes, nowNanos));
+    return operation;
+  }
+
+  /** Records a receipt; returns false if no piece awaits one with this number. */
+  boolean received(long operation, long nowNanos) {
+    Window.Piece piece = pieces.remove(operation);
+    if (piece != null) {
+      window.answered(piece, nowNanos);
+    }
+    return piece != null;
   }
 
   /** Records an acknowledgement; empty if the hint was acknowledged or replaced before. */
@@ -92,22 +121,26 @@ final class HintWindow {
     }
     // The answer to a resent hint may belong to any copy, so it measures no round trip.
     if (delivery.copies == 1) {
-      roundTrip.answered(nowNanos - delivery.piece.sentNanos());
-      if (flying.remove(delivery)) {
-        window.answered(delivery.piece, nowNanos);
-      }
+      roundTrip.answered(nowNanos - delivery.sentNanos);
+    }
+    if (flying.remove(delivery)) {
+      credit.stored(delivery.bytes);
     }
     remove(delivery.key);
     return Optional.of(delivery);
   }
 
-  /** Records a refusal. An earlier copy of the hint may still be acknowledged. */
-  void refused(long operation) {
+  /**
+   * Records a refusal; returns false if no hint has this number. An earlier copy of the hint may
+   * still be acknowledged.
+   */
+  boolean refused(long operation) {
     Delivery delivery = byOperation.get(operation);
     if (delivery != null) {
       delivery.copies--;
       release(delivery);
     }
+    return delivery != null;
   }
 
   /** Drops the record of a hint. */
@@ -121,14 +154,15 @@ final class HintWindow {
 
   private void release(Delivery delivery) {
     if (flying.remove(delivery)) {
-      window.lost(delivery.piece);
+      credit.lost(delivery.bytes);
     }
   }
 
   /** Empties the window and doubles the time-out if the oldest hint is overdue. */
   void expire(long nowNanos) {
-    if (!flying.isEmpty()
-        && nowNanos - flying.iterator().next().piece.sentNanos() > roundTrip.timeoutNanos()) {
+    long timeoutNanos = roundTrip.timeoutNanos();
+    losePieces(piece -> nowNanos - piece.sentNanos() > timeoutNanos);
+    if (!flying.isEmpty() && nowNanos - flying.iterator().next().sentNanos > timeoutNanos) {
       roundTrip.timedOut();
       releaseAll();
     }
@@ -140,11 +174,17 @@ final class HintWindow {
     releaseAll();
     // Losses while the replica was down say nothing about the link.
     window = windows.get();
+    credit = new DiskCredit(window);
   }
 
   /** Empties the window, so that its hints may be sent again. */
   void releaseAll() {
-    flying.forEach(delivery -> window.lost(delivery.piece));
-    flying.clear();
+    losePieces(piece -> true);
+    List.copyOf(flying).forEach(this::release);
+  }
+
+  private void losePieces(Predicate<Window.Piece> isLost) {
+    pieces.values().stream().filter(isLost).forEach(window::lost);
+    pieces.values().removeIf(isLost);
   }
 }

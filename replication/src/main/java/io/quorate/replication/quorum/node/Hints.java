@@ -9,6 +9,7 @@ import io.quorate.replication.local.Key;
 import io.quorate.replication.quorum.core.QuorumMessage;
 import io.quorate.replication.replica.ReadAhead;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
@@ -31,6 +32,11 @@ final class Hints {
 
   private static final int KEYS_PER_TURN = 256;
 
+  /** No placement has this epoch, so replicas of all releases refuse it without a sync. */
+  private static final long NO_EPOCH = 0;
+
+  private static final Key ANY_KEY = new Key(new byte[1]);
+
   private final HintLog hintLog;
   private final QuorumNode node;
   private final Scope scope;
@@ -46,6 +52,11 @@ final class Hints {
 
     /** The remaining keys of the present pass. */
     final Deque<Key> pass = new ArrayDeque<>();
+
+    /** The hints that have been read for the next piece; empty unless {@link #busy}. */
+    final List<QuorumMessage.Request> piece = new ArrayList<>();
+
+    int pieceBytes;
 
     /** True while hints are being read or sent. */
     boolean busy;
@@ -126,10 +137,14 @@ final class Hints {
 
   private void continuePass(Target target) {
     for (int i = 0; i < KEYS_PER_TURN; i++) {
-      if (scope.isClosed()
-          || target.refusing
-          || target.pass.isEmpty()
-          || !target.window.hasRoom(node.isCrowded(target.id))) {
+      if (scope.isClosed()) {
+        return;
+      }
+      boolean isOver = target.refusing || target.pass.isEmpty();
+      if (isOver || target.pieceBytes >= target.window.pieceBytes()) {
+        sendPiece(target);
+      }
+      if (isOver || target.piece.isEmpty() && !target.window.hasRoom(node.isCrowded(target.id))) {
         target.busy = false;
         return;
       }
@@ -143,16 +158,16 @@ final class Hints {
         hint.thenAccept(
             its -> {
               scope.execute(() -> continuePass(target));
-              deliver(target, key, its);
+              gather(target, key, its);
             });
         return;
       }
-      deliver(target, key, hint.join());
+      gather(target, key, hint.join());
     }
     scope.execute(() -> continuePass(target));
   }
 
-  private void deliver(Target target, Key key, Optional<Cell> hint) {
+  private void gather(Target target, Key key, Optional<Cell> hint) {
     if (hint.isEmpty() || scope.isClosed()) {
       target.window.remove(key);
       return;
@@ -167,11 +182,19 @@ final class Hints {
     }
     int bytes = Values.OVERHEAD_BYTES + key.bytes().length + cell.value().length;
     long operation = target.window.sent(key, cell.tag(), bytes, scope.nowNanos());
-    // A whole window in one frame would leave the link idle until its answer.
-    node.sendHint(
-        target.id,
-        new QuorumMessage.Write(operation, node.topology().epoch(), key, cell),
-        target.window.pieceBytes());
+    target.piece.add(new QuorumMessage.Write(operation, node.topology().epoch(), key, cell));
+    target.pieceBytes += bytes;
+  }
+
+  /** Ends the piece with a read whose refusal is the receipt. */
+  private void sendPiece(Target target) {
+    if (!target.piece.isEmpty()) {
+      long receipt = target.window.pieceSent(target.pieceBytes, scope.nowNanos());
+      target.piece.add(new QuorumMessage.Read(receipt, NO_EPOCH, ANY_KEY, false, false));
+      node.sendNow(target.id, target.piece);
+      target.piece.clear();
+      target.pieceBytes = 0;
+    }
   }
 
   void answered(NodeId from, QuorumMessage.Reply reply) {
@@ -179,10 +202,13 @@ final class Hints {
     if (target == null || scope.isClosed()) {
       return;
     }
+    if (target.window.received(reply.operation(), scope.nowNanos())) {
+      fillWindow(target);
+      return;
+    }
     if (reply instanceof QuorumMessage.Refused refused
         && refused.reason() != QuorumMessage.Reason.TOO_OLD) {
-      target.window.refused(reply.operation());
-      target.refusing = true;
+      target.refusing |= target.window.refused(reply.operation());
       return;
     }
     target

@@ -434,10 +434,10 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     }
   }
 
-  /** Sends a hint in a frame of about {@code frameBytes}. */
-  void sendHint(NodeId to, QuorumMessage.Write hint, int frameBytes) {
-    send(to, hint);
-    frames.flushRequests(to, frameBytes);
+  /** Sends {@code requests} without waiting for the end of the loop's turn. */
+  void sendNow(NodeId to, List<QuorumMessage.Request> requests) {
+    requests.forEach(request -> send(to, request));
+    frames.flushRequests(to);
   }
 
   boolean isCrowded(NodeId to) {

@@ -33,6 +33,14 @@ class BacklogTest {
   }
 
   @Test
+  void hints_leave_room_for_other_writes() {
+    backlog.remove(MEBIBYTE);
+
+    assertThat(backlog.add(new QuorumMessage.Write(3, 1, KEY, MEBIBYTE.cell()))).isFalse();
+    assertThat(backlog.add(MEBIBYTE)).isTrue();
+  }
+
+  @Test
   void waiting_writes_do_not_exclude_reads() {
     assertThat(backlog.add(new QuorumMessage.Read(4, 1, KEY, true, true))).isTrue();
   }

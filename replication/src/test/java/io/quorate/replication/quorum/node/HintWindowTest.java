@@ -21,6 +21,7 @@ class HintWindowTest {
   void a_new_connection_forgets_the_losses_of_the_outage() {
     int before = window.pieceBytes();
     window.sent(KEY, TAG, 1 << 20, 0);
+    window.pieceSent(1 << 20, 0);
     window.expire(1_100 * MILLI);
     assertThat(window.pieceBytes()).isLessThan(before);
 
@@ -44,6 +45,28 @@ class HintWindowTest {
     assertThat(window.isInFlight(KEY)).isFalse();
 
     assertThat(window.acknowledged(first, 9_000 * MILLI)).isPresent();
+  }
+
+  @Test
+  void a_receipt_acknowledges_no_hint() {
+    window.sent(KEY, TAG, 10, 0);
+    long receipt = window.pieceSent(10, 0);
+
+    assertThat(window.received(receipt, MILLI)).isTrue();
+    assertThat(window.isInFlight(KEY)).isTrue();
+  }
+
+  @Test
+  void a_missing_receipt_times_out_and_is_no_refusal_if_it_comes_late() {
+    long hint = window.sent(KEY, TAG, 1 << 20, 0);
+    long receipt = window.pieceSent(1 << 20, 0);
+    window.acknowledged(hint, MILLI);
+    assertThat(window.hasRoom(false)).isFalse();
+
+    window.expire(1_100 * MILLI);
+
+    assertThat(window.hasRoom(false)).isTrue();
+    assertThat(window.refused(receipt)).isFalse();
   }
 
   @Test
