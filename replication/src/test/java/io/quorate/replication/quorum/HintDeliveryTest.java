@@ -2,6 +2,7 @@ package io.quorate.replication.quorum;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNetwork;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
@@ -42,6 +43,30 @@ class HintDeliveryTest {
 
       assertThat(cluster.status(0).hints()).isZero();
       assertThat(network.sentBytes() - before).isLessThan(2L * KEYS * VALUE.length());
+    }
+  }
+
+  @Test
+  void hints_resume_at_once_for_a_store_that_opens_after_its_node_has_connected() {
+    try (QuorumCluster cluster = withHints()) {
+      cluster.isolate(2);
+      cluster.nodes.get(2).restart();
+      cluster.simulation.await(cluster.store(2).shutdown(), QuorumCluster.PATIENCE);
+      cluster.heal();
+      cluster.run(20_000);
+      assertThat(cluster.status(0).hints()).isEqualTo(KEYS);
+
+      var opened =
+          QuorumStore.open(
+              cluster.nodes.get(2).environment(),
+              Placement.everywhere(1, cluster.ids),
+              Codec.STRING,
+              Codec.STRING,
+              QuorumOptions.in("quorum"));
+      cluster.simulation.await(opened, QuorumCluster.PATIENCE);
+      cluster.run(1_000);
+
+      assertThat(cluster.status(0).hints()).isZero();
     }
   }
 

@@ -64,6 +64,9 @@ final class Hints {
     /** True from a refusal until the next tick. */
     boolean refusing;
 
+    /** True from a new connection until the replica's store has sent anything. */
+    boolean opening;
+
     Target(NodeId id, HintWindow window, HintLog log) {
       this.hints = new ReadAhead(key -> log.read(id, key));
       this.id = id;
@@ -102,6 +105,16 @@ final class Hints {
   void connected(NodeId replica) {
     Target target = targets.get(replica);
     if (target != null) {
+      target.window.reconnected();
+      target.opening = true;
+    }
+  }
+
+  /** Resends if the replica's first message is a request: it may only now have opened its store. */
+  void askedBy(NodeId replica) {
+    Target target = targets.get(replica);
+    if (target != null && target.opening) {
+      target.opening = false;
       target.window.reconnected();
     }
   }
@@ -144,7 +157,7 @@ final class Hints {
       if (isOver || target.pieceBytes >= target.window.pieceBytes()) {
         sendPiece(target);
       }
-      if (isOver || target.piece.isEmpty() && !target.window.hasRoom(node.isCrowded(target.id))) {
+      if (isOver || (target.piece.isEmpty() && !target.window.hasRoom(node.isCrowded(target.id)))) {
         target.busy = false;
         return;
       }
@@ -202,6 +215,7 @@ final class Hints {
     if (target == null || scope.isClosed()) {
       return;
     }
+    target.opening = false;
     if (target.window.received(reply.operation(), scope.nowNanos())) {
       fillWindow(target);
       return;

@@ -494,6 +494,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     for (QuorumMessage message : frame.messages()) {
       if (message instanceof QuorumMessage.Request request) {
         isStale(from, request.epoch());
+        hints.askedBy(from);
         int hintBytes = hintBytes(request);
         replica.handle(
             request,
