@@ -9,7 +9,6 @@ import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,23 +29,11 @@ final class GroupCommit {
   private static final long AMPLE_BYTES = 64 << 20;
   private static final long FULL_RETRY_NANOS = 1_000_000_000L;
 
-  /** A log of more segments keeps a reserve on its disk, without which it could never shrink. */
-  private static final int SEGMENTS_WITHOUT_RESERVE = 8;
-
-  /** The segments of the reserve that values must leave free. */
-  private static final int RESERVED_FROM_VALUES = 4;
-
-  /** The segments of the reserve that deletions must leave free for merging. */
-  private static final int RESERVED_FROM_DELETIONS = 2;
-
-  /** Merging gives each key a new place, so an index on disk grows by about two copies of it. */
-  private static final int INDEX_BYTES_PER_KEY = 128;
-
   private final EventLoop loop;
   private final Executor disk;
   private final SegmentFiles files;
   private final LocalOptions options;
-  private final LongSupplier keys;
+  private final Reserve reserve;
   private final Runnable onWritten;
 
   private ByteWriter staging = new ByteWriter(1 << 16);
@@ -78,7 +65,6 @@ final class GroupCommit {
    * Goes on at {@code tail}.
    *
    * @param disk runs one task at a time, in order
-   * @param keys the present number of keys
    * @param onWritten told after each group, and when a full disk may have room again
    */
   GroupCommit(
@@ -87,9 +73,9 @@ final class GroupCommit {
       SegmentFiles files,
       LocalOptions options,
       IndexFiles.Position tail,
-      LongSupplier keys,
+      Reserve reserve,
       Runnable onWritten) {
-    this.keys = keys;
+    this.reserve = reserve;
     this.loop = loop;
     this.disk = disk;
     this.files = files;
@@ -252,7 +238,7 @@ final class GroupCommit {
 
   /** The disk has so much room, and nothing of what gathers here, or is being written, is on it. */
   private void measured(long bytes) {
-    room = bytes - writingBytes - staging.size();
+    room = bytes - unwrittenBytes();
   }
 
   private void retryWhenFull() {
@@ -324,7 +310,7 @@ final class GroupCommit {
    * Returns whether the disk can hold {@code bytes} more; if not, it is full until it is seen to.
    */
   boolean hasRoomFor(long bytes) {
-    if (!full && bytes > room - reservedFromValues()) {
+    if (!full && bytes > room - reserve.fromValues(unwrittenBytes() + bytes)) {
       becameFull();
     }
     return !full;
@@ -332,28 +318,25 @@ final class GroupCommit {
 
   /** Returns whether the reserve of a full disk can hold a deletion of {@code bytes}. */
   boolean hasReserveFor(long bytes) {
-    long leftBytes = reserveBytes(RESERVED_FROM_DELETIONS);
-    return leftBytes > 0 && bytes <= room - leftBytes;
+    return reserve.allowsDeletion(bytes, room);
   }
 
   /** Returns whether values are refused, or will be after a few more segments. */
   boolean isNearlyFull() {
-    return full || room < reservedFromValues() + reserveBytes(RESERVED_FROM_VALUES);
+    return full || reserve.isNear(room);
   }
 
   /** Returns whether the disk can hold the copy of the oldest segment. */
-  boolean hasRoomToMerge(long liveBytes) {
-    return room >= files.mergeBytes(liveBytes);
+  boolean hasRoomToMerge() {
+    return room >= reserve.mergeBytes();
   }
 
   private long reservedFromValues() {
-    long bytes = reserveBytes(RESERVED_FROM_VALUES);
-    return bytes > 0 && options.onDisk() ? bytes + INDEX_BYTES_PER_KEY * keys.getAsLong() : bytes;
+    return reserve.fromValues(unwrittenBytes());
   }
 
-  private long reserveBytes(int segments) {
-    boolean large = files.totalBytes() > (long) SEGMENTS_WITHOUT_RESERVE * files.segmentBytes();
-    return large ? segments * files.stepBytes() : 0;
+  private long unwrittenBytes() {
+    return (long) writingBytes + staging.size();
   }
 
   /** From now on a full disk is a failure. */

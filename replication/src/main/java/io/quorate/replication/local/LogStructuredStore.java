@@ -108,7 +108,8 @@ final class LogStructuredStore implements LocalStore {
             ? Optional.of(new Lookups(onDisk, cache, reads, loop, this::indexFailed))
             : Optional.empty();
     this.merge = new Merge(this, files, reads, loop, options);
-    this.commit = new GroupCommit(loop, disk, files, options, tail, this::size, this::written);
+    Reserve reserve = new Reserve(files, index::totals, options.onDisk());
+    this.commit = new GroupCommit(loop, disk, files, options, tail, reserve, this::written);
     commit.onFailure(e -> List.copyOf(snapshots).forEach(its -> its.completeExceptionally(e)));
   }
 
@@ -275,7 +276,7 @@ final class LogStructuredStore implements LocalStore {
 
   /** Returns whether the disk is full or nearly so, and merging can make room. */
   boolean needsRoom() {
-    return commit.isNearlyFull() && commit.hasRoomToMerge(liveBytes());
+    return commit.isNearlyFull() && commit.hasRoomToMerge();
   }
 
   @Override

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
 
@@ -53,6 +54,7 @@ final class SegmentFiles implements AutoCloseable {
   private volatile long totalBytes;
   private volatile int oldest;
   private volatile long oldestBytes;
+  private volatile long longestBytes;
 
   SegmentFiles(Storage storage, LocalOptions options) {
     this.storage = storage;
@@ -76,10 +78,12 @@ final class SegmentFiles implements AutoCloseable {
   }
 
   private void count() {
-    totalBytes = files.values().stream().mapToLong(StorageFile::size).sum();
+    LongSummaryStatistics sizes =
+        files.values().stream().mapToLong(StorageFile::size).summaryStatistics();
+    totalBytes = sizes.getSum();
+    longestBytes = Math.max(0, sizes.getMax());
     oldest = files.isEmpty() ? 0 : files.firstKey();
-    oldestBytes =
-        files.isEmpty() ? 0 : Math.min(maxSegmentBytes, files.firstEntry().getValue().size());
+    oldestBytes = files.isEmpty() ? 0 : files.firstEntry().getValue().size();
   }
 
   /** Room that groups may take, besides what the next pieces may need; negative if even that lacks. */
@@ -95,9 +99,12 @@ final class SegmentFiles implements AutoCloseable {
     return segmentBytes;
   }
 
-  /** The room that merging the oldest segment needs, if the whole log has {@code liveBytes}. */
-  long mergeBytes(long liveBytes) {
-    return Math.max(segmentBytes, Math.min(oldestBytes, liveBytes)) + pieceBytes;
+  long oldestBytes() {
+    return oldestBytes;
+  }
+
+  long longestBytes() {
+    return longestBytes;
   }
 
   /** The room that the records of one segment take while they are written, with a piece ahead. */

@@ -323,6 +323,40 @@ abstract class LocalStoreConformance {
     }
   }
 
+  @ParameterizedTest
+  @CsvSource({"1, 1000", "150, 1000", "300, 1000", "2000, 1000", "1, 400000"})
+  void deletions_free_a_full_disk_whose_first_group_is_longer_than_a_segment(
+      int burst, int valueBytes) {
+    try (Machine machine = new Machine(burst)) {
+      machine.node.disk().capacityBytes(1_500_000);
+      LocalStore store = machine.store();
+      List<Integer> accepted = new ArrayList<>();
+      List<Integer> durable = new ArrayList<>();
+      machine.onLoop(() -> putAll(store, 0, burst, valueBytes, accepted, durable));
+      for (int i = burst; i < burst + 1_500; i += 5) {
+        int first = i;
+        machine.simulation.run(Duration.ofMillis(50));
+        machine.onLoop(() -> putAll(store, first, 5, 1_000, accepted, durable));
+      }
+      machine.simulation.run(Duration.ofSeconds(3));
+      assertThat(accepted.size()).as("accepted values").isLessThan(1_500);
+      assertThat(store.liveBytes()).isGreaterThan(500_000);
+
+      int kept = accepted.size() * 3 / 4;
+      for (int i : accepted.subList(kept, accepted.size())) {
+        machine.simulation.runUntil(store::takesDeletions, Duration.ofSeconds(10));
+        machine.forget(key(i));
+      }
+      machine.simulation.run(Duration.ofSeconds(30));
+
+      assertThat(store.isWritable()).isTrue();
+      machine.putDurably(key(-1), cell(1, 10_000));
+      for (int i : accepted.subList(0, kept)) {
+        assertThat(machine.read(key(i))).contains(cell(1 + i, i < burst ? valueBytes : 1_000));
+      }
+    }
+  }
+
   private static void putAll(
       LocalStore store,
       int first,
@@ -332,13 +366,17 @@ abstract class LocalStoreConformance {
       List<Integer> durable) {
     for (int i = first; i < first + count; i++) {
       int number = i;
-      try {
-        long sequence = store.put(key(i), cell(1 + i, valueBytes));
-        accepted.add(number);
-        store.whenDurable(sequence, () -> durable.add(number));
-      } catch (RefusedException e) {
-        assertThat(e).hasMessageContaining("full");
-      }
+      store.whenFound(
+          key(number),
+          () -> {
+            try {
+              long sequence = store.put(key(number), cell(1 + number, valueBytes));
+              accepted.add(number);
+              store.whenDurable(sequence, () -> durable.add(number));
+            } catch (RefusedException e) {
+              assertThat(e).hasMessageContaining("full");
+            }
+          });
     }
   }
 
