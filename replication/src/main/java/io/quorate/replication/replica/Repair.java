@@ -569,7 +569,9 @@ public final class Repair implements AutoCloseable {
   }
 
   private Pace pace() {
-    return table.topology().isMoving() ? pace : new Pace(loop, tools.environment.clock(), Long.MAX_VALUE);
+    return table.topology().isMoving()
+        ? pace
+        : new Pace(loop, tools.environment.clock(), Long.MAX_VALUE);
   }
 
   /**

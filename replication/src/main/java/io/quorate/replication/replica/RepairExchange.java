@@ -417,13 +417,14 @@ final class RepairExchange {
     byte[] question = encode(new RepairMessage.Push(scope, batch));
     long sentNanos = all.nowNanos();
     // Every release answers a question about no nodes at once.
-byte[] receipt = encode(new RepairMessage.Children(scope, 0, List.of()));
-sent += batch.size();
+    byte[] receipt = encode(new RepairMessage.Children(scope, 0, List.of()));
+    sent += batch.size();
     pushes++;
     then(
-        all.cells.store(question, receipt), answer -> {
-decode(answer, RepairMessage.Taken.class);
-bytes += question.length + answer.length;
+        all.cells.store(question, receipt),
+        answer -> {
+          decode(answer, RepairMessage.Taken.class);
+          bytes += question.length + receipt.length + answer.length;
           pushes--;
           pushed(all.nowNanos() - sentNanos);
           proceed();

@@ -51,7 +51,7 @@ final class RepairServer implements Handler {
       Intake intake,
       IntSupplier maxPayloadBytes) {
     this.table = table;
-this.lastReads = new ReadAhead(table::read);
+    this.lastReads = new ReadAhead(table::read);
     this.arrival = arrival;
     this.standing = standing;
     this.firstContact = firstContact;
@@ -114,9 +114,11 @@ this.lastReads = new ReadAhead(table::read);
     } else if (ask instanceof RepairMessage.Fetch fetch) {
       Answer answer = new Answer();
       fill(answer, fetch.keys(), 0)
-          .whenComplete((full, e) -> {
-lastReads = answer.reads.successor();
-answer(request, new RepairMessage.Cells(answer.cells));});
+          .whenComplete(
+              (full, e) -> {
+                lastReads = answer.reads.successor();
+                answer(request, new RepairMessage.Cells(answer.cells));
+              });
     } else if (ask instanceof RepairMessage.Push push) {
       intake.arrived(set, request.from(), request.payload().length);
       Arrivals.takeAll(arrival, push.cells())

@@ -24,7 +24,12 @@ public sealed interface QuorumMessage {
    *     may give
    */
   record Read(long operation, long epoch, Key key, boolean withValue, boolean strong)
-      implements Request {}
+      implements Request {
+    /** Creates a read of an arbitrary key, for a sender that only needs some reply. */
+    public static Read probe(long operation, long epoch) {
+      return new Read(operation, epoch, new Key(new byte[1]), false, false);
+    }
+  }
 
   /** Hold this version, or a newer one. */
   record Write(long operation, long epoch, Key key, Cell cell) implements Request {}

@@ -3,7 +3,6 @@ package io.quorate.replication.quorum.node;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;
 import io.quorate.replication.clock.TagClock;
-import io.quorate.replication.local.Key;
 import io.quorate.replication.quorum.core.PlacementTopology;
 import io.quorate.replication.quorum.core.QuorumMessage;
 import java.util.ArrayList;
@@ -24,8 +23,6 @@ final class ClockComparison {
 
   /** Limit for the number of replicas to compare with. */
   private static final int MAX_PEERS = 5;
-
-  private static final Key ANY_KEY = new Key(new byte[1]);
 
   private final TagClock clock;
   private final Scope scope;
@@ -71,8 +68,7 @@ final class ClockComparison {
     peers = next;
     operation = operations.getAsLong();
     askedNanos = clock.monotonicNanos();
-    QuorumMessage.Read read =
-        new QuorumMessage.Read(operation, topology.get().epoch(), ANY_KEY, false, false);
+    QuorumMessage.Read read = QuorumMessage.Read.probe(operation, topology.get().epoch());
     peers.forEach(peer -> send.accept(peer, read));
   }
 

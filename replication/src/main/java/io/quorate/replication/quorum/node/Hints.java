@@ -35,8 +35,6 @@ final class Hints {
   /** No placement has this epoch, so replicas of all releases refuse it without a sync. */
   private static final long NO_EPOCH = 0;
 
-  private static final Key ANY_KEY = new Key(new byte[1]);
-
   private final HintLog hintLog;
   private final QuorumNode node;
   private final Scope scope;
@@ -203,7 +201,7 @@ final class Hints {
   private void sendPiece(Target target) {
     if (!target.piece.isEmpty()) {
       long receipt = target.window.pieceSent(target.pieceBytes, scope.nowNanos());
-      target.piece.add(new QuorumMessage.Read(receipt, NO_EPOCH, ANY_KEY, false, false));
+      target.piece.add(QuorumMessage.Read.probe(receipt, NO_EPOCH));
       node.sendNow(target.id, target.piece);
       target.piece.clear();
       target.pieceBytes = 0;
