@@ -1,8 +1,8 @@
 package io.quorate.core.sim;
 
 /**
- * The bandwidth of one direction of a machine or of the line between two zones, shared by all
- * connections that use it. Frames pass in the order in which they were sent.
+ * The bandwidth of a disk, or of one direction of a machine or of the line between two zones. All
+ * its users share it, in the order of their arrival.
  */
 final class Capacity {
   /** 0 if there is no limit. */
@@ -23,7 +23,7 @@ final class Capacity {
   }
 
   /** The time that {@code bytes} take without a queue. */
-  long nanosFor(int bytes) {
+  long nanosFor(long bytes) {
     return isLimited() ? (long) (bytes * 8e9 / bitsPerSecond) : 0;
   }
 
@@ -33,7 +33,7 @@ final class Capacity {
   }
 
   /** Queues {@code bytes}, and returns the time at which the last of them has passed. */
-  long pass(long nowNanos, int bytes) {
+  long pass(long nowNanos, long bytes) {
     if (!isLimited()) {
       return nowNanos;
     }

@@ -55,6 +55,12 @@ final class Inode {
     return pending.size();
   }
 
+  long pendingBytes() {
+    return pending.stream()
+        .mapToLong(change -> change instanceof Change.Write write ? write.length() : 0)
+        .sum();
+  }
+
   void read(long position, ByteBuffer target) {
     visible.read(position, target);
   }

@@ -5,6 +5,7 @@ import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageException.Problem;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.LongSupplier;
 import java.util.zip.CRC32;
 
 /**
@@ -29,11 +30,13 @@ public final class SimDisk {
 
   private final DiskOptions options;
   private final SeededRandom chance;
+  private final LongSupplier nowNanos;
   private final Spender spender;
   private final Witness witness;
   private final Runnable crasher;
   private final SimFiles files;
   private final LocksHeld locks = new LocksHeld();
+  private final Capacity medium = new Capacity(0);
   private long capacityBytes;
   private long calls;
   private long crashBeforeCall = -1;
@@ -49,21 +52,24 @@ public final class SimDisk {
   SimDisk(
       DiskOptions options,
       SeededRandom chance,
+      LongSupplier nowNanos,
       Spender spender,
       Witness witness,
       Runnable crasher) {
-    this(options, chance, spender, witness, crasher, new SimFiles());
+    this(options, chance, nowNanos, spender, witness, crasher, new SimFiles());
   }
 
   private SimDisk(
       DiskOptions options,
       SeededRandom chance,
+      LongSupplier nowNanos,
       Spender spender,
       Witness witness,
       Runnable crasher,
       SimFiles files) {
     this.options = options;
     this.chance = chance;
+    this.nowNanos = nowNanos;
     this.spender = spender;
     this.witness = witness;
     this.crasher = crasher;
@@ -78,7 +84,7 @@ public final class SimDisk {
 
   private static SimDisk alone(SeededRandom chance, Runnable crasher, SimFiles files) {
     return new SimDisk(
-        DiskOptions.defaults(), chance, (nanos, what) -> {}, (a, b) -> {}, crasher, files);
+        DiskOptions.defaults(), chance, () -> 0, (nanos, what) -> {}, (a, b) -> {}, crasher, files);
   }
 
   /** The same disk after the power has failed and just the changes in {@code kept} survived. */
@@ -160,6 +166,18 @@ public final class SimDisk {
   /** The next call takes {@code duration} longer. */
   public void stall(Duration duration) {
     stallNanos += duration.toNanos();
+  }
+
+  /**
+   * Limits the rate at which syncs write. All files share it, so a small sync waits behind a large
+   * one. The default is 0, which means no limit. Restarts and {@link #heal} keep the setting.
+   */
+  public void syncBytesPerSecond(long bytesPerSecond) {
+    if (bytesPerSecond < 0) {
+      throw new IllegalArgumentException(
+          "bytesPerSecond must not be negative, was " + bytesPerSecond);
+    }
+    medium.limit(Math.min(bytesPerSecond, Long.MAX_VALUE / Byte.SIZE) * Byte.SIZE);
   }
 
   /** Changes fail, as after a remount, until this is called with false. */
@@ -311,6 +329,10 @@ public final class SimDisk {
       inode.spoilPending(chance, misdirectNextWrite);
       misdirectNextWrite = false;
       loseNextWrite = false;
+    }
+    if (medium.isLimited()) {
+      long startNanos = nowNanos.getAsLong();
+      spender.spend(medium.pass(startNanos, inode.pendingBytes()) - startNanos, Call.SYNC.text());
     }
     inode.sync(metadata);
   }

@@ -46,6 +46,7 @@ public final class SimNode<T> {
         new SimDisk(
             simulation.options().disk(),
             simulation.random("disk", id.value()),
+            simulation::nowNanos,
             simulation::spend,
             (a, b) -> simulation.digestOfTrace().add(number, a, b),
             this::crashFromDisk);

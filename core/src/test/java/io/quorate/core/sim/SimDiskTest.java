@@ -3,6 +3,7 @@ package io.quorate.core.sim;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.storage.NoSpaceException;
 import io.quorate.core.storage.Storage;
@@ -14,7 +15,10 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests which data the simulated disk keeps, loses and breaks. */
 class SimDiskTest {
@@ -35,6 +39,39 @@ class SimDiskTest {
     return file;
   }
 
+  @ParameterizedTest
+  @CsvSource({"0, 0", "1000000, 900", "2000000, 400"})
+  void a_small_sync_waits_behind_a_large_one_of_another_file(long bytesPerSecond, long millis) {
+    try (Simulation sim = Simulation.of(SimulationOptions.seeded(1).withBuggify(false))) {
+      SimNode<Environment> node = sim.node(NodeId.of("a"), environment -> environment);
+      node.disk().syncBytesPerSecond(bytesPerSecond);
+      timeSync(node.service(), "large", 1_000_000);
+      sim.run(Duration.ofMillis(100));
+
+      Duration small = sim.await(timeSync(node.service(), "small", 10), Duration.ofSeconds(5));
+
+      assertThat(small.toMillis()).isBetween(millis, millis + 5);
+    }
+  }
+
+  private static CompletableFuture<Duration> timeSync(Environment node, String path, int bytes) {
+    long startNanos = node.clock().monotonicNanos();
+    Runnable sync =
+        () -> {
+          StorageFile file = node.storage().create(path);
+          file.write(0, filled(bytes, 1));
+          file.force(true);
+        };
+    return CompletableFuture.runAsync(sync, node.blockingExecutor(path))
+        .thenApply(done -> Duration.ofNanos(node.clock().monotonicNanos() - startNanos));
+  }
+
+  @Test
+  void a_negative_rate_is_refused() {
+    assertThatThrownBy(() -> disk.syncBytesPerSecond(-1))
+        .hasMessage("bytesPerSecond must not be negative, was -1");
+  }
+
   /** Possible contents of a file of ten durable 1s after two unsynced writes. */
   private static TreeSet<String> outcomes(boolean garbage) {
     TreeSet<String> seen = new TreeSet<>();
@@ -43,6 +80,7 @@ class SimDiskTest {
           new SimDisk(
               DiskOptions.defaults().withGarbage(garbage),
               new SeededRandom(seed),
+              () -> 0,
               (nanos, what) -> {},
               (a, b) -> {},
               () -> {});

@@ -18,6 +18,9 @@ final class SimulatedWorld implements World {
   /** The budget of a process with a heap of 2 GiB. */
   private static final long BUDGET_BYTES = 896L << 20;
 
+  /** The disk of the measured processes, by {@code dd bs=1M count=500 oflag=dsync}. */
+  private static final long DISK_BYTES_PER_SECOND = 470_000_000;
+
   private final Simulation sim;
   private final Map<NodeId, SimNode<Site>> nodes = new TreeMap<>();
   private final Subject subject;
@@ -64,6 +67,7 @@ final class SimulatedWorld implements World {
               MemoryBudget.limit(environment, BUDGET_BYTES);
               return new Site(environment, subject);
             }));
+    nodes.get(node).disk().syncBytesPerSecond(DISK_BYTES_PER_SECOND);
   }
 
   /** Cuts {@code node} off for {@code outage}. */
