@@ -197,7 +197,7 @@ final class GroupCommit {
         });
   }
 
-  /** Nothing of the group is written yet, so it may be tried again; nobody was told of it. */
+  /** The group has been neither forced nor acknowledged, so it may be tried again. */
   private void waitForRoom(Group group, StorageException e) {
     if (closing) {
       fail(e);

@@ -3,6 +3,7 @@ package io.quorate.replication.local;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.storage.CorruptionException;
+import io.quorate.core.storage.NoSpaceException;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageFile;
@@ -19,10 +20,14 @@ import java.util.concurrent.ConcurrentSkipListMap;
  * The log files. Written by one executor, read by others; all methods block.
  *
  * <p>A segment grows by pieces of zeros, forced with their length, so that the force behind each
- * group need not write the length too.
+ * group need not write the length too. While groups are large, they extend the file themselves:
+ * the zeros would double the work of the disk, and delay the syncs of other files.
  */
 final class SegmentFiles implements AutoCloseable {
   private static final int MAX_PIECE_BYTES = 1 << 20;
+
+  /** Writing so many zeros costs about as much as forcing a new length. */
+  private static final int LARGE_GROUP_BYTES = 32 << 10;
 
   /** A small disk holds at least so many segments, so that a few of them can be its reserve. */
   private static final int SEGMENTS_PER_DISK = 16;
@@ -31,7 +36,7 @@ final class SegmentFiles implements AutoCloseable {
   /** An empty file by which later releases keep earlier ones out; of no other meaning. */
   private static final String FENCE = "2147483647";
 
-  /** There was no room for a group, of which nothing has been written. */
+  /** There was no room for a group. It may be written again at the same place. */
   static final class NoRoomException extends StorageException {
     private NoRoomException(StorageException cause) {
       super(cause.getMessage(), cause);
@@ -50,6 +55,10 @@ final class SegmentFiles implements AutoCloseable {
   /** Open segments. The one map that several threads share. */
   private final ConcurrentSkipListMap<Integer, StorageFile> files = new ConcurrentSkipListMap<>();
   private long allocated;
+  /** The smoothed length of the last groups. */
+  private int recentGroupBytes;
+  /** The length of all segments but the last. */
+  private long sealedBytes;
   /** Written by the executor that writes the log, read by the loop. */
   private volatile long totalBytes;
   private volatile int oldest;
@@ -81,6 +90,7 @@ final class SegmentFiles implements AutoCloseable {
     LongSummaryStatistics sizes =
         files.values().stream().mapToLong(StorageFile::size).summaryStatistics();
     totalBytes = sizes.getSum();
+    sealedBytes = files.isEmpty() ? 0 : totalBytes - files.lastEntry().getValue().size();
     longestBytes = Math.max(0, sizes.getMax());
     oldest = files.isEmpty() ? 0 : files.firstKey();
     oldestBytes = files.isEmpty() ? 0 : files.firstEntry().getValue().size();
@@ -164,26 +174,43 @@ final class SegmentFiles implements AutoCloseable {
   /**
    * Writes a group where it belongs and, if groups are forced, makes it durable.
    *
-   * @return whether there is a piece ahead; if not, the disk is full but nothing has failed yet
+   * @return false if the disk had no room for the next piece; nothing has failed yet
    */
   boolean writeGroup(int segment, int offset, byte[] bytes, int length) {
     StorageFile file = files.get(segment);
     // Room for the next header too: a zero length must follow the last group.
     int end = offset + length + RecordFormat.GROUP_HEADER_BYTES + RecordFormat.ALIGNMENT;
+    recentGroupBytes += (length - recentGroupBytes) / 8;
+    boolean large = recentGroupBytes >= LARGE_GROUP_BYTES;
+    if (large && end > allocated) {
+      append(file, offset, ByteBuffer.wrap(bytes, 0, length), end);
+      return true;
+    }
     if (end > allocated) {
       try {
         extend(file, lengthAhead(end));
       } catch (StorageException e) {
         throw new NoRoomException(e);
       }
-      forceLength(file);
-      count();
+      lengthened(file);
     }
     file.write(offset, ByteBuffer.wrap(bytes, 0, length));
     if (forced) {
       file.force(false);
     }
-    return end >= segmentBytes || hasRoomAhead(file, end);
+    return large || end >= segmentBytes || hasRoomAhead(file, end);
+  }
+
+  /** Writes a group across the end of the file, and zeros behind it up to {@code end}. */
+  private void append(StorageFile file, int offset, ByteBuffer group, int end) {
+    try {
+      file.write(offset, group);
+      allocated = (long) offset + group.limit();
+      extend(file, end);
+    } catch (NoSpaceException e) {
+      throw new NoRoomException(e);
+    }
+    lengthened(file);
   }
 
   /** One more piece, but not beyond the segment: merging must not make the log longer. */
@@ -207,19 +234,21 @@ final class SegmentFiles implements AutoCloseable {
       // Nothing that anybody waits for: without room ahead, writes are refused in time.
       return false;
     }
-    forceLength(file);
-    count();
+    lengthened(file);
     return true;
   }
 
-  private void forceLength(StorageFile file) {
+  /** Forces and counts the new length of the last segment. */
+  private void lengthened(StorageFile file) {
     if (forced) {
       file.force(true);
     }
+    totalBytes = sealedBytes + allocated;
+    longestBytes = Math.max(longestBytes, allocated);
   }
 
   private void extend(StorageFile file, long to) {
-    byte[] zeros = new byte[1 << 16];
+    byte[] zeros = new byte[(int) Math.max(0, Math.min(1 << 16, to - allocated))];
     while (allocated < to) {
       int count = (int) Math.min(zeros.length, to - allocated);
       file.write(allocated, ByteBuffer.wrap(zeros, 0, count));

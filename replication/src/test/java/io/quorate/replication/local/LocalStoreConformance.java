@@ -197,7 +197,16 @@ abstract class LocalStoreConformance {
 
   @Test
   void p29_crashes_at_any_moment_lose_nothing_that_was_durable() {
-    for (int seed = 0; seed < 60; seed++) {
+    crashWhileWriting(60, 400);
+  }
+
+  @Test
+  void crashes_amid_large_groups_lose_nothing_that_was_durable() {
+    crashWhileWriting(15, 120_000);
+  }
+
+  private void crashWhileWriting(int seeds, int maxValueBytes) {
+    for (int seed = 0; seed < seeds; seed++) {
       try (Machine machine = new Machine(seed)) {
         RandomGenerator random = machine.simulation.random("workload");
         Map<Key, Long> durable = new HashMap<>();
@@ -212,7 +221,7 @@ abstract class LocalStoreConformance {
           for (int i = 0; i < 60 && machine.node.isRunning(); i++) {
             Key key = key(random.nextInt(25));
             long its = ++version;
-            int bytes = random.nextInt(400);
+            int bytes = random.nextInt(maxValueBytes);
             machine
                 .node
                 .environment()

@@ -12,9 +12,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Items P25 to P30 of the engine that keeps its data in a log. */
 class LogStructuredStoreTest extends LocalStoreConformance {
@@ -22,9 +25,11 @@ class LogStructuredStoreTest extends LocalStoreConformance {
       LocalOptions.in("data").withSegmentBytes(16 << 10).withCacheBytes(2_000)
           .withSnapshotEveryBytes(20_000).withSorted(true);
 
+  private LocalOptions options = SMALL;
+
   @Override
   CompletableFuture<LocalStore> open(Environment environment, EventLoop loop) {
-    return LocalStore.open(environment, loop, SMALL);
+    return LocalStore.open(environment, loop, options);
   }
 
   private static String lastSegment(Machine machine) {
@@ -61,6 +66,51 @@ class LogStructuredStoreTest extends LocalStoreConformance {
 
         assertThat(machine.read(key(3))).as("cut %d", cut).contains(cell(3, 30));
       }
+    }
+  }
+
+  @Test
+  void large_groups_are_written_at_nearly_the_rate_of_the_disk() {
+    options = LocalOptions.in("data");
+    try (Machine machine = new Machine(1)) {
+      machine.store();
+      machine.node.disk().syncBytesPerSecond(1_000_000);
+
+      for (int i = 0; i < 100; i++) {
+        machine.putDurably(key(i), cell(1, 100_000));
+      }
+
+      assertThat(Duration.ofNanos(machine.simulation.nowNanos()).toSeconds()).isBetween(10L, 12L);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void a_large_group_that_a_full_disk_cuts_short_is_completed_or_dropped(boolean killed) {
+    options = LocalOptions.in("data");
+    try (Machine machine = new Machine(1)) {
+      machine.store();
+      machine.putDurably(key(1), cell(1, 2_000_000));
+      machine.node.disk().freeBytes(500_000);
+      machine.put(key(2), cell(2, 2_000_000));
+      machine.simulation.run(SECOND);
+      assertThat(machine.store().isWritable()).isFalse();
+
+      machine.node.disk().restoreCapacity();
+      if (killed) {
+        machine.node.kill();
+        machine.node.restart();
+      }
+      machine.simulation.run(Duration.ofSeconds(3));
+      machine.putDurably(key(3), cell(3, 10));
+      machine.node.crash();
+      machine.node.restart();
+      machine.store();
+
+      assertThat(machine.read(key(1))).contains(cell(1, 2_000_000));
+      assertThat(machine.read(key(2)))
+          .isEqualTo(killed ? Optional.empty() : Optional.of(cell(2, 2_000_000)));
+      assertThat(machine.read(key(3))).contains(cell(3, 10));
     }
   }
 
