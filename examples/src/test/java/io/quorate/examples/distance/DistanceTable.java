@@ -4,30 +4,39 @@ import static io.quorate.examples.distance.Layout.A;
 import static io.quorate.examples.distance.Layout.C;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.sim.DiskOptions;
 import io.quorate.examples.distance.Site.Command;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
-import java.util.function.BiFunction;
+import java.util.Map;
 import java.util.stream.LongStream;
 
 /**
  * Prints the figures of transfers and operations over long links.
  *
  * <p>Arguments: {@code simulator} or {@code processes}; Mbit/s; round trips in milliseconds,
- * separated by commas; then subjects such as {@code hints}, or none for all.
+ * separated by commas; then subjects such as {@code hints}, or none for all. A repeated round trip
+ * is simulated with the next seed.
  */
 public final class DistanceTable {
   private static final int SAMPLES = 11;
 
+  private interface Worlds {
+    World create(Subject subject, Layout layout, long seed);
+  }
+
   private DistanceTable() {}
 
   public static void main(String... args) {
-    BiFunction<Subject, Layout, World> worlds =
+    Worlds worlds =
         switch (args[0]) {
-          case "simulator" -> SimulatedWorld::new;
-          case "processes" -> ProcessWorld::new;
+          case "simulator" ->
+              (subject, layout, seed) ->
+                  new SimulatedWorld(subject, layout, DiskOptions.defaults(), seed);
+          case "processes" -> (subject, layout, seed) -> new ProcessWorld(subject, layout);
           default -> throw new IllegalArgumentException("no world is called " + args[0]);
         };
     List<String> labels = List.of(args).subList(3, args.length);
@@ -38,17 +47,17 @@ public final class DistanceTable {
     }
   }
 
-  private static void print(
-      BiFunction<Subject, Layout, World> worlds, Subject subject, int megabits, String[] trips) {
+  private static void print(Worlds worlds, Subject subject, int megabits, String[] trips) {
     if (subject == Subject.LATENCIES) {
-      try (World world = worlds.apply(subject, Layout.threeRegions())) {
+      try (World world = worlds.create(subject, Layout.threeRegions(), 1)) {
         latencies(world).forEach(System.out::println);
       }
       return;
     }
+    Map<String, Long> runs = new HashMap<>();
     for (String millis : trips) {
       Layout layout = Layout.link(megabits, Integer.parseInt(millis));
-      try (World world = worlds.apply(subject, layout)) {
+      try (World world = worlds.create(subject, layout, runs.merge(millis, 1L, Long::sum))) {
         Measurement measured = Measurement.of(world, subject, layout);
         System.out.printf(
             "%-10s %4d Mbit/s %3s ms: %s%n", subject.label(), megabits, millis, measured);

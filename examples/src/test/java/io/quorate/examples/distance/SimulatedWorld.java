@@ -26,13 +26,13 @@ final class SimulatedWorld implements World {
   private final Subject subject;
 
   SimulatedWorld(Subject subject, Layout layout) {
-    this(subject, layout, DiskOptions.defaults());
+    this(subject, layout, DiskOptions.defaults(), 1);
   }
 
-  SimulatedWorld(Subject subject, Layout layout, DiskOptions disk) {
+  SimulatedWorld(Subject subject, Layout layout, DiskOptions disk, long seed) {
     this.sim =
         Simulation.of(
-            SimulationOptions.seeded(1)
+            SimulationOptions.seeded(seed)
                 .withBuggify(false)
                 .withMaxEvents(50_000_000)
                 .withDisk(disk));

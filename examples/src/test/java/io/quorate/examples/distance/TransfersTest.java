@@ -51,7 +51,7 @@ class TransfersTest {
     Layout layout = Layout.link(100, 1);
     DiskOptions disk = DiskOptions.defaults().withSlowSync(0);
     DiskOptions slow = disk.withLatency(disk.read(), disk.write(), Duration.ofMillis(10));
-    try (World world = new SimulatedWorld(Subject.HINTS, layout, slow)) {
+    try (World world = new SimulatedWorld(Subject.HINTS, layout, slow, 1)) {
       check(Measurement.of(world, Subject.HINTS, layout));
     }
   }
