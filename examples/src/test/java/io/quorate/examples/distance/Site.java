@@ -56,7 +56,7 @@ final class Site {
   private static final int WRITES_AT_ONCE = 64;
   private static final long PAUSE_NANOS = 20_000_000;
 
-  /** More than one packet, so that it cannot overtake the queue of a link. */
+  /** More than one packet, which would overtake a simulated queue but not that of the proxy. */
   private static final int SMALL_BYTES = 1_600;
 
   private static final TrainingOptions JOB = TrainingOptions.of("job", "v1", 1, 1);
@@ -111,10 +111,13 @@ final class Site {
         };
     Endpoint echo = environment.transport().open("echo", loop, answering);
     byte[] small = new byte[SMALL_BYTES];
+    // Both rounds of a write carry the key, but only the second one the value.
+    String key = "k".repeat(SMALL_BYTES);
     this.samplers =
         List.of(
             new Sampler(loop, () -> timed(() -> echo.request(C, small, World.LIMIT))),
-            new Sampler(loop, () -> timed(() -> beside.thenCompose(its -> its.put("key", small)))));
+            new Sampler(
+                loop, () -> timed(() -> beside.thenCompose(its -> its.put(key, new byte[1])))));
     open();
     if (environment.self().equals(A)) {
       samplers.forEach(sampler -> loop.execute(sampler::begin));
