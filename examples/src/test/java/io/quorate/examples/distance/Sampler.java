@@ -9,7 +9,7 @@ import java.util.stream.LongStream;
 
 /** Repeats one operation beside a transfer, and keeps its times. Owned by the event loop. */
 final class Sampler {
-  private static final long PAUSE_NANOS = 20_000_000;
+  private static final long INTERVAL_NANOS = 20_000_000;
 
   private final EventLoop loop;
   private final Supplier<CompletableFuture<Long>> timedOperation;
@@ -28,7 +28,9 @@ final class Sampler {
     this.timedOperation = timedOperation;
   }
 
+  /** Does not wait for answers: over a long link, a period would have only four samples. */
   void begin() {
+    loop.schedule(INTERVAL_NANOS, this::begin);
     timedOperation
         .get()
         .whenCompleteAsync(
@@ -39,7 +41,6 @@ final class Sampler {
               } else {
                 present.failure = failure;
               }
-              loop.schedule(PAUSE_NANOS, this::begin);
             },
             loop);
   }

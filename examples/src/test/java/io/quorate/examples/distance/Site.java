@@ -97,6 +97,8 @@ final class Site {
   /** Has a replica at each end of the link, so a write needs both. Null on {@link Layout#B}. */
   private CompletableFuture<QuorumStore<String, byte[]>> beside;
 
+  private long writesBeside;
+
   Site(Environment environment, Subject subject) {
     this.environment = environment;
     this.subject = subject;
@@ -111,17 +113,20 @@ final class Site {
         };
     Endpoint echo = environment.transport().open("echo", loop, answering);
     byte[] small = new byte[SMALL_BYTES];
-    // Both rounds of a write carry the key, but only the second one the value.
-    String key = "k".repeat(SMALL_BYTES);
     this.samplers =
         List.of(
             new Sampler(loop, () -> timed(() -> echo.request(C, small, World.LIMIT))),
-            new Sampler(
-                loop, () -> timed(() -> beside.thenCompose(its -> its.put(key, new byte[1])))));
+            new Sampler(loop, () -> timed(this::writeBeside)));
     open();
     if (environment.self().equals(A)) {
       samplers.forEach(sampler -> loop.execute(sampler::begin));
     }
+  }
+
+  /** Both rounds of a write carry the key, but only the second one the value. */
+  private CompletableFuture<?> writeBeside() {
+    String key = "k".repeat(SMALL_BYTES) + writesBeside++;
+    return beside.thenCompose(its -> its.put(key, new byte[1]));
   }
 
   private void open() {
