@@ -28,7 +28,7 @@ final class Sampler {
     this.timedOperation = timedOperation;
   }
 
-  /** Does not wait for answers: over a long link, a period would have only four samples. */
+  /** Starts operations at a fixed rate, so that a long link also gives enough samples. */
   void begin() {
     loop.schedule(INTERVAL_NANOS, this::begin);
     timedOperation

@@ -3,14 +3,14 @@ package io.quorate.replication.local;
 import java.util.function.Supplier;
 
 /**
- * The disk space that a log keeps free so that it can always shrink. Belongs to the loop.
+ * The disk space that a log keeps free so that it can shrink. Belongs to the loop.
  *
  * <p>A merge copies the live records of a segment before it deletes the file. A group is never
  * divided, so a burst or a large value can make a segment many times longer than usual. The reserve
  * then grows by that excess.
  */
 final class Reserve {
-  /** A shorter log has no reserve. */
+  /** A log of up to this many segments has no reserve. */
   private static final int SEGMENTS_WITHOUT_RESERVE = 8;
 
   /** The segments that values must leave free. */
