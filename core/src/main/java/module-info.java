@@ -22,6 +22,7 @@ module io.quorate.core {
   exports io.quorate.core.checksum to
       io.quorate.consensus,
       io.quorate.replication;
+  exports io.quorate.core.cluster;
   exports io.quorate.core.codec;
   exports io.quorate.core.flow to
       io.quorate.consensus,

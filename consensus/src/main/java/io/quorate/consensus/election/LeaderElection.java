@@ -4,11 +4,11 @@ import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.time.Spans;
-import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
+import io.quorate.core.cluster.ClusterNode;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Objects;
@@ -29,7 +29,7 @@ import java.util.function.Consumer;
  *
  * <p>Safe for use by many threads.
  */
-public final class LeaderElection implements Lifecycle {
+public final class LeaderElection implements ClusterNode.Election {
   private static final Duration MIN_LEASE = Duration.ofMillis(100);
 
   private final Candidacy seat;
@@ -129,6 +129,7 @@ public final class LeaderElection implements Lifecycle {
   }
 
   /** The current leader, as far as this node knows. */
+  @Override
   public Optional<NodeId> leader() {
     return seat.leader();
   }
@@ -153,6 +154,7 @@ public final class LeaderElection implements Lifecycle {
    *
    * @return ends it
    */
+  @Override
   public Registration listen(Consumer<? super OptionalLong> listener) {
     return seat.listen(Objects.requireNonNull(listener, "listener"));
   }
@@ -168,6 +170,7 @@ public final class LeaderElection implements Lifecycle {
   }
 
   /** Lets another node lead. */
+  @Override
   public CompletableFuture<Void> resign() {
     return seat.resign();
   }

@@ -1,0 +1,81 @@
+package io.quorate.core.cluster;
+
+import io.quorate.core.AgreedValue;
+import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
+import io.quorate.core.NodeId;
+import io.quorate.core.Registration;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+
+/**
+ * One node of a cluster, on which stores, checkpoints and training jobs open. Applications pass a
+ * {@code Cluster} of the module {@code consensus}. Thread-safe.
+ */
+public interface ClusterNode {
+  /** The environment of this node. */
+  Environment environment();
+
+  /**
+   * The value called {@code name}, on which all nodes agree. Backups leave such values out.
+   *
+   * @param name 1 to 64 of the characters {@code a-z A-Z 0-9 . _ -}
+   */
+  AgreedValue<byte[]> agreed(String name);
+
+  /**
+   * Reads the list of nodes, sorted by name. Completes once this node is a member and a majority
+   * answers, however long that takes.
+   */
+  CompletableFuture<List<ListedNode>> listedNodes();
+
+  /**
+   * Calls {@code listener} with the present list of nodes, and after each change. Lists may be
+   * skipped, but never go back.
+   *
+   * @return ends the calls when closed
+   */
+  Registration watchNodes(Consumer<? super List<ListedNode>> listener);
+
+  /** Joins the election called {@code name}, in which leaderships never overlap. */
+  Election election(String name);
+
+  /**
+   * Makes {@code component} a part of this node. The component then follows the list, counts for
+   * the node's readiness and end, and closes after the application's hooks and jobs.
+   *
+   * @param kind with {@code name}, as the component has registered with {@code Admin}
+   * @return releases a component that closes before its cluster
+   */
+  Registration adopt(String kind, String name, Component component);
+
+  /** A part of a node that follows the list of nodes. */
+  interface Component extends Lifecycle {
+    /**
+     * Makes the component use exactly {@code nodes}, with their zones. One node of the cluster
+     * makes this call, and repeats it after a failure or a change of the leader.
+     *
+     * @return completes once new nodes have their data, and every reachable node that leaves has
+     *     handed over all that it alone may hold
+     */
+    CompletableFuture<?> use(List<ListedNode> nodes);
+  }
+
+  /** This node's part in an election. Close it to withdraw. */
+  interface Election extends Lifecycle {
+    /** The current leader, as far as this node knows. */
+    Optional<NodeId> leader();
+
+    /**
+     * Calls {@code listener} with this node's fencing token when it begins to lead, and with an
+     * empty value when it stops. The first call gives the present state.
+     */
+    Registration listen(Consumer<? super OptionalLong> listener);
+
+    /** Lets another node lead. */
+    CompletableFuture<Void> resign();
+  }
+}
