@@ -2,6 +2,7 @@ package io.quorate.consensus.cluster;
 
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.coordination.NodeList;
+import io.quorate.consensus.election.LeaderElection;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.replica.Ends;
@@ -21,6 +22,8 @@ import io.quorate.core.callback.JointEnd;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.cluster.ClusterNode;
+import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.TransportOptions;
@@ -35,6 +38,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -51,7 +55,7 @@ import java.util.stream.Stream;
  * with new disks never form a second one. Other nodes wait until they are {@linkplain NodeList#add
  * added}. All nodes must open the same components. Thread-safe.
  */
-public final class Cluster implements Lifecycle {
+public final class Cluster implements ClusterNode, Lifecycle {
   private static final String TOPICS = "quorate-topics";
   private static final Duration PATIENCE = Duration.ofSeconds(20);
 
@@ -271,12 +275,53 @@ public final class Cluster implements Lifecycle {
     return coordination.nodes();
   }
 
+  @Override
+  public AgreedValue<byte[]> agreed(String name) {
+    return coordination.item(name);
+  }
+
+  @Override
+  public CompletableFuture<List<ListedNode>> listedNodes() {
+    return scope
+        .repeat(
+            () -> nodes().current(),
+            Repetition.pausing(50_000_000L, 1_000_000_000L)
+                .after(failure -> !Ends.isHopeless(failure)))
+        .thenApply(ids -> ids.stream().map(ListedNode::of).toList());
+  }
+
+  @Override
+  public Registration watchNodes(Consumer<? super List<ListedNode>> listener) {
+    return nodes().listen(ids -> listener.accept(ids.stream().map(ListedNode::of).toList()));
+  }
+
+  @Override
+  public LeaderElection election(String name) {
+    return coordination.election(name, Duration.ofSeconds(10));
+  }
+
+  @Override
+  public Registration adopt(String kind, String name, Component component) {
+    Registration closing = component::close;
+    Supplier<CompletableFuture<?>> ready = component::ready;
+    parts.push(closing);
+    conditions.add(ready);
+    end.failWith(component.ended());
+    nodes()
+        .follow(kind + "/" + name, ids -> component.use(ids.stream().map(ListedNode::of).toList()));
+    return () -> {
+      parts.remove(closing);
+      conditions.remove(ready);
+    };
+  }
+
   /** The Raft groups of this node. */
   public Raft raft() {
     return raft;
   }
 
   /** The environment of this node, for other components of the library. */
+  @Override
   public Environment environment() {
     return raft.environment();
   }
