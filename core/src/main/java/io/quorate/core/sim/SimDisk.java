@@ -34,7 +34,7 @@ public final class SimDisk {
   private final Spender spender;
   private final Witness witness;
   private final Runnable crasher;
-  private final SimFiles files;
+  private SimFiles files;
   private final LocksHeld locks = new LocksHeld();
   private final Capacity medium = new Capacity(0);
   private long capacityBytes;
@@ -92,6 +92,15 @@ public final class SimDisk {
     SimFiles copy = files.copy();
     copy.crashKeeping(kept);
     return alone(new SeededRandom(kept), () -> {}, copy);
+  }
+
+  SimDisk copy() {
+    return alone(new SeededRandom(0), () -> {}, files.copy());
+  }
+
+  void replaceFiles(SimDisk other) {
+    files = other.files.copy();
+    locks.releaseAll();
   }
 
   int pendingCount() {
@@ -211,6 +220,11 @@ public final class SimDisk {
     readOnly = false;
     stallNanos = 0;
     capacityBytes = options.capacityBytes();
+  }
+
+  /** The sum of the sizes of all files. */
+  public long usedBytes() {
+    return files.usedBytes();
   }
 
   /** All files, sorted by path. */

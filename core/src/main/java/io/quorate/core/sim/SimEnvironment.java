@@ -25,6 +25,9 @@ import java.util.random.RandomGenerator;
 
 /** Environment of one process of a simulated node. Ends with the process. */
 final class SimEnvironment implements Environment {
+  /** The time that one component may take to close gradually. */
+  private static final long COMPONENT_NANOS = 1_000_000_000L;
+
   private final Simulation simulation;
   private final SimNode<?> node;
   private final int incarnation;
@@ -199,12 +202,33 @@ final class SimEnvironment implements Environment {
       return;
     }
     closing = true;
-    if (simulation.currentLoop() != null && !components.isDone()) {
+    if (node.closesGradually()) {
+      simulation.schedule(simulation.stampNanos(), this, Event.Kind.WORK, this::endNext);
+    } else if (simulation.currentLoop() != null && !components.isDone()) {
       // Components need this very loop to end.
       simulation.schedule(simulation.stampNanos(), this, Event.Kind.WORK, this::endInOrder);
     } else {
       endInOrder();
     }
+  }
+
+  /** Closes one component, and goes on when it has ended or its time is up. */
+  private void endNext() {
+    if (components.isDone()) {
+      endInOrder();
+      return;
+    }
+    CompletableFuture<Void> over = new CompletableFuture<>();
+    over.thenRun(
+        () -> simulation.schedule(simulation.stampNanos(), this, Event.Kind.WORK, this::endNext));
+    simulation.runBlocking(
+        this,
+        () -> {
+          OwnedComponents.Ending ending = components.endNewest().orElseThrow();
+          ending.ended().whenComplete((done, failure) -> over.complete(null));
+          long endNanos = simulation.nowNanos() + COMPONENT_NANOS;
+          simulation.schedule(endNanos, this, Event.Kind.TIMER, () -> over.complete(null));
+        });
   }
 
   private void endInOrder() {

@@ -32,6 +32,7 @@ public final class SimNode<T> {
   private int lowestVersion = 1;
   private int highestVersion = 1;
   private int incarnation;
+  private boolean closesGradually;
   private long pausedSinceNanos;
   private long pausedUntilNanos;
 
@@ -172,6 +173,18 @@ public final class SimNode<T> {
     }
   }
 
+  /**
+   * Lets the environment take virtual time to close, as a real one does, so that shutdown hooks and
+   * components can reach other nodes. The process then runs on for a while after {@link #stop}.
+   */
+  public void closeGradually() {
+    closesGradually = true;
+  }
+
+  boolean closesGradually() {
+    return closesGradually;
+  }
+
   /** Closes the service, if it is {@link AutoCloseable}, and the environment, in an orderly way. */
   public void stop() {
     if (!isRunning()) {
@@ -242,6 +255,20 @@ public final class SimNode<T> {
   public void resume() {
     pausedUntilNanos = simulation.timeNanos();
     resumeIfDue();
+  }
+
+  /** A copy of the files as they are now, as by a snapshot of the volume. */
+  public SimDisk copyOfDisk() {
+    return disk.copy();
+  }
+
+  /**
+   * Crashes the node and gives it a copy of the files of {@code other}, which may belong to another
+   * simulation.
+   */
+  public void replaceDisk(SimDisk other) {
+    crash();
+    disk.replaceFiles(other);
   }
 
   /** Crashes the node and empties its disk. */
