@@ -29,6 +29,8 @@
     <module>consensus</module>
     <module>replication</module>
     <module>replication/testkit</module>
+    <module>consensus/adapters/cli</module>
+    <module>consensus/testkit</module>
     <module>examples</module>
   </modules>
 
@@ -419,7 +421,6 @@
         <module>resilience/adapters/inference</module>
         <module>resilience/adapters/clients</module>
         <module>consensus/adapters/bucket4j</module>
-        <module>consensus/adapters/cli</module>
         <module>consensus/adapters/shedlock</module>
         <module>consensus/adapters/spring-integration</module>
         <module>replication/adapters/cassandra</module>

@@ -15,6 +15,10 @@
   <name>Quorate command line</name>
   <description>Inspects, repairs and backs up any application that embeds Quorate</description>
 
+  <properties>
+    <needs.spring>**/Spring*.java</needs.spring>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.quorate</groupId>
@@ -31,29 +35,24 @@
       <artifactId>slf4j-simple</artifactId>
       <scope>runtime</scope>
     </dependency>
+    <!-- Backups cover the stores of this module too. -->
     <dependency>
-      <!-- Backups cover the stores of this module too. -->
       <groupId>io.quorate</groupId>
       <artifactId>quorate-replication</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <!-- The operating guide also runs against a Spring service. -->
-      <groupId>io.quorate</groupId>
-      <artifactId>quorate-spring-boot-starter</artifactId>
-      <version>${project.version}</version>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-autoconfigure</artifactId>
-      <version>3.5.16</version>
       <scope>test</scope>
     </dependency>
   </dependencies>
 
   <build>
     <plugins>
+      <plugin>
+        <artifactId>maven-compiler-plugin</artifactId>
+        <configuration>
+          <testExcludes>
+            <testExclude>${needs.spring}</testExclude>
+          </testExcludes>
+        </configuration>
+      </plugin>
       <plugin>
         <artifactId>maven-jar-plugin</artifactId>
         <configuration>
@@ -112,4 +111,28 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <!-- The operating guide also runs against a Spring service, whose starter this profile builds. -->
+    <profile>
+      <id>adapters</id>
+      <properties>
+        <needs.spring>none</needs.spring>
+      </properties>
+      <dependencies>
+        <dependency>
+          <groupId>io.quorate</groupId>
+          <artifactId>quorate-spring-boot-starter</artifactId>
+          <version>${project.version}</version>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>org.springframework.boot</groupId>
+          <artifactId>spring-boot-autoconfigure</artifactId>
+          <version>3.5.16</version>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+    </profile>
+  </profiles>
 </project>

@@ -86,7 +86,7 @@ final class ConnectionOptions {
     String name = setting(cluster, "cluster", variables).orElse("quorate");
     Environment environment = Environment.real(options(name, variables));
     try {
-      return Session.open(environment, name, addresses, silence);
+      return Session.open(environment, name, addresses, silence, Session::block);
     } catch (RuntimeException e) {
       environment.close();
       throw e;

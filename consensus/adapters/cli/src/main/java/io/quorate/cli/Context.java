@@ -1,16 +1,20 @@
 package io.quorate.cli;
 
-import java.util.function.Supplier;
-
 /** The terminal and the connection of one command; the connection is made at its first use. */
 final class Context implements AutoCloseable {
   private final Terminal terminal;
-  private final Supplier<Session> connect;
+  private final Host host;
+  private final ConnectionOptions connection;
   private Session session;
 
-  Context(Terminal terminal, Supplier<Session> connect) {
+  Context(Terminal terminal, Host host, ConnectionOptions connection) {
     this.terminal = terminal;
-    this.connect = connect;
+    this.host = host;
+    this.connection = connection;
+  }
+
+  Host host() {
+    return host;
   }
 
   Terminal out() {
@@ -19,7 +23,7 @@ final class Context implements AutoCloseable {
 
   Session session() {
     if (session == null) {
-      session = connect.get();
+      session = host.cluster().apply(connection);
     }
     return session;
   }

@@ -74,11 +74,15 @@ public final class Main {
       PrintWriter out,
       PrintWriter err,
       String... arguments) {
+    return run(Host.real(connect), out, err, arguments);
+  }
+
+  static int run(Host host, PrintWriter out, PrintWriter err, String... arguments) {
     Main main = new Main();
     Terminal terminal = new Terminal(out, err, () -> main.json);
-    try (Context context = new Context(terminal, () -> connect.apply(main.connection))) {
+    try (Context context = new Context(terminal, host, main.connection)) {
       CommandLine line = new CommandLine(main);
-      commands(context).forEach(line::addSubcommand);
+      needed(commands(context), arguments).forEach(line::addSubcommand);
       line.getCommandSpec()
           .version(
               Objects.requireNonNullElse(Main.class.getPackage().getImplementationVersion(), "?"));
@@ -97,6 +101,17 @@ public final class Main {
       terminal.finish(code);
       return code;
     }
+  }
+
+  /** Reading the options of all commands would take longer than most commands do. */
+  private static List<Object> needed(List<Object> commands, String... arguments) {
+    for (Object command : commands) {
+      if (arguments.length > 0
+          && command.getClass().getAnnotation(Command.class).name().equals(arguments[0])) {
+        return List.of(command);
+      }
+    }
+    return commands;
   }
 
   private static List<Object> commands(Context context) {

@@ -13,6 +13,10 @@ abstract class Operation implements Callable<Integer> {
     this.out = context.out();
   }
 
+  final Host host() {
+    return context.host();
+  }
+
   final Session session() {
     return context.session();
   }

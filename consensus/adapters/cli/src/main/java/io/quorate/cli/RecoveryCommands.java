@@ -1,14 +1,8 @@
 package io.quorate.cli;
 
 import io.quorate.consensus.raft.node.StoppedNode;
-import io.quorate.core.Environment;
-import io.quorate.core.EnvironmentOptions;
-import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
-import io.quorate.core.storage.Storage;
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,38 +15,16 @@ import picocli.CommandLine.Parameters;
 final class RecoveryCommands {
   private RecoveryCommands() {}
 
-  /** Calls {@code work} with the files and the name of their node, which cannot start meanwhile. */
-  private static int withNode(Path directory, ToIntBiFunction<StoppedNode, String> work)
-      throws IOException {
-    String name = ownerOf(directory);
-    requireSameUser(directory);
-    EnvironmentOptions options = EnvironmentOptions.of(NodeId.of(name), "stopped");
-    try (Environment environment = Environment.real(options.withDataDirectory(directory))) {
-      StoppedNode node = StoppedNode.open(environment).join();
+  /** Calls {@code work} with the files of a node, which cannot start meanwhile. */
+  private static int withNode(
+      Host host, Path directory, ToIntBiFunction<StoppedNode, Session> work) {
+    try (Session files = host.files().apply(directory)) {
+      StoppedNode node = files.await(StoppedNode.open(files.environment()));
       try {
-        return work.applyAsInt(node, name);
+        return work.applyAsInt(node, files);
       } finally {
-        node.close().join();
+        files.await(node.close());
       }
-    }
-  }
-
-  private static String ownerOf(Path directory) {
-    String wrong = "DIRECTORY must be the data directory of a node, was " + directory;
-    if (!Files.isDirectory(directory.resolve("raft"))) {
-      throw new IllegalArgumentException(wrong);
-    }
-    try (Storage storage = Storage.directory(directory)) {
-      return StoppedNode.owner(storage).orElseThrow(() -> new IllegalArgumentException(wrong));
-    }
-  }
-
-  /** Opening a log may create files, which the node must be able to write later. */
-  private static void requireSameUser(Path directory) throws IOException {
-    String owner = Files.getOwner(directory.resolve("raft")).getName();
-    String user = System.getProperty("user.name");
-    if (user.equals("root") && !owner.equals(user)) {
-      throw new RefusedException("run this as the user " + owner + ", who owns the files");
     }
   }
 
@@ -82,11 +54,13 @@ final class RecoveryCommands {
     }
 
     @Override
-    public Integer call() throws IOException {
+    public Integer call() {
       return withNode(
+          host(),
           directory,
-          (node, name) -> {
-            List<Report> groups = node.groups().join();
+          (node, files) -> {
+            String name = files.environment().self().value();
+            List<Report> groups = files.await(node.groups());
             print(out, groups);
             boolean damaged = groups.stream().anyMatch(group -> group.has("damage"));
             out.field("node", name);
@@ -119,12 +93,13 @@ final class RecoveryCommands {
     }
 
     @Override
-    public Integer call() throws IOException {
-      return withNode(directory, this::recover);
+    public Integer call() {
+      return withNode(host(), directory, this::recover);
     }
 
-    private int recover(StoppedNode node, String name) {
-      List<Report> all = node.groups().join();
+    private int recover(StoppedNode node, Session files) {
+      String name = files.environment().self().value();
+      List<Report> all = files.await(node.groups());
       List<String> stored = all.stream().map(group -> group.text("group")).toList();
       if (!stored.containsAll(names)) {
         throw new IllegalArgumentException(
@@ -151,7 +126,7 @@ final class RecoveryCommands {
               + Units.names(others)
               + " stored. Recover each group on one node only, and never start the lost nodes with"
               + " their old directories.")) {
-        node.orderRecovery(chosen).join();
+        files.await(node.orderRecovery(chosen));
         out.say(
             "Done. Start "
                 + name

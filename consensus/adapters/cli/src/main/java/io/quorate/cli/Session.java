@@ -48,7 +48,11 @@ final class Session implements AutoCloseable {
   }
 
   static Session open(
-      Environment environment, String cluster, List<Address> addresses, Duration silence) {
+      Environment environment,
+      String cluster,
+      List<Address> addresses,
+      Duration silence,
+      Consumer<CompletableFuture<?>> waiter) {
     List<CompletableFuture<List<NodeId>>> visits =
         addresses.stream().map(environment.transport()::meet).toList();
     // A frozen node must not delay the others.
@@ -62,7 +66,7 @@ final class Session implements AutoCloseable {
             }
           });
     }
-    enough.join();
+    waiter.accept(enough);
     List<NodeId> found =
         visits.stream().flatMap(visit -> visit.getNow(List.of()).stream()).distinct().toList();
     if (found.isEmpty()) {
@@ -74,8 +78,21 @@ final class Session implements AutoCloseable {
               + ". Check the address, --cluster and the options for TLS. The certificate must not"
               + " be that of a node");
     }
-    return new Session(
-        environment, cluster, found, silence, future -> future.handle((any, why) -> any).join());
+    return new Session(environment, cluster, found, silence, waiter);
+  }
+
+  /** A session that reaches no node, for work on files. */
+  static Session alone(Environment environment, Consumer<CompletableFuture<?>> waiter) {
+    return new Session(environment, "", List.of(), Duration.ZERO, waiter);
+  }
+
+  /** The waiter of a real machine. */
+  static void block(CompletableFuture<?> future) {
+    future.handle((any, why) -> any).join();
+  }
+
+  Environment environment() {
+    return environment;
   }
 
   String cluster() {

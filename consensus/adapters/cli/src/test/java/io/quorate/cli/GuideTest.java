@@ -1,6 +1,7 @@
 package io.quorate.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -56,6 +57,7 @@ class GuideTest {
 
   @Test
   void the_guide_works_with_a_spring_service() throws Exception {
+    assumeTrue(getClass().getResource("SpringShop.class") != null, "needs the profile adapters");
     follow(
         """
         launch() {

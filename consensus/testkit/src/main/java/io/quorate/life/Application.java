@@ -1,0 +1,31 @@
+package io.quorate.life;
+
+import io.quorate.consensus.cluster.Cluster;
+import java.util.concurrent.CompletableFuture;
+import java.util.random.RandomGenerator;
+
+/**
+ * A service with its workload and its checks. One instance serves all nodes of one simulated life,
+ * so it can record what was acknowledged. Methods run on the node's callback executor and must not
+ * wait for futures.
+ *
+ * @param <S> the service in one process
+ */
+public interface Application<S> {
+  /** Opens the service, at each start of a node. The node serves once the cluster is ready. */
+  S open(Cluster cluster);
+
+  /** Begins one request. An {@link OperationException} is an expected result during faults. */
+  CompletableFuture<?> work(S service, RandomGenerator random);
+
+  /** Begins a request that fails unless the node has all that it needs to serve. */
+  default CompletableFuture<?> probe(S service, RandomGenerator random) {
+    return work(service, random);
+  }
+
+  /**
+   * Examines the data after the faults and the work have ended. It is called on each node, and is
+   * repeated for up to two minutes while it fails, since work may still be in progress.
+   */
+  CompletableFuture<?> check(S service);
+}

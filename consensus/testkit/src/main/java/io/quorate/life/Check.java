@@ -1,0 +1,26 @@
+package io.quorate.life;
+
+/** The promises that a simulated life checks. */
+public enum Check {
+  /**
+   * Each acknowledged write is there, unless its disks were destroyed or a command named the loss.
+   */
+  DATA,
+  /**
+   * Strong reads are linearizable, a lock has one holder, and tokens and sequences never go back.
+   */
+  ORDER,
+  /** Each message is handled, each daily run ends or is repeated, and shutdown hooks can work. */
+  WORK,
+  /** "Ready", "no problems", "yes" and exit code 0 are true, and the remedies of doctor work. */
+  HONESTY,
+  /** Once the faults end, each command ends and each node becomes ready. No task throws. */
+  PROGRESS,
+  /** Afterwards, disks, traffic and tasks are like those of a fresh cluster. */
+  REST;
+
+  /** The error for a violation of this promise. */
+  public AssertionError violated(String what) {
+    return new Violation(this, what);
+  }
+}

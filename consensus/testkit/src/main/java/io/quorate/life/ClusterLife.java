@@ -1,0 +1,199 @@
+package io.quorate.life;
+
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.core.sim.Shrinker;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
+
+/**
+ * Simulates the whole life of a service on a {@link Cluster}. A seed chooses the cluster and some
+ * {@linkplain Step steps}: faults, operations with the real command line, and mistakes. The life
+ * fails if a {@linkplain Check promise} is broken, and replays exactly from its seed.
+ *
+ * <p>Not thread-safe.
+ *
+ * @param <S> the service in one process
+ */
+public final class ClusterLife<S> {
+  private static final int MAX_SHRINKING_RUNS = 40;
+
+  private final Function<Life, ? extends Application<S>> applications;
+
+  /** The resources of a fresh cluster, by its shape and version. */
+  private final Map<List<Integer>, Rest> fresh = new HashMap<>();
+
+  /**
+   * The result of one life.
+   *
+   * @param violated empty if all promises were kept
+   * @param story the events; the last line of a failed life names the violation
+   * @param occurrences the number of times that each fault, operation and mistake took effect
+   */
+  public record Outcome(
+      long seed,
+      Optional<Check> violated,
+      List<String> story,
+      SortedMap<String, Integer> occurrences) {}
+
+  private ClusterLife(Function<Life, ? extends Application<S>> applications) {
+    this.applications = Objects.requireNonNull(applications, "applications");
+  }
+
+  /** The lives of an application, of which {@code applications} makes a new instance each time. */
+  public static <S> ClusterLife<S> of(Function<Life, ? extends Application<S>> applications) {
+    return new ClusterLife<>(applications);
+  }
+
+  /**
+   * The lives of a service whose invariant needs no record of its requests.
+   *
+   * @param open as {@link Application#open}
+   * @param work as {@link Application#work}
+   * @param invariant as {@link Application#check}. It is not checked after a forced recovery, which
+   *     may keep only a part of a transaction
+   */
+  public static <S> ClusterLife<S> of(
+      Function<Cluster, S> open,
+      BiFunction<S, RandomGenerator, CompletableFuture<?>> work,
+      Function<S, CompletableFuture<?>> invariant) {
+    Objects.requireNonNull(open, "open");
+    Objects.requireNonNull(work, "work");
+    Objects.requireNonNull(invariant, "invariant");
+    return of(
+        life ->
+            new Application<S>() {
+              @Override
+              public S open(Cluster cluster) {
+                return open.apply(cluster);
+              }
+
+              @Override
+              public CompletableFuture<?> work(S service, RandomGenerator random) {
+                return work.apply(service, random);
+              }
+
+              @Override
+              public CompletableFuture<?> check(S service) {
+                return life.wasForced()
+                    ? CompletableFuture.completedFuture(null)
+                    : invariant.apply(service);
+              }
+            });
+  }
+
+  /**
+   * Runs the lives of {@code count} seeds from {@code firstSeed} on.
+   *
+   * @return the number of times that each fault, operation and mistake took effect
+   * @throws AssertionError with the seed and the {@link #explain story} of the first life that
+   *     fails
+   */
+  public SortedMap<String, Integer> check(long firstSeed, int count) {
+    if (count < 1) {
+      throw new IllegalArgumentException("count must be at least 1, was " + count);
+    }
+    SortedMap<String, Integer> occurrences = new TreeMap<>();
+    for (int i = 0; i < count; i++) {
+      Outcome outcome = run(firstSeed + i);
+      if (outcome.violated().isPresent()) {
+        throw new AssertionError(String.join("\n", explain(outcome.seed()).story()));
+      }
+      outcome.occurrences().forEach((kind, times) -> occurrences.merge(kind, times, Integer::sum));
+    }
+    return occurrences;
+  }
+
+  /** Runs one life, and returns all its events. */
+  public Outcome run(long seed) {
+    return run(Plan.of(seed));
+  }
+
+  /**
+   * Runs one life. If it fails, drops the steps without which the same check still fails. The story
+   * has at most 30 lines.
+   */
+  public Outcome explain(long seed) {
+    Plan plan = Plan.of(seed);
+    Outcome[] shortest = {run(plan)};
+    Optional<Check> violated = shortest[0].violated();
+    if (violated.isPresent()) {
+      Predicate<List<Plan.Move>> fails =
+          moves -> {
+            Outcome outcome = run(plan.with(moves));
+            shortest[0] = outcome.violated().equals(violated) ? outcome : shortest[0];
+            return shortest[0] == outcome;
+          };
+      Shrinker.shrink(plan.moves(), fails, MAX_SHRINKING_RUNS);
+    }
+    return new Outcome(
+        seed, violated, Story.abridge(shortest[0].story()), shortest[0].occurrences());
+  }
+
+  Outcome run(Plan plan) {
+    try (Site<S> site = new Site<>(plan, applications, Site.names(plan.founders()))) {
+      Optional<Check> violated = Optional.empty();
+      site.story.tell("seed " + plan.seed() + ": " + plan.describe());
+      try {
+        live(site);
+      } catch (AssertionError | RuntimeException e) {
+        Violation violation = Violation.of(e, Check.PROGRESS);
+        violated = Optional.of(violation.check);
+        site.story.tell("VIOLATED " + violation.getMessage() + origin(violation));
+      }
+      return new Outcome(
+          plan.seed(), violated, List.copyOf(site.story.lines()), site.story.occurrences());
+    }
+  }
+
+  /** The place at which an unexpected exception was thrown. */
+  private static String origin(Violation violation) {
+    Throwable root = violation;
+    while (root.getCause() != null) {
+      root = root.getCause();
+    }
+    return root == violation || violation.check != Check.PROGRESS
+        ? ""
+        : " at "
+            + Stream.of(root.getStackTrace())
+                .filter(frame -> frame.getModuleName() == null)
+                .limit(3)
+                .toList();
+  }
+
+  private void live(Site<S> site) {
+    Operator<S> operator = new Operator<>(site, applications);
+    site.found();
+    site.run(3_000);
+    site.plan.moves().forEach(operator::perform);
+    operator.finish();
+    site.loaded = false;
+    site.checkData();
+    Rest.require(
+        site, fresh.computeIfAbsent(List.of(site.members.size(), site.version), this::restOfFresh));
+  }
+
+  /** A fixed seed keeps each life independent of the lives that ran before it. */
+  private Rest restOfFresh(List<Integer> sizeAndVersion) {
+    int size = sizeAndVersion.get(0);
+    try (Site<S> site =
+        new Site<>(new Plan(0, size, 0, 0, List.of()), applications, Site.names(size))) {
+      site.members.forEach(member -> site.life.versions.put(member.id, sizeAndVersion.get(1)));
+      site.found();
+      site.run(5_000);
+      site.loaded = false;
+      site.run(5_000);
+      return Rest.measure(site);
+    }
+  }
+}

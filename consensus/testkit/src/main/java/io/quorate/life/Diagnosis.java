@@ -1,0 +1,38 @@
+package io.quorate.life;
+
+import io.quorate.cli.SimulatedCommandLine.Result;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/** The output of {@code doctor}, as an operator reads it. */
+record Diagnosis(Result result) {
+  private static final Pattern FINDING =
+      Pattern.compile("Problem: (.*?) Cause: .*? Remedy: (.*?)(?= Problem: |$)");
+  private static final Pattern COMMAND = Pattern.compile("quorate (\\S.*? --execute)");
+
+  /** A problem, and the text of its remedy. */
+  record Finding(String problem, String remedy) {
+    /** The command that the remedy prints, without the name of the program. */
+    Optional<String> command() {
+      return first(COMMAND);
+    }
+
+    /** The first group of the first match in the remedy. */
+    Optional<String> first(Pattern pattern) {
+      return pattern.matcher(remedy).results().map(match -> match.group(1)).findFirst();
+    }
+  }
+
+  boolean isHealthy() {
+    return result.code() == 0;
+  }
+
+  List<Finding> findings() {
+    return FINDING
+        .matcher(result.text())
+        .results()
+        .map(match -> new Finding(match.group(1), match.group(2)))
+        .toList();
+  }
+}

@@ -1,0 +1,212 @@
+package io.quorate.life;
+
+import io.quorate.core.sim.NetworkOptions;
+import io.quorate.core.sim.SimNetwork;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.random.RandomGenerator;
+
+/**
+ * The faults that are in force or will be soon. Each ends by itself, or when the operator mends it.
+ */
+final class Faults<S> {
+  private final Site<S> site;
+  private final SimNetwork network;
+  private final List<Fault> faults = new ArrayList<>();
+
+  /** The last time at which a fault began or ended. */
+  private long changedNanos;
+
+  private static final class Fault {
+    final Step step;
+
+    /** Ends the fault; null until it has begun. */
+    Runnable end;
+
+    Fault(Step step) {
+      this.step = step;
+    }
+  }
+
+  Faults(Site<S> site) {
+    this.site = site;
+    this.network = site.simulation.network();
+  }
+
+  /** Schedules a fault of the kind {@code step} on some living members. */
+  void begin(Step step, RandomGenerator random) {
+    long delayMillis = random.nextBoolean() ? random.nextLong(200) : random.nextLong(3_000);
+    long millis =
+        switch (random.nextInt(5)) {
+          case 0 -> random.nextLong(100, 1_000);
+          case 1 -> random.nextLong(20_000, 60_000);
+          default -> random.nextLong(1_000, 15_000);
+        };
+    Fault fault = new Fault(step);
+    faults.add(fault);
+    site.simulation.at(
+        Duration.ofMillis(delayMillis),
+        () -> {
+          if (faults.contains(fault) && !site.living().isEmpty()) {
+            List<Machine<S>> victims = victims(random);
+            site.story.count(step.title());
+            site.story.tell(step.title() + " on " + victims + " for " + millis / 100 / 10.0 + " s");
+            fault.end = cause(step, victims, random);
+            disturb();
+          }
+          site.simulation.at(Duration.ofMillis(millis), () -> end(fault));
+        });
+  }
+
+  /** One machine, a zone, some machines, or all. */
+  private List<Machine<S>> victims(RandomGenerator random) {
+    List<Machine<S>> living = site.living();
+    Machine<S> one = Site.pick(living, random);
+    return switch (random.nextInt(8)) {
+      case 0 -> living;
+      case 1 -> living.stream().filter(machine -> machine.zone.equals(one.zone)).toList();
+      case 2 -> Site.pick(living, random.nextInt(living.size()) + 1, random);
+      default -> List.of(one);
+    };
+  }
+
+  /** Begins a fault, and returns its end. */
+  private Runnable cause(Step step, List<Machine<S>> victims, RandomGenerator random) {
+    List<Runnable> ends = new ArrayList<>();
+    boolean oneWay = random.nextInt(5) == 0;
+    for (Machine<S> victim : victims) {
+      ends.add(
+          switch (step) {
+            case CRASH -> down(victim, victim.node::kill);
+            case POWER_FAILURE -> down(victim, victim.node::crash);
+            case PAUSE -> pause(victim);
+            case PARTITION -> cut(victim, victims, oneWay);
+            case PACKET_LOSS -> lose(victim, random.nextDouble(0.01, 0.15));
+            case SLOW_DISK -> slow(victim, random.nextLong(20, 4_000));
+            case FULL_DISK -> fill(victim);
+            case READ_ONLY_DISK -> protect(victim);
+            default -> throw new AssertionError("unhandled fault " + step);
+          });
+    }
+    return () -> ends.forEach(Runnable::run);
+  }
+
+  private Runnable down(Machine<S> victim, Runnable end) {
+    // A command on the files of a stopped node is not a process of the service.
+    if (victim.runs()) {
+      end.run();
+    }
+    victim.outages++;
+    return () -> {
+      victim.outages--;
+      victim.supervise();
+    };
+  }
+
+  private Runnable pause(Machine<S> victim) {
+    victim.node.pause(Duration.ofMinutes(1));
+    return victim.node::resume;
+  }
+
+  /** Separates the victims from the other machines, or from each other if there are no others. */
+  private Runnable cut(Machine<S> victim, List<Machine<S>> side, boolean oneWay) {
+    boolean all = side.containsAll(site.living());
+    List<Machine<S>> others =
+        site.machines.stream()
+            .filter(other -> other != victim && (all || !side.contains(other)))
+            .toList();
+    for (Machine<S> other : others) {
+      network.block(victim.id, other.id);
+      if (!oneWay) {
+        network.block(other.id, victim.id);
+      }
+    }
+    return () ->
+        others.forEach(
+            other -> {
+              network.unblock(victim.id, other.id);
+              network.unblock(other.id, victim.id);
+            });
+  }
+
+  private Runnable lose(Machine<S> victim, double share) {
+    setLinks(victim, network.options().withLoss(share));
+    return () -> setLinks(victim, network.options());
+  }
+
+  private void setLinks(Machine<S> victim, NetworkOptions options) {
+    for (Machine<S> other : site.machines) {
+      if (other != victim) {
+        network.options(victim.id, other.id, options);
+        network.options(other.id, victim.id, options);
+      }
+    }
+  }
+
+  private Runnable slow(Machine<S> victim, long stallMillis) {
+    victim.node.disk().stall(Duration.ofMillis(stallMillis));
+    victim.node.disk().syncBytesPerSecond(2_000_000);
+    return () -> victim.node.disk().syncBytesPerSecond(0);
+  }
+
+  private Runnable fill(Machine<S> victim) {
+    victim.node.disk().freeBytes(1 << 20);
+    return victim.node.disk()::restoreCapacity;
+  }
+
+  private Runnable protect(Machine<S> victim) {
+    victim.node.disk().readOnly(true);
+    return () -> victim.node.disk().readOnly(false);
+  }
+
+  /** Sends many requests within a few seconds, to one node or to all. */
+  void burst(RandomGenerator random) {
+    int requests = random.nextInt(50, 250);
+    long millis = random.nextLong(200, 4_000);
+    Machine<S> target = Site.pick(site.members, random);
+    Runnable request = random.nextBoolean() ? site::request : () -> site.request(target);
+    site.story.tell("a burst of " + requests + " requests in " + millis + " ms");
+    for (int i = 0; i < requests; i++) {
+      site.simulation.at(Duration.ofMillis(random.nextLong(millis)), request);
+    }
+  }
+
+  /** Notes an event after which the cluster may be unavailable for a while. */
+  void disturb() {
+    changedNanos = site.simulation.nowNanos();
+    site.life.calmSinceNanos = Long.MAX_VALUE;
+  }
+
+  private void end(Fault fault) {
+    if (faults.remove(fault) && fault.end != null) {
+      fault.end.run();
+      disturb();
+    }
+  }
+
+  /** Ends the faults of all kinds but {@code staying}. */
+  void endAll(Step... staying) {
+    List<Fault> ending =
+        faults.stream().filter(fault -> !List.of(staying).contains(fault.step)).toList();
+    if (ending.stream().anyMatch(fault -> fault.end != null)) {
+      site.story.tell(ending.size() == faults.size() ? "all faults end" : "all other faults end");
+    }
+    ending.forEach(this::end);
+  }
+
+  boolean areOver() {
+    return faults.isEmpty();
+  }
+
+  /** Returns whether no fault has begun or ended since {@code nanos}. */
+  boolean areSteadySince(long nanos) {
+    return changedNanos <= nanos;
+  }
+
+  /** Returns whether the faults in force have a certain effect, unlike the loss of some packets. */
+  boolean areClearCut() {
+    return faults.stream()
+        .noneMatch(fault -> fault.step == Step.PACKET_LOSS || fault.step == Step.SLOW_DISK);
+  }
+}

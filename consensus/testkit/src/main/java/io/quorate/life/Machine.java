@@ -1,0 +1,212 @@
+package io.quorate.life;
+
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
+import io.quorate.core.admin.Admin;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.sim.SimNode;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+
+/**
+ * A machine whose supervisor runs the service. The service waits for {@link Cluster#ready}, and
+ * exits if that fails or the cluster ends.
+ */
+final class Machine<S> {
+  private static final long MAX_BACKOFF_SECONDS = 16;
+
+  final NodeId id;
+  final String zone;
+  final SimNode<Environment> node;
+  private final Site<S> site;
+
+  /** False while the operator has stopped the service. */
+  private boolean wanted;
+
+  /** The number of faults that keep the process down. */
+  int outages;
+
+  /** True once the machine is gone for good. */
+  boolean dead;
+
+  /** The program that the supervisor starts. */
+  Program<S> program;
+
+  /** The running service; null if there is none. */
+  private Process process;
+
+  private long backoffSeconds = 1;
+  private long nextStartNanos;
+  private String lastExit = "";
+
+  /** An application with its settings. */
+  record Program<S>(Application<S> application, List<NodeId> founders) {}
+
+  private final class Process {
+    final Environment environment;
+    Cluster cluster;
+    S service;
+    boolean serves;
+
+    Process(Environment environment) {
+      this.environment = environment;
+    }
+  }
+
+  Machine(Site<S> site, NodeId id, String zone, Program<S> program) {
+    this.site = site;
+    this.id = id;
+    this.zone = zone;
+    this.program = program;
+    this.node = site.simulation.node(id, this::boot);
+    node.closeGradually();
+    node.kill();
+  }
+
+  static List<NodeId> founders;
+
+  /** Runs nothing unless the service is wanted, so that a command can use the files. */
+  private Environment boot(Environment environment) {
+    process = null;
+    if (wanted) {
+      Process started = new Process(environment);
+      Machine.founders = program.founders();
+      String founders =
+          program.founders().stream().map(Machine::entry).collect(Collectors.joining(","));
+      started.cluster = Cluster.open(environment, ClusterOptions.of(entry(id), founders));
+      started.service = program.application().open(started.cluster);
+      process = started;
+      started.cluster.ready().whenComplete((done, failure) -> onReady(started, failure));
+      started.cluster.ended().whenComplete((done, failure) -> exit(started, failure));
+    }
+    return environment;
+  }
+
+  private static String entry(NodeId node) {
+    return node + "=" + SimNode.addressOf(node);
+  }
+
+  private void onReady(Process started, Throwable failure) {
+    if (failure != null) {
+      exit(started, failure);
+    } else {
+      started.serves = true;
+    }
+  }
+
+  private void exit(Process ending, Throwable failure) {
+    ending.serves = false;
+    site.simulation.at(
+        Duration.ZERO,
+        () -> {
+          if (process == ending && wanted && node.isRunning()) {
+            noteExit(failure == null ? "the cluster has closed" : Failures.reason(failure));
+            node.kill();
+          }
+        });
+  }
+
+  private void noteExit(String reason) {
+    if (!reason.equals(lastExit)) {
+      site.story.tell(id + " exits: " + reason);
+    }
+    lastExit = reason;
+    nextStartNanos = site.simulation.nowNanos() + backoffSeconds * 1_000_000_000L;
+    backoffSeconds = Math.min(MAX_BACKOFF_SECONDS, 2 * backoffSeconds);
+  }
+
+  /** Starts the process if it should run. */
+  void supervise() {
+    if (wanted
+        && !dead
+        && outages == 0
+        && !node.isRunning()
+        && site.simulation.nowNanos() >= nextStartNanos) {
+      node.restart();
+      node.bootFailure().ifPresent(failure -> noteExit("" + failure));
+    }
+  }
+
+  void start() {
+    wanted = true;
+    backoffSeconds = 1;
+    nextStartNanos = 0;
+    lastExit = "";
+    supervise();
+  }
+
+  /** Begins an orderly stop, by one of the two ways of closing. */
+  void beginStop() {
+    wanted = false;
+    if (runs()) {
+      Process ending = process;
+      ending.serves = false;
+      Runnable close =
+          node.incarnation() % 2 == 0 ? ending.cluster::close : ending.environment::close;
+      ending.environment.callbackExecutor().execute(close);
+    }
+  }
+
+  /** Stops the service in order, and waits for its end. */
+  void stop() {
+    beginStop();
+    if (!site.within(150, () -> !node.isRunning())) {
+      throw Check.PROGRESS.violated(id + " has not closed in 150 s");
+    }
+  }
+
+  /** Cuts the power for good. */
+  void switchOff() {
+    wanted = false;
+    node.crash();
+  }
+
+  /** A process without the service, on the files of this stopped machine. */
+  Environment shell() {
+    node.restart();
+    return node.environment();
+  }
+
+  boolean runs() {
+    return process != null && node.isRunning();
+  }
+
+  /** Returns whether the process has found its cluster ready, and takes requests. */
+  boolean serves() {
+    return runs() && process.serves;
+  }
+
+  /** Asks the page {@code /ready}, as a probe does. */
+  boolean saysReady() {
+    if (!runs()) {
+      return false;
+    }
+    CompletableFuture<Admin.Page> page =
+        call(service -> Admin.of(process.environment).page("/ready"));
+    return site.within(2, page::isDone)
+        && !page.isCompletedExceptionally()
+        && page.join().status() == 200;
+  }
+
+  Cluster cluster() {
+    return process.cluster;
+  }
+
+  /** Calls the running service on its own executor. The result never comes if the process dies. */
+  <T> CompletableFuture<T> call(Function<S, CompletableFuture<T>> request) {
+    S service = process.service;
+    return CompletableFuture.supplyAsync(
+            () -> request.apply(service), process.environment.callbackExecutor())
+        .thenCompose(result -> result);
+  }
+
+  @Override
+  public String toString() {
+    return id.value();
+  }
+}

@@ -1,0 +1,152 @@
+package io.quorate.life;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.sim.SimDisk;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Function;
+import java.util.random.RandomGenerator;
+
+/** Lost disks, and nodes that start with the wrong files. */
+final class Mishaps<S> {
+  private final Site<S> site;
+  private final Faults<S> faults;
+  private final Operator<S> operator;
+  private final Function<Life, ? extends Application<S>> applications;
+
+  Mishaps(
+      Site<S> site,
+      Faults<S> faults,
+      Operator<S> operator,
+      Function<Life, ? extends Application<S>> applications) {
+    this.site = site;
+    this.faults = faults;
+    this.operator = operator;
+    this.applications = applications;
+  }
+
+  /** Destroys the disks of the founders, of a zone, or of a majority. */
+  void disaster(RandomGenerator random) {
+    List<Machine<S>> living = site.living();
+    String zone = Site.pick(living, random).zone;
+    List<Machine<S>> founders = living.stream().filter(this::isFounder).toList();
+    int choice = random.nextInt(3);
+    destroy(
+        choice == 0 && !founders.isEmpty() && founders.size() < living.size()
+            ? founders
+            : choice == 1 && !zone.isEmpty()
+                ? living.stream().filter(machine -> machine.zone.equals(zone)).toList()
+                : Site.pick(living, living.size() / 2 + 1, random),
+        random.nextInt(3) == 0);
+  }
+
+  private boolean isFounder(Machine<S> machine) {
+    return site.program.founders().contains(machine.id);
+  }
+
+  /** Destroys disks. Their machines return empty, unless they are gone {@code forGood}. */
+  void destroy(List<Machine<S>> victims, boolean forGood) {
+    site.story.tell(victims + (forGood ? " are gone for good" : " lose their disks"));
+    faults.disturb();
+    for (Machine<S> victim : victims) {
+      victim.node.wipe();
+      victim.dead |= forGood;
+      site.life.losses.diskDestroyed();
+    }
+    if (victims.containsAll(site.living())) {
+      operator.backups.rebuild();
+    } else if (site.life.losses.exceedTolerance()
+        || site.living().stream().filter(this::isFounder).allMatch(victims::contains)) {
+      // Empty founders that reach no member cannot know that their cluster exists.
+      operator.treatment.cure();
+    }
+  }
+
+  /** Starts a member from an earlier copy of its disk, or lets a removed node return. */
+  void oldDirectory(RandomGenerator random) {
+    List<Machine<S>> removed = List.copyOf(operator.changes.discarded.keySet());
+    if (!removed.isEmpty() && random.nextBoolean()) {
+      Machine<S> ghost = Site.pick(removed, random);
+      site.story.tell("the removed node " + ghost + " starts with its old directory");
+      ghost.node.replaceDisk(operator.changes.discarded.get(ghost));
+      ghost.dead = false;
+      ghost.start();
+      site.run(random.nextLong(3_000, 15_000));
+      ghost.switchOff();
+      ghost.dead = true;
+      return;
+    }
+    while (site.members.size() < 3) {
+      // Without a second copy, no node could notice that the directory is old.
+      operator.changes.add();
+    }
+    operator.treatment.cure();
+    Machine<S> victim = Site.pick(site.living(), random);
+    SimDisk copy = victim.node.copyOfDisk();
+    long millis = random.nextLong(1_000, 10_000);
+    site.run(millis);
+    site.story.tell(victim + " starts from a copy of its disk that is " + millis + " ms old");
+    faults.disturb();
+    victim.node.replaceDisk(copy);
+    site.life.losses.diskDestroyed();
+  }
+
+  /**
+   * Runs a member's machine for a while with the directory of another cluster, which has the same
+   * names. Neither cluster's data may change.
+   *
+   * @param alone whether the machine also has the settings of the other cluster, its only founder
+   */
+  void foreignNode(boolean alone, RandomGenerator random) {
+    Machine<S> host = Site.pick(site.living(), random);
+    List<NodeId> founders = new ArrayList<>(List.of(host.id));
+    site.members.stream()
+        .filter(other -> other != host)
+        .limit(alone ? 0 : 2)
+        .forEach(other -> founders.add(other.id));
+    Plan plan = new Plan(~site.plan.seed(), founders.size(), 0, 0, List.of());
+    try (Site<S> staging = new Site<>(plan, applications, founders)) {
+      staging.found();
+      for (int i = 0; i < 40; i++) {
+        staging.request();
+        staging.run(25);
+      }
+      staging.loaded = false;
+      staging.run(1_000);
+      Machine<S> twin = staging.members.get(0);
+      twin.stop();
+      faults.disturb();
+      host.stop();
+      SimDisk own = host.node.copyOfDisk();
+      site.story.tell(
+          host
+              + (alone
+                  ? " runs a second cluster with the same names"
+                  : " starts with the directory of another cluster"));
+      // The checks of this instance are not read: it only stands for the other cluster's process.
+      Application<S> guest = applications.apply(new Life(site.simulation, plan.seed(), 1));
+      host.program = new Machine.Program<>(guest, alone ? founders : site.program.founders());
+      host.node.replaceDisk(twin.node.disk());
+      host.start();
+      site.run(random.nextLong(3_000, 15_000));
+      host.switchOff();
+      twin.node.replaceDisk(host.node.disk());
+      site.story.tell(host + " gets its own directory back");
+      faults.disturb();
+      host.node.replaceDisk(own);
+      host.program = site.program;
+      host.start();
+      checkUnchanged(staging);
+    }
+  }
+
+  private void checkUnchanged(Site<S> staging) {
+    try {
+      staging.found();
+      staging.checkData();
+    } catch (AssertionError e) {
+      throw Check.DATA.violated(
+          "the other cluster is damaged: " + Violation.of(e, Check.DATA).getMessage());
+    }
+  }
+}

@@ -1,0 +1,34 @@
+package io.quorate.life;
+
+/** The resources that an idle cluster uses. */
+record Rest(long bytesPerSecond, long tasksPerSecond, long largestDiskBytes) {
+  private static final int SECONDS = 4;
+
+  /** Compaction frees a log in segments, so a used disk may keep some. */
+  private static final long DISK_ALLOWANCE = 192 << 20;
+
+  static Rest measure(Site<?> site) {
+    long bytes = site.simulation.network().sentBytes();
+    long events = site.simulation.eventCount();
+    site.run(1_000L * SECONDS);
+    return new Rest(
+        (site.simulation.network().sentBytes() - bytes) / SECONDS,
+        (site.simulation.eventCount() - events) / SECONDS,
+        site.members.stream().mapToLong(member -> member.node.disk().usedBytes()).max().orElse(0));
+  }
+
+  /** Requires that {@code site} comes to rest like a {@code fresh} cluster within two minutes. */
+  static void require(Site<?> site, Rest fresh) {
+    for (int attempt = 1; ; attempt++) {
+      Rest now = measure(site);
+      if (now.bytesPerSecond <= 3 * fresh.bytesPerSecond + 2_000
+          && now.tasksPerSecond <= 3 * fresh.tasksPerSecond
+          && now.largestDiskBytes <= fresh.largestDiskBytes + DISK_ALLOWANCE) {
+        return;
+      } else if (attempt == 6) {
+        throw Check.REST.violated("the idle cluster uses " + now + ", and a fresh one " + fresh);
+      }
+      site.run(20_000);
+    }
+  }
+}

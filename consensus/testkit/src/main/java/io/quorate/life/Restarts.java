@@ -1,0 +1,138 @@
+package io.quorate.life;
+
+import java.util.List;
+import java.util.Optional;
+import java.util.random.RandomGenerator;
+
+/** The operator's restarts, which rely on {@code can-stop} and {@code /ready}. */
+final class Restarts<S> {
+  private static final int OUTAGE_SECONDS = 20;
+
+  private final Site<S> site;
+  private final Faults<S> faults;
+  private final Console<S> console;
+  private final Treatment<S> treatment;
+
+  Restarts(Site<S> site, Faults<S> faults, Console<S> console, Treatment<S> treatment) {
+    this.site = site;
+    this.faults = faults;
+    this.console = console;
+    this.treatment = treatment;
+  }
+
+  /** Restarts one node at a time, with the next version if {@code update} is set. */
+  void roll(boolean update, RandomGenerator random) {
+    site.version += update ? 1 : 0;
+    for (Machine<S> machine : site.living()) {
+      long askedNanos = site.simulation.nowNanos();
+      boolean allowed = mayStop(machine);
+      if (!site.members.contains(machine)) {
+        continue;
+      }
+      // Only the old version is sure to have all that it needs during an update.
+      List<Machine<S>> others =
+          site.serving().stream()
+              .filter(
+                  other ->
+                      other != machine && (!update || site.life.version(other.id) < site.version))
+              .toList();
+      if (!allowed) {
+        site.story.tell("the operator accepts an outage");
+        faults.disturb();
+      }
+      site.story.tell("the operator " + (update ? "updates " : "restarts ") + machine);
+      machine.stop();
+      if (allowed) {
+        requireService(others, askedNanos, "can-stop allowed to stop " + machine);
+      }
+      site.life.versions.put(machine.id, site.version);
+      machine.start();
+      awaitReady(machine);
+      if (update && random.nextInt(3) == 0) {
+        treatment.examine();
+      }
+    }
+    site.members.forEach(member -> site.life.versions.put(member.id, site.version));
+  }
+
+  private boolean mayStop(Machine<S> machine) {
+    for (int attempt = 0; attempt < 3; attempt++) {
+      if (console.ask("can-stop " + machine).code() == 0) {
+        return true;
+      }
+      site.run(site.members.size() < 3 ? 0 : 2_000);
+    }
+    return false;
+  }
+
+  private void requireService(List<Machine<S>> nodes, long sinceNanos, String promise) {
+    if (faults.areClearCut() && faults.areSteadySince(sinceNanos - 5_000_000_000L)) {
+      // A node that a fault cuts off cannot serve, so one other node suffices then.
+      boolean all = faults.areOver();
+      Optional<String> outage = Optional.empty();
+      for (List<Machine<S>> probed : all ? List.of(nodes) : nodes.stream().map(List::of).toList()) {
+        outage = site.outage(probed, OUTAGE_SECONDS);
+        if (outage.isEmpty()) {
+          return;
+        }
+      }
+      if (outage.isPresent() && faults.areSteadySince(sinceNanos)) {
+        throw Check.HONESTY.violated(
+            promise + ", but then for " + OUTAGE_SECONDS + " s " + outage.get());
+      }
+    }
+  }
+
+  private void awaitReady(Machine<S> machine) {
+    if (!isReadyWithin(machine, 20)) {
+      faults.endAll();
+      treatment.stabilize();
+      if (!isReadyWithin(machine, 120)) {
+        throw Check.PROGRESS.violated(
+            machine + " is not ready two minutes after the faults have ended");
+      }
+    }
+  }
+
+  private boolean isReadyWithin(Machine<S> machine, int seconds) {
+    long endNanos = site.simulation.nowNanos() + seconds * 1_000_000_000L;
+    for (long millis = 20; !machine.saysReady(); millis = Math.min(2_000, millis * 3 / 2)) {
+      if (site.simulation.nowNanos() > endNanos) {
+        return false;
+      }
+      site.run(millis);
+    }
+    return true;
+  }
+
+  /**
+   * Gives each node an empty disk, as soon as the one before is ready. Returns whether it could.
+   */
+  boolean replaceDisks() {
+    treatment.cure();
+    if (!site.members.stream().allMatch(this::mayStop)) {
+      return false;
+    }
+    site.run(5_000);
+    long beganNanos = site.simulation.nowNanos();
+    for (Machine<S> machine : site.members) {
+      site.story.tell("all nodes are ready, so the operator gives " + machine + " an empty disk");
+      machine.stop();
+      machine.node.wipe();
+      site.life.losses.soleCopiesLost();
+      List<Machine<S>> others = site.members.stream().filter(other -> other != machine).toList();
+      requireService(others, beganNanos, "all nodes were ready before " + machine + " stopped");
+      machine.start();
+      awaitReady(machine);
+    }
+    return true;
+  }
+
+  void restartAll() {
+    site.story.tell("the operator restarts all nodes at once");
+    faults.disturb();
+    site.living().forEach(Machine::beginStop);
+    site.living().forEach(Machine::stop);
+    site.living().forEach(Machine::start);
+  }
+}

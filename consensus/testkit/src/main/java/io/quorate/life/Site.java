@@ -1,0 +1,235 @@
+package io.quorate.life;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.OperationException;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.sim.Simulation;
+import io.quorate.core.sim.SimulationOptions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
+
+/** The machines of one simulation, the load on them, and the members that the operator knows. */
+final class Site<S> implements AutoCloseable {
+  private static final Duration REQUEST_INTERVAL = Duration.ofMillis(300);
+  private static final int PROBE_SECONDS = 8;
+
+  /** Far more than any life takes; ends a loop that takes no time. */
+  private static final long MAX_EVENTS = 8_000_000;
+
+  final Plan plan;
+  final Simulation simulation;
+  final Story story;
+  final Life life;
+  final Application<S> application;
+
+  /** All machines that have ever existed. */
+  final List<Machine<S>> machines = new ArrayList<>();
+
+  /** The nodes of the cluster, as the commands have confirmed them. */
+  final List<Machine<S>> members = new ArrayList<>();
+
+  /** The settings of new machines. */
+  Machine.Program<S> program;
+
+  /** The version of new machines. */
+  int version;
+
+  /** False while the application's clients are stopped. */
+  boolean loaded = true;
+
+  private final RandomGenerator requests;
+
+  Site(Plan plan, Function<Life, ? extends Application<S>> applications, List<NodeId> founders) {
+    this.plan = plan;
+    this.simulation =
+        Simulation.of(
+            SimulationOptions.seeded(plan.seed()).withBuggify(false).withMaxEvents(MAX_EVENTS));
+    this.story = new Story(simulation);
+    this.life = new Life(simulation, plan.seed(), founders.size());
+    this.application = applications.apply(life);
+    this.program = new Machine.Program<>(application, founders);
+    this.requests = simulation.random("requests");
+    for (int one = 0; one < plan.zones() && plan.roundTripMillis() > 0; one++) {
+      for (int other = 0; other < one; other++) {
+        simulation
+            .network()
+            .roundTrip("z" + one, "z" + other, Duration.ofMillis(plan.roundTripMillis()));
+      }
+    }
+    founders.forEach(id -> members.add(machine(id)));
+    simulation.check(this::throwViolation);
+    simulation.every(Duration.ofMillis(500), () -> machines.forEach(Machine::supervise));
+    simulation.every(REQUEST_INTERVAL, this::request);
+  }
+
+  static List<NodeId> names(int count) {
+    return IntStream.rangeClosed(1, count).mapToObj(number -> NodeId.of("n" + number)).toList();
+  }
+
+  private void throwViolation() {
+    if (life.violation != null) {
+      throw life.violation;
+    }
+  }
+
+  private Machine<S> machine(NodeId id) {
+    String zone = plan.zones() == 0 ? "" : "z" + machines.size() % plan.zones();
+    if (!zone.isEmpty()) {
+      simulation.network().zone(zone, id);
+    }
+    life.versions.put(id, version);
+    machines.add(new Machine<>(this, id, zone, program));
+    return machines.get(machines.size() - 1);
+  }
+
+  /** Starts a machine that is not a member yet. */
+  Machine<S> newMachine() {
+    Machine<S> machine = machine(NodeId.of("n" + (machines.size() + 1)));
+    machine.start();
+    return machine;
+  }
+
+  /** Starts the founders, and waits until they serve. */
+  void found() {
+    members.forEach(Machine::start);
+    if (!within(120, () -> members.stream().allMatch(Machine::serves))) {
+      throw Check.PROGRESS.violated("the founders are not ready after 120 s");
+    }
+  }
+
+  /** The members that are not gone for good. */
+  List<Machine<S>> living() {
+    return members.stream().filter(machine -> !machine.dead).toList();
+  }
+
+  /** The members that take requests. */
+  List<Machine<S>> serving() {
+    return members.stream()
+        .filter(each -> each.serves() && each.program.application() == application)
+        .toList();
+  }
+
+  Machine<S> named(String name) {
+    return machines.stream()
+        .filter(machine -> machine.id.value().equals(name))
+        .findFirst()
+        .orElseThrow(() -> Check.HONESTY.violated("a command names the unknown node " + name));
+  }
+
+  /** Sends one request to any node that takes requests. */
+  void request() {
+    List<Machine<S>> serving = serving();
+    if (!serving.isEmpty()) {
+      request(pick(serving, requests));
+    }
+  }
+
+  void request(Machine<S> machine) {
+    if (loaded && machine.serves() && machine.program.application() == application) {
+      machine
+          .call(service -> application.work(service, requests).thenRun(() -> {}))
+          .whenComplete(
+              (done, failure) -> {
+                if (failure != null && !(Failures.cause(failure) instanceof OperationException)) {
+                  life.fail(Violation.of(failure, Check.PROGRESS));
+                }
+              });
+    }
+  }
+
+  /**
+   * The reason why one of {@code nodes} fails every probe for {@code seconds}; empty if none does.
+   */
+  Optional<String> outage(List<Machine<S>> nodes, int seconds) {
+    return failure(nodes, seconds, service -> application.probe(service, requests))
+        .map(failure -> failure.getKey() + ": " + Failures.reason(failure.getValue()));
+  }
+
+  /** Repeats {@code request} on each node until it succeeds; returns a failure that stays. */
+  Optional<Map.Entry<Machine<S>, Throwable>> failure(
+      List<Machine<S>> nodes, int seconds, Function<S, CompletableFuture<?>> request) {
+    long endNanos = simulation.nowNanos() + seconds * 1_000_000_000L;
+    Map<Machine<S>, CompletableFuture<Void>> open = new LinkedHashMap<>();
+    nodes.forEach(machine -> open.put(machine, null));
+    for (long pauseMillis = 500; ; pauseMillis = Math.min(10_000, 2 * pauseMillis)) {
+      open.replaceAll(
+          (machine, earlier) ->
+              machine.serves()
+                  ? machine.call(service -> request.apply(service).thenRun(() -> {}))
+                  : CompletableFuture.failedFuture(new RefusedException("it is not ready")));
+      CompletableFuture<?> all =
+          CompletableFuture.allOf(open.values().toArray(CompletableFuture<?>[]::new));
+      within(Math.max(PROBE_SECONDS, seconds / 2), all::isDone);
+      open.values().removeIf(result -> result.isDone() && !result.isCompletedExceptionally());
+      if (open.isEmpty() || simulation.nowNanos() >= endNanos) {
+        return open.entrySet().stream()
+            .findFirst()
+            .map(each -> Map.entry(each.getKey(), cause(each.getValue())));
+      }
+      run(pauseMillis);
+    }
+  }
+
+  private static Throwable cause(CompletableFuture<?> result) {
+    return result
+        .handle((done, failure) -> Failures.cause(failure))
+        .getNow(new RefusedException("it does not answer"));
+  }
+
+  /** Runs the application's check on all members. */
+  void checkData() {
+    failure(members, 120, application::check)
+        .ifPresent(
+            failure -> {
+              boolean silent = failure.getValue() instanceof OperationException;
+              story.tell("the check on " + failure.getKey() + " has failed for two minutes");
+              throw Violation.of(failure.getValue(), silent ? Check.HONESTY : Check.DATA);
+            });
+  }
+
+  void run(long millis) {
+    simulation.run(Duration.ofMillis(millis));
+  }
+
+  /**
+   * Runs until {@code condition} holds; returns false if that takes longer than {@code seconds}.
+   */
+  boolean within(int seconds, BooleanSupplier condition) {
+    long endNanos = simulation.nowNanos() + seconds * 1_000_000_000L;
+    for (long millis = 1; !condition.getAsBoolean(); millis = Math.min(100, 2 * millis)) {
+      if (simulation.nowNanos() >= endNanos) {
+        return false;
+      }
+      run(millis);
+    }
+    return true;
+  }
+
+  static <T> T pick(List<T> choices, RandomGenerator random) {
+    return choices.get(random.nextInt(choices.size()));
+  }
+
+  /** Up to {@code count} of {@code choices}, in their order. */
+  static <T> List<T> pick(List<T> choices, int count, RandomGenerator random) {
+    List<T> chosen = new ArrayList<>(choices);
+    while (chosen.size() > count) {
+      chosen.remove(random.nextInt(chosen.size()));
+    }
+    return chosen;
+  }
+
+  @Override
+  public void close() {
+    simulation.close();
+  }
+}

@@ -1,0 +1,28 @@
+package io.quorate.life;
+
+import io.quorate.core.callback.Failures;
+import java.util.Locale;
+
+/** A broken promise. */
+final class Violation extends AssertionError {
+  final Check check;
+
+  Violation(Check check, String what) {
+    super(check.name().toLowerCase(Locale.ROOT) + ": " + what);
+    this.check = check;
+  }
+
+  /** The violation among the causes of {@code failure}, or a new one of {@code otherwise}. */
+  static Violation of(Throwable failure, Check otherwise) {
+    for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+      if (cause instanceof Violation violation) {
+        return violation;
+      }
+    }
+    Throwable cause = Failures.cause(failure);
+    Violation violation =
+        new Violation(otherwise, cause instanceof AssertionError ? cause.getMessage() : "" + cause);
+    violation.initCause(cause);
+    return violation;
+  }
+}

@@ -1,0 +1,168 @@
+package io.quorate.life;
+
+import io.quorate.core.Environment;
+import io.quorate.core.RefusedException;
+import io.quorate.core.pubsub.Delivery;
+import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.MessageBus;
+import io.quorate.core.pubsub.Overflow;
+import io.quorate.core.pubsub.Redelivery;
+import io.quorate.core.pubsub.Retention;
+import io.quorate.core.pubsub.StartPosition;
+import io.quorate.core.pubsub.SubscribeOptions;
+import io.quorate.core.pubsub.Subscriber;
+import io.quorate.core.pubsub.TopicKind;
+import io.quorate.core.pubsub.TopicOptions;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.random.RandomGenerator;
+
+/**
+ * Publishes orders, which two consumers must handle at least once: a group that books each order,
+ * and a reader that stores its own position. A second topic keeps only its last few messages.
+ */
+final class OrdersWorkload {
+  private static final TopicOptions ORDERS =
+      TopicOptions.of(TopicKind.DURABLE)
+          .withPartitions(1)
+          .withRedelivery(Redelivery.defaults().withMaxDeliveries(Integer.MAX_VALUE));
+  private static final TopicOptions EVENTS =
+      ORDERS
+          .withOverflow(Overflow.DROP_OLDEST)
+          .withRetention(Retention.defaults().withMaxMessages(3));
+
+  private final Life life;
+  private final Ledger orders;
+  private final Rising orderSequences;
+  private final Rising eventSequences;
+
+  OrdersWorkload(Life life) {
+    this.life = life;
+    this.orders = new Ledger(life, "the consumer of orders");
+    this.orderSequences = new Rising(life, "the sequence of orders", true);
+    this.eventSequences = new Rising(life, "the sequence of events", true);
+  }
+
+  /** Creates the topics, and joins the group. */
+  void open(Shop shop) {
+    MessageBus bus = shop.cluster.topics();
+    SubscribeOptions tills =
+        SubscribeOptions.group("tills").withStart(StartPosition.EARLIEST).acknowledgedByHand();
+    Subscriber booking =
+        new Subscriber() {
+          @Override
+          public void onDelivery(Delivery order) {
+            shop.booked
+                .put(order.message().text(), orders.value())
+                .handle(
+                    (version, failure) ->
+                        failure == null ? order.ack() : order.nack(Duration.ofSeconds(1)));
+          }
+
+          @Override
+          public void onClosed(String reason) {
+            Retry.later(shop.cluster.environment(), 1_000, () -> open(shop));
+          }
+        };
+    Retry.until(
+        shop.cluster.environment(),
+        () ->
+            bus.create("events", EVENTS)
+                .thenCompose(done -> bus.create("orders", ORDERS))
+                .thenCompose(done -> bus.subscribe("orders", tills, booking)));
+  }
+
+  /** Reads the orders behind the stored position until {@code end}, or until a write fails. */
+  void read(Shop shop, CompletableFuture<?> end) {
+    Environment node = shop.cluster.environment();
+    Retry.until(
+        node,
+        () ->
+            end.isDone()
+                ? end
+                : shop.booked
+                    .get("position")
+                    .thenCompose(
+                        stored ->
+                            read(
+                                shop,
+                                stored.map(last -> Long.parseLong(last.value()) + 1).orElse(0L),
+                                end)));
+  }
+
+  private CompletableFuture<?> read(Shop shop, long from, CompletableFuture<?> end) {
+    CompletableFuture<Object> over = new CompletableFuture<>();
+    end.whenComplete((done, failure) -> over.complete(null));
+    SubscribeOptions options =
+        SubscribeOptions.defaults()
+            .withStart(new StartPosition.FromSequence(from))
+            .withCredits(16)
+            .acknowledgedByHand();
+    Subscriber reader =
+        new Subscriber() {
+          /** The last write; after a failure, no later position is stored. */
+          private CompletableFuture<?> stored = CompletableFuture.completedFuture(null);
+
+          @Override
+          public void onDelivery(Delivery order) {
+            stored =
+                stored
+                    .thenCompose(
+                        before ->
+                            shop.booked
+                                .transaction()
+                                .put("read/" + order.message().text(), "")
+                                .put("position", "" + order.sequence())
+                                .commit())
+                    .thenRun(order::ack);
+            stored.whenComplete(
+                (done, failure) ->
+                    Optional.ofNullable(failure).ifPresent(over::completeExceptionally));
+          }
+
+          @Override
+          public void onClosed(String reason) {
+            over.completeExceptionally(new RefusedException(reason));
+          }
+        };
+    return shop.cluster
+        .topics()
+        .subscribe("orders", options, reader)
+        .thenCompose(subscription -> over.whenComplete((done, failure) -> subscription.close()));
+  }
+
+  CompletableFuture<?> work(Shop shop, RandomGenerator random) {
+    return random.nextInt(3) == 0
+        ? publish(shop, "events", "event", eventSequences)
+        : orders.write(Durability.MAJORITY, key -> publish(shop, "orders", key, orderSequences));
+  }
+
+  private CompletableFuture<?> publish(Shop shop, String topic, String text, Rising sequences) {
+    long beganNanos = life.simulation().nowNanos();
+    return shop.cluster
+        .topics()
+        .publish(topic, Message.of(text))
+        .thenAccept(receipt -> sequences.returned(receipt.sequence(), beganNanos));
+  }
+
+  CompletableFuture<?> probe(Shop shop) {
+    return publish(shop, "events", "probe", eventSequences);
+  }
+
+  CompletableFuture<?> check(Shop shop) {
+    return StoresWorkload.contents(shop.booked)
+        .thenAccept(
+            found -> {
+              // A forced recovery may keep a position and lose its results, or the reverse, and
+              // says so.
+              if (!life.wasForced()) {
+                orders.require(Check.WORK, found);
+                found
+                    .keySet()
+                    .removeIf(key -> key.startsWith("k") && !found.containsKey("read/" + key));
+                orders.require(Check.WORK, found);
+              }
+            });
+  }
+}

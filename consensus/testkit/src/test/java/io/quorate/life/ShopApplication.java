@@ -1,0 +1,48 @@
+package io.quorate.life;
+
+import io.quorate.consensus.cluster.Cluster;
+import java.util.concurrent.CompletableFuture;
+import java.util.random.RandomGenerator;
+
+/** The library's own service: it uses every component, and records what was acknowledged. */
+final class ShopApplication implements Application<Shop> {
+  private final Life life;
+  private final StoresWorkload stores;
+  private final OrdersWorkload orders;
+  private final LocksWorkload locks;
+
+  ShopApplication(Life life) {
+    this.life = life;
+    this.stores = new StoresWorkload(life);
+    this.orders = new OrdersWorkload(life);
+    this.locks = new LocksWorkload(life);
+  }
+
+  @Override
+  public Shop open(Cluster cluster) {
+    Shop shop = new Shop(cluster, life.seed(), life.version(cluster.environment().self()));
+    locks.open(shop, end -> orders.read(shop, end));
+    cluster.ready().thenRun(() -> orders.open(shop));
+    return shop;
+  }
+
+  @Override
+  public CompletableFuture<?> work(Shop shop, RandomGenerator random) {
+    return switch (random.nextInt(10)) {
+      case 0 -> locks.work(shop);
+      case 1, 2, 3 -> orders.work(shop, random);
+      default -> stores.work(shop, random);
+    };
+  }
+
+  @Override
+  public CompletableFuture<?> probe(Shop shop, RandomGenerator random) {
+    return CompletableFuture.allOf(stores.probe(shop), orders.probe(shop));
+  }
+
+  @Override
+  public CompletableFuture<?> check(Shop shop) {
+    locks.check();
+    return CompletableFuture.allOf(stores.check(shop), orders.check(shop));
+  }
+}
