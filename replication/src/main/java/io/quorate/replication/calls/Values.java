@@ -37,6 +37,11 @@ public final class Values<K, V> {
     this.maxFrameBytes = maxFrameBytes;
   }
 
+  /** The same converter with another limit for a message. */
+  public Values<K, V> within(int maxFrameBytes) {
+    return new Values<>(keys, values, maxValueBytes, maxFrameBytes);
+  }
+
   /**
    * Returns {@code value}, unless it is null.
    *

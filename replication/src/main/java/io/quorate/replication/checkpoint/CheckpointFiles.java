@@ -11,6 +11,7 @@ import io.quorate.core.storage.StorageFile;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -345,17 +346,18 @@ final class CheckpointFiles {
   }
 
   boolean isPinnedBy(CheckpointId id, String holder) {
+    return pinOf(id).equals(Optional.of(holder));
+  }
+
+  /** The holder of the pin, which may be an empty text; empty if there is no pin. */
+  Optional<String> pinOf(CheckpointId id) {
     if (!pinned(id)) {
-      return false;
+      return Optional.empty();
     }
-    ByteBuffer expected = ByteBuffer.wrap(Codec.STRING.encode(holder));
     try (StorageFile file = storage.openToRead(path(id) + "/" + PIN)) {
-      if (file.size() != expected.remaining()) {
-        return false;
-      }
-      ByteBuffer found = ByteBuffer.allocate(expected.remaining());
-      file.read(0, found);
-      return found.flip().equals(expected);
+      byte[] holder = new byte[(int) Math.min(BUFFER_BYTES, file.size())];
+      file.read(0, ByteBuffer.wrap(holder));
+      return Optional.of(new String(holder, StandardCharsets.UTF_8));
     }
   }
 

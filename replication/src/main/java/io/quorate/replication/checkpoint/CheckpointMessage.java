@@ -15,6 +15,7 @@ import io.quorate.core.codec.Codec;
  * Chunk:    text shard, varint offset, then the bytes to the end
  * Fetch:    text shard, varint offset, varint most bytes
  * Commit:   the manifest to the end
+ * Pin:      text holder; unknown to release 4aa5a810
  * </pre>
  */
 sealed interface CheckpointMessage {
@@ -37,6 +38,9 @@ sealed interface CheckpointMessage {
   /** Give a piece of a shard. Answered by its bytes. */
   record Fetch(CheckpointId id, String shard, long offset, int maxBytes)
       implements CheckpointMessage {}
+
+  /** Pin a checkpoint, for a holder or with an empty name. Answered by nothing once durable. */
+  record Pin(CheckpointId id, String holder) implements CheckpointMessage {}
 
   /** The table above. */
   Codec<CheckpointMessage> CODEC =
@@ -61,6 +65,9 @@ sealed interface CheckpointMessage {
           } else if (message instanceof Fetch fetch) {
             id(out.int8(6), fetch.id);
             out.text(fetch.shard).varint(fetch.offset).varint(fetch.maxBytes);
+          } else if (message instanceof Pin pin) {
+            id(out.int8(7), pin.id);
+            out.text(pin.holder);
           } else {
             throw new AssertionError("unhandled message " + message);
           }
@@ -80,6 +87,7 @@ sealed interface CheckpointMessage {
             case 4 -> new Commit(ManifestCodec.INSTANCE.read(in));
             case 5 -> new Describe(id);
             case 6 -> new Fetch(id, in.text(), in.varint(), in.varint(8 << 20, "bytes"));
+            case 7 -> new Pin(id, in.text());
             default -> throw in.malformed("kind " + kind);
           };
         }

@@ -12,6 +12,7 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.flow.Window;
+import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
@@ -26,7 +27,9 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalLong;
+import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -54,6 +57,12 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   private final Endpoint endpoint;
   /** As the options say, or as much as the transport takes. */
   private final int chunkBytes;
+  /** The fetches in progress; a second copy into the same files would break them. */
+  private final Map<CheckpointId, CompletableFuture<CheckpointInfo>> fetching = new TreeMap<>();
+
+  /** The time of the last piece of each checkpoint that a peer has pushed lately. */
+  private final Map<CheckpointId, Long> receivedNanos = new TreeMap<>();
+
   private volatile boolean closed;
 
   /**
@@ -100,8 +109,62 @@ final class CheckpointPeers implements Handler, AutoCloseable {
 
   /** Copies {@code id} from {@code peer} to this node, verified and committed. */
   CompletableFuture<CheckpointInfo> fetch(NodeId peer, CheckpointId id) {
+    CompletableFuture<CheckpointInfo> earlier = fetching.get(id);
+    if (earlier != null) {
+      return earlier.exceptionallyComposeAsync(failure -> fetch(peer, id), scope);
+    }
+    CompletableFuture<CheckpointInfo> result = new CompletableFuture<>();
+    fetching.put(id, result);
+    heard.accept(id);
+    files.busy().hold(id);
+    scope.then(
+        fetchNow(peer, id),
+        (info, failure) -> {
+          fetching.remove(id);
+          files.busy().release(id);
+          if (failure == null) {
+            result.complete(info);
+          } else {
+            result.completeExceptionally(failure);
+          }
+        });
+    return result;
+  }
+
+  /** The manifest of {@code id} on {@code peer}. */
+  CompletableFuture<CheckpointInfo> describe(NodeId peer, CheckpointId id) {
     return ask(peer, new CheckpointMessage.Describe(id), options.copyTimeout())
-        .thenApply(ManifestCodec.INSTANCE::read)
+        .thenApply(ManifestCodec.INSTANCE::read);
+  }
+
+  /** Returns whether a fetch has failed because the copy is not as its manifest says. */
+  static boolean isDamage(Throwable failure) {
+    return Failures.cause(failure).getCause() instanceof CorruptionException;
+  }
+
+  /** Returns whether a peer is pushing {@code id} to this node. */
+  boolean isReceiving(CheckpointId id) {
+    expireReceived();
+    return receivedNanos.containsKey(id);
+  }
+
+  private void expireReceived() {
+    long timeoutNanos = Calls.nanosOf(options.copyTimeout());
+    receivedNanos.values().removeIf(nanos -> scope.nowNanos() - nanos > timeoutNanos);
+  }
+
+  /** Pins {@code id} on {@code peer} if it is pinned here. Release 4aa5a810 refuses that. */
+  CompletableFuture<Void> copyPin(NodeId peer, CheckpointId id) {
+    return onDisk(() -> files.pinOf(id))
+        .thenCompose(
+            holder ->
+                holder.isEmpty()
+                    ? CompletableFuture.completedFuture(null)
+                    : ask(peer, new CheckpointMessage.Pin(id, holder.get()), options.copyTimeout()).thenRun(() -> {}));
+  }
+
+  private CompletableFuture<CheckpointInfo> fetchNow(NodeId peer, CheckpointId id) {
+    return describe(peer, id)
         .thenCompose(
             info ->
                 onDisk(() -> begin(id))
@@ -131,17 +194,25 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       request.refuse(e.getMessage());
       return;
     }
+    CompletableFuture<?> turn = CompletableFuture.completedFuture(null);
     if (message instanceof CheckpointMessage.Begin begin) {
       heard.accept(begin.id());
+      expireReceived();
+ receivedNanos.put(begin.id(), scope.nowNanos());
+      if (fetching.containsKey(begin.id())) {
+        turn = fetching.get(begin.id()).handle((fetched, failure) -> null);
+      }
+    } else if (message instanceof CheckpointMessage.Chunk chunk) {
+      receivedNanos.put(chunk.id(), scope.nowNanos());
     }
-    onDisk(() -> serve(message))
+    turn.thenCompose(free -> onDisk(() -> serve(message)))
         .whenComplete(
             (answer, failure) -> {
               if (failure == null) {
                 request.respond(answer);
               } else {
-                request.refuse(String.valueOf(failure.getMessage()));
-              }
+                request.refuse(String.valueOf(Failures.cause(failure).getMessage()));
+ }
             });
   }
 
@@ -162,6 +233,9 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       ManifestCodec.INSTANCE.write(out, files.info(describe.id()));
     } else if (message instanceof CheckpointMessage.Fetch fetch) {
       out.bytes(files.read(fetch.id(), fetch.shard(), fetch.offset(), fetch.maxBytes()));
+    } else if (message instanceof CheckpointMessage.Pin pin) {
+      files.info(pin.id());
+      files.pin(pin.id(), pin.holder());
     } else {
       throw new AssertionError("unhandled message " + message);
     }
@@ -352,7 +426,8 @@ final class CheckpointPeers implements Handler, AutoCloseable {
         .thenApply(ByteReader::new);
   }
 
-  private <T> CompletableFuture<T> onDisk(Callable<T> work) {
+  /** Runs {@code work} on the thread of the directory; completes on the loop. */
+  <T> CompletableFuture<T> onDisk(Callable<T> work) {
     return scope
         .blocking(disk, work)
         .exceptionally(

@@ -4,6 +4,8 @@ import static io.quorate.replication.calls.Values.required;
 
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
+import io.quorate.core.Text;
+import io.quorate.core.cluster.ClusterNode;
 import java.io.OutputStream;
 import java.util.List;
 import java.util.Map;
@@ -21,6 +23,43 @@ import java.util.concurrent.CompletableFuture;
  * loops; cancelling a future does not undo the operation.
  */
 public interface CheckpointStore extends Lifecycle {
+  /**
+   * Opens the checkpoints called {@code name} on this node of a cluster, in the directory {@code
+   * name}. Waits only for the local disk: not to be called on an event loop.
+   *
+   * <p>A save completes once a majority of the listed nodes, and three at most, hold the checkpoint.
+   * Lost copies are made again, and a node that is removed hands its checkpoints over. On a node
+   * that does not know the list yet, saves and {@link #latest} wait for up to a minute.
+   *
+   * @param name 1 to 40 of the characters {@code a-z A-Z 0-9 . _ -}; the same on all nodes
+   * @throws io.quorate.core.storage.StorageException if the directory cannot be used
+   */
+  static CheckpointStore open(ClusterNode cluster, String name) {
+    return open(cluster, name, CheckpointOptions.in(Text.requireName("name", name)));
+  }
+
+  /**
+   * As {@link #open(ClusterNode, String)}, with {@code options}. The list of nodes replaces their
+   * peers; their copies apply if they are more than one.
+   *
+   * @param name replaces the name in the options; empty for a store that had none so far
+   */
+  static CheckpointStore open(ClusterNode cluster, String name, CheckpointOptions options) {
+    return ReplicatedCheckpointStore.open(
+        required("cluster", cluster), required("options", options).withName(name), Optional.empty());
+  }
+
+  /**
+   * As {@link #open(ClusterNode, String, CheckpointOptions)}, with an {@linkplain #open(Environment,
+   * CheckpointOptions, CheckpointArchive) archive}.
+   */
+  static CheckpointStore open(
+      ClusterNode cluster, String name, CheckpointOptions options, CheckpointArchive archive) {
+    return ReplicatedCheckpointStore.open(
+        required("cluster", cluster),
+        required("options", options).withName(name),
+        Optional.of(required("archive", archive)));
+  }
   /**
    * Opens the checkpoints in {@code options.directory()} and removes what unfinished saves left.
    * Waits for the disk: not to be called on an event loop. Saves that another store has under way
@@ -107,8 +146,8 @@ public interface CheckpointStore extends Lifecycle {
   CompletableFuture<Optional<CheckpointInfo>> latest();
 
   /**
-   * As {@link #latest}, for one job in a store that several jobs share. It asks no peers. The
-   * default implementation only searches {@link #list}.
+   * As {@link #latest}, for one job in a store that several jobs share. It asks peers only in a
+   * cluster. The default implementation only searches {@link #list}.
    *
    * @param job the first word of the metadata {@code job}, which is the name of a training job
    */

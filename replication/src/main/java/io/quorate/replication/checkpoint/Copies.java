@@ -4,16 +4,17 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
-import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.cluster.ListedNode;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.calls.Zones;
+import io.quorate.replication.cluster.Adoption;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Comparator;
+import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
-import java.util.SortedMap;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
@@ -29,20 +30,27 @@ final class Copies implements AutoCloseable {
   private static final int PUSH_ATTEMPTS = 3;
   private static final long PUSH_RETRY_NANOS = 500_000_000;
 
+  private final NodeId self;
   private final CheckpointOptions options;
-  private final EventLoop loop;
+  private final Scope loop;
   private final Busy busy;
   private final Consumer<CheckpointId> heardOf;
-  /** Null without peers. */
+
+  /** True if the peers are the nodes of a cluster, of which only a few get each checkpoint. */
+  private final boolean followsList;
+
+  /** Null without peers, like the following two. */
   private final CheckpointPeers peers;
-  /** Null without peers. */
+
   private final Spread spread;
-  private boolean closed;
+  private final Upkeep upkeep;
+
+  private Keepers keepers;
 
   /**
-   * Copies of what is in {@code files}.
+   * Copies of the checkpoints in {@code files}.
    *
-   * @param heardOf told, on the loop, of every checkpoint that a peer names
+   * @param heardOf called on the loop with every checkpoint that a peer names
    */
   Copies(
       Environment environment,
@@ -50,63 +58,117 @@ final class Copies implements AutoCloseable {
       CheckpointOptions options,
       EventLoop loop,
       Executor disk,
-      Busy busy,
+      boolean followsList,
       Consumer<CheckpointId> heardOf) {
+    this.self = environment.self();
     this.options = options;
-    this.loop = loop;
-    this.busy = busy;
+    this.loop = new Scope(loop, environment.clock(), "the checkpoint store");
+    this.busy = files.busy();
     this.heardOf = heardOf;
-    this.peers =
-        options.peers().isEmpty()
-            ? null
-            : new CheckpointPeers(environment, files, options, loop, disk, heardOf);
+    this.followsList = followsList;
+    this.keepers = followsList ? new Keepers(List.of(), 1) : new Keepers(options.peers(), options.copies());
+    if (!followsList && options.peers().isEmpty()) {
+      this.peers = null;
+      this.spread = null;
+      this.upkeep = null;
+      return;
+    }
+    this.peers = new CheckpointPeers(environment, files, options, loop, disk, heardOf);
     String service = new StoreName(options.name()).service("checkpoint-zones");
-    this.spread =
-        peers == null
-            ? null
-            : new Spread(environment.self(), options, new Zones(environment, service, loop));
-    if (spread != null) {
-      loop.execute(spread::learn);
+    this.spread = new Spread(self, this::keepers, new Zones(environment, service, loop));
+    this.upkeep = new Upkeep(self, this.loop, files, peers, spread, this::keepers, options.keepLast());
+    if (!followsList) {
+      loop.execute(upkeep::restore);
     }
   }
 
+  Keepers keepers() {
+    return keepers;
+  }
+
+  /** Empty for a store without peers. */
+  Optional<Upkeep> upkeep() {
+    return Optional.ofNullable(upkeep);
+  }
+
+  /** Keeps the copies on {@code nodes} from now on. */
+  void follow(List<ListedNode> nodes) {
+    spread.remember(Adoption.zonesOf(nodes));
+    keepers = Keepers.among(Adoption.idsOf(nodes), self, options.copies());
+  }
+
+  /** Learns the newest id, which a node of a cluster may have missed. Never fails. */
+  CompletableFuture<?> learnNewest() {
+    if (!followsList) {
+      return CompletableFuture.completedFuture(null);
+    }
+    return Holders.ask(peers, keepers.peers(), keepers.witnesses(), loop)
+        .thenAccept(holders -> holders.byId().keySet().forEach(heardOf));
+  }
+
   /**
-   * Copies {@code info} to every peer. {@code result} completes when enough nodes have it, one of
-   * them in another zone if possible.
+   * Copies {@code info} to every peer, or in a cluster to one more than needed. {@code result}
+   * completes when enough nodes have it, one of them in another zone if possible.
    */
   void replicate(
       CheckpointInfo info, SaveProgress progress, CompletableFuture<CheckpointInfo> result) {
-    if (options.copies() == 1) {
+    if (keepers.copies() == 1) {
       result.complete(info);
     }
-    if (peers == null) {
-      return;
+    if (peers != null) {
+      Replication replication = new Replication(info, progress, result);
+      for (int i = followsList ? keepers.copies() : keepers.peers().size(); i > 0; i--) {
+        replication.pushNext();
+      }
     }
-    List<NodeId> holders = new ArrayList<>();
-    List<NodeId> pending = new ArrayList<>(options.peers());
-    CompletableFuture<?> learned = spread.learn();
-    for (NodeId peer : options.peers()) {
-      busy.hold(info.id());
-      push(peer, info, PUSH_ATTEMPTS)
-          .whenCompleteAsync(
-              (pushed, failure) -> {
-                busy.release(info.id());
-                pending.remove(peer);
-                if (failure == null) {
-                  holders.add(peer);
-                  progress.copied(peer, 1 + holders.size());
-                } else {
-                  log.warn(
-                      "checkpoint not copied id={} peer={} reason={}",
-                      info.id(), peer, reason(failure));
-                }
-                if (spread.isElsewhere(holders)) {
-                  decide(info, holders, pending, result);
-                } else {
-                  learned.whenComplete((zones, neverFails) -> decide(info, holders, pending, result));
-                }
-              },
-              loop);
+  }
+
+  /** The copies of one save. */
+  private final class Replication {
+    private final CheckpointInfo info;
+    private final SaveProgress progress;
+    private final CompletableFuture<CheckpointInfo> result;
+    private final CompletableFuture<?> learned = spread.learn();
+    private final List<NodeId> holders = new ArrayList<>();
+
+    /** The peers whose push has not ended, including those of {@link #unused}. */
+    private final List<NodeId> pending = new ArrayList<>(keepers.peers());
+
+    private final Deque<NodeId> unused =
+        new ArrayDeque<>(followsList ? spread.inTurn(pending, List.of(self)) : pending);
+
+    Replication(
+        CheckpointInfo info, SaveProgress progress, CompletableFuture<CheckpointInfo> result) {
+      this.info = info;
+      this.progress = progress;
+      this.result = result;
+    }
+
+    void pushNext() {
+      NodeId peer = unused.poll();
+      if (peer != null) {
+        busy.hold(info.id());
+        push(peer, info, PUSH_ATTEMPTS).whenCompleteAsync((done, failure) -> pushed(peer, failure), loop);
+      }
+    }
+
+    private void pushed(NodeId peer, Throwable failure) {
+      busy.release(info.id());
+      pending.remove(peer);
+      if (failure == null) {
+        holders.add(peer);
+        progress.copied(peer, 1 + holders.size());
+      } else {
+        log.warn("checkpoint not copied id={} peer={} reason={}", info.id(), peer, reason(failure));
+      }
+      if (spread.isElsewhere(holders)) {
+        decide(info, holders, pending, result);
+      } else {
+        learned.whenComplete((zones, neverFails) -> decide(info, holders, pending, result));
+      }
+      if (!result.isDone() && (failure != null || pending.size() == unused.size())) {
+        pushNext();
+      }
     }
   }
 
@@ -119,11 +181,11 @@ final class Copies implements AutoCloseable {
     int copies = 1 + holders.size();
     boolean isSpread =
         spread.isElsewhere(holders) || !spread.isElsewhere(pending) && !spread.isRequired();
-    if (copies >= options.copies() && isSpread) {
+    if (copies >= keepers.copies() && isSpread) {
       result.complete(info);
     } else if (pending.isEmpty()) {
       String lack =
-          copies < options.copies() ? options.copies() + " wanted" : "all of them in one zone";
+          copies < keepers.copies() ? keepers.copies() + " wanted" : "all of them in one zone";
       result.completeExceptionally(
           new IndeterminateException(
               "checkpoint " + info.id() + " is on " + copies + " nodes, " + lack));
@@ -139,7 +201,7 @@ final class Copies implements AutoCloseable {
             (pushed, failure) -> {
               if (failure == null) {
                 result.complete(null);
-              } else if (attempts == 1 || closed) {
+              } else if (attempts == 1 || loop.isClosed()) {
                 result.completeExceptionally(failure);
               } else {
                 loop.schedule(
@@ -160,80 +222,53 @@ final class Copies implements AutoCloseable {
     return result;
   }
 
-  /** The newest checkpoint that some peer has whole, fetched; {@code local} if none is newer. */
-  CompletableFuture<Optional<CheckpointInfo>> newerThan(Optional<CheckpointInfo> local) {
-    if (options.peers().isEmpty()) {
+  /**
+   * Fetches the newest checkpoint that some peer has whole; {@code local} if none is newer. Only a
+   * store in a cluster asks for the checkpoints of one {@code job}.
+   */
+  CompletableFuture<Optional<CheckpointInfo>> newerThan(
+      Optional<CheckpointInfo> local, Optional<String> job) {
+    if (keepers.peers().isEmpty() || job.isPresent() && !followsList) {
       return CompletableFuture.completedFuture(local);
     }
-    CompletableFuture<Optional<CheckpointInfo>> result = new CompletableFuture<>();
-    SortedMap<CheckpointId, List<NodeId>> holders = new TreeMap<>(Comparator.reverseOrder());
-    int[] answered = {1};
-    int[] left = {options.peers().size()};
-    List<NodeId> absent = new ArrayList<>(options.peers());
-    CompletableFuture<?> learned = spread.learn();
-    for (NodeId peer : options.peers()) {
-      CompletableFuture<List<CheckpointId>> listed = peers.list(peer);
-      learned
-          .thenCompose(zones -> listed)
-          .whenCompleteAsync(
-              (ids, failure) -> {
-                if (failure == null) {
-                  answered[0]++;
-                  absent.remove(peer);
-                  for (CheckpointId id : ids) {
-                    holders.computeIfAbsent(id, i -> new ArrayList<>()).add(peer);
-                  }
-                }
-                if (--left[0] == 0) {
-                  int needed = options.peers().size() + 1 - options.copies() + 1;
-                  if (answered[0] < needed && !spread.survives(absent)) {
-                    result.completeExceptionally(
-                        new RefusedException(
-                            answered[0] + " nodes answered, " + needed
-                                + " are needed to know the newest checkpoint"));
-                  } else {
-                    List<Source> sources = new ArrayList<>();
-                    holders.forEach((id, nodes) -> nodes.forEach(n -> sources.add(new Source(id, n))));
-                    sources.removeIf(s -> local.isPresent() && s.id.compareTo(local.get().id()) <= 0);
-                    fetchFirst(sources, 0, local, result);
-                  }
-                }
-              },
-              loop);
-    }
-    return result;
+    return Holders.ask(peers, keepers.peers(), keepers.peers().size(), loop)
+        .thenCombine(spread.learn(), (holders, zones) -> holders)
+        .thenCompose(
+            holders -> {
+              spread.requireWitnesses(holders.answered());
+              Deque<Source> sources = new ArrayDeque<>();
+              holders.byId().forEach((id, nodes) -> nodes.forEach(n -> sources.add(new Source(id, n))));
+              sources.removeIf(s -> local.isPresent() && s.id.compareTo(local.get().id()) <= 0);
+              return fetchFirst(sources, job).thenApply(found -> found.or(() -> local));
+            });
   }
 
   private record Source(CheckpointId id, NodeId peer) {}
 
-  /** Fetches the newest that can be fetched whole; {@code local} if none can. */
-  private void fetchFirst(
-      List<Source> sources,
-      int index,
-      Optional<CheckpointInfo> local,
-      CompletableFuture<Optional<CheckpointInfo>> result) {
-    if (index == sources.size()) {
-      result.complete(local);
-      return;
+  /** Fetches the first that can be fetched whole. */
+  private CompletableFuture<Optional<CheckpointInfo>> fetchFirst(
+      Deque<Source> sources, Optional<String> job) {
+    Source source = sources.poll();
+    if (source == null) {
+      return CompletableFuture.completedFuture(Optional.empty());
     }
-    Source source = sources.get(index);
-    heardOf.accept(source.id);
-    busy.hold(source.id);
-    peers
-        .fetch(source.peer, source.id)
-        .whenCompleteAsync(
+    CompletableFuture<Boolean> isWanted =
+        job.map(name -> peers.describe(source.peer, source.id).thenApply(info -> Retention.jobOf(info).equals(name)))
+            .orElse(CompletableFuture.completedFuture(true));
+    return isWanted
+        .thenCompose(
+            wanted -> wanted ? peers.fetch(source.peer, source.id) : CompletableFuture.completedFuture(null))
+        .handleAsync(
             (info, failure) -> {
-              busy.release(source.id);
-              if (failure == null) {
-                result.complete(Optional.of(info));
-              } else {
+              if (failure != null) {
                 log.warn(
                     "checkpoint not fetched id={} peer={} reason={}",
                     source.id, source.peer, reason(failure));
-                fetchFirst(sources, index + 1, local, result);
               }
+              return info == null ? fetchFirst(sources, job) : CompletableFuture.completedFuture(Optional.of(info));
             },
-            loop);
+            loop)
+        .thenCompose(found -> found);
   }
 
   private static String reason(Throwable failure) {
@@ -242,7 +277,7 @@ final class Copies implements AutoCloseable {
 
   @Override
   public void close() {
-    closed = true;
+    loop.close();
     if (peers != null) {
       peers.close();
       spread.close();

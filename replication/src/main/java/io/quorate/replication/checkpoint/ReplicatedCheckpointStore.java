@@ -10,12 +10,18 @@ import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
+import io.quorate.core.admin.Admin;
+import io.quorate.core.admin.Operable;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.calls.Calls;
+import io.quorate.replication.calls.StoreName;
+import io.quorate.replication.cluster.Adoption;
 import java.io.OutputStream;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -26,7 +32,9 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -38,6 +46,9 @@ import org.slf4j.LoggerFactory;
 final class ReplicatedCheckpointStore implements CheckpointStore {
   private static final Logger log = LoggerFactory.getLogger(ReplicatedCheckpointStore.class);
   private static final int MAX_OPERATIONS = 10_000;
+
+  /** The time for which a call that needs peers waits for the list of the cluster. */
+  static final Duration FORMING = Duration.ofMinutes(1);
 
   private final Environment environment;
   private final CheckpointOptions options;
@@ -53,10 +64,14 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   /** Those whose shards are being written, also after the store has closed. */
   private final Set<CheckpointId> writing = new TreeSet<>();
   private final Copies copies;
+  private final CheckpointOperations operations;
+  private final List<Registration> registrations = new CopyOnWriteArrayList<>();
   private final Optional<Archiver> archiver;
   private final SaveFigures figures;
   /** True if files may be read alone. */
   private final boolean readOnly;
+
+  private final boolean followsList;
 
   private final Registration environmentEnd;
   private long highestSequence;
@@ -68,7 +83,9 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
       CheckpointOptions options,
       Optional<CheckpointArchive> archive,
       CheckpointFiles files,
-      boolean readOnly) {
+      boolean readOnly,
+      boolean followsList) {
+    this.followsList = followsList;
     this.environment = environment;
     this.options = options;
     this.files = files;
@@ -82,18 +99,50 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     this.calls = new Calls(environment, loop, "the checkpoint store", MAX_OPERATIONS);
     this.saveLanes = new Lanes(environment, name + "-save-");
     this.readLanes = new Lanes(environment, name + (readOnly ? "-view-" : "-read-"));
-    this.copies = new Copies(environment, files, options, loop, directory, busy, this::heardOf);
+    this.copies =
+        new Copies(environment, files, options, loop, directory, followsList, this::heardOf);
+    this.operations =
+        new CheckpointOperations(
+            environment, loop, new StoreName(options.name()), this, copies, files);
     this.archiver = archive.map(its -> new Archiver(environment, options, scope, its, files));
     this.environmentEnd = environment.onClose(this::stop);
   }
 
   static CheckpointStore open(
       Environment environment, CheckpointOptions options, Optional<CheckpointArchive> archive) {
+    ReplicatedCheckpointStore store =
+        open(environment, withoutSelf(environment, options), archive, false);
+    store.register(store.operations.withFixedPeers());
+    return store;
+  }
+
+  static CheckpointStore open(
+      ClusterNode cluster, CheckpointOptions options, Optional<CheckpointArchive> archive) {
+    ReplicatedCheckpointStore store = open(cluster.environment(), options, archive, true);
+    String name = store.register(store.operations);
+    String used = new StoreName(options.name()).service("checkpoint-nodes");
+    Adoption adoption = new Adoption(cluster.agreed(used), store, store.operations);
+    store.registrations.add(cluster.watchNodes(store.operations::follow));
+    store.registrations.add(cluster.adopt("checkpoints", name, adoption));
+    return store;
+  }
+
+  private static ReplicatedCheckpointStore open(
+      Environment environment,
+      CheckpointOptions options,
+      Optional<CheckpointArchive> archive,
+      boolean followsList) {
     CheckpointFiles files = new CheckpointFiles(environment.storage(), options.directory());
     environment.storage().createDirectories(options.directory());
     files.sweep(Set.of());
-    return new ReplicatedCheckpointStore(
-        environment, withoutSelf(environment, options), archive, files, false);
+    return new ReplicatedCheckpointStore(environment, options, archive, files, false, followsList);
+  }
+
+  /** Shows this store to operators until it closes; returns its name. */
+  private String register(Operable operable) {
+    String name = StoreName.forOperators(options.name(), options.directory());
+    registrations.add(Admin.of(environment).register("checkpoints", name, operable));
+    return name;
   }
 
   /** All nodes are given the same list; a copy of a node's own would count twice. */
@@ -107,12 +156,46 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   }
 
   static CheckpointStore openReadOnly(Environment environment, CheckpointOptions options) {
-    return new ReplicatedCheckpointStore(
-        environment,
-        options.withPeers(List.of(), 1),
-        Optional.empty(),
-        new CheckpointFiles(environment.storage(), options.directory()),
-        true);
+    ReplicatedCheckpointStore store =
+        new ReplicatedCheckpointStore(
+            environment,
+            options.withPeers(List.of(), 1),
+            Optional.empty(),
+            new CheckpointFiles(environment.storage(), options.directory()),
+            true,
+            false);
+    store.operations.gate().open();
+    return store;
+  }
+
+  /** Starts an operation that needs to know the peers. */
+  private <T> CompletableFuture<T> beginFormed(Calls.Work<T> work) {
+    return operations.gate().pass(FORMING, left -> calls.begin(Calls.NO_LIMIT, work));
+  }
+
+  /** Runs {@code work} on the loop, once the peers are known. */
+  <T> CompletableFuture<T> whenFormed(Supplier<CompletableFuture<T>> work) {
+    return beginFormed(
+        result -> work.get().whenComplete((value, failure) -> finish(result, value, failure)));
+  }
+
+  /** Runs work that calls a user's stream. Call this on the loop. */
+  <T> CompletableFuture<T> onLane(Callable<T> work) {
+    int lane = readLanes.take();
+    return scope
+        .<T>blocking(readLanes.executor(lane), work)
+        .whenComplete((value, failure) -> readLanes.free(lane));
+  }
+
+  /** Completes once the running saves have ended, in whichever way. Call this on the loop. */
+  CompletableFuture<?> whenSaved() {
+    return CompletableFuture.allOf(saves.toArray(CompletableFuture<?>[]::new))
+        .handle((done, failure) -> null);
+  }
+
+  @Override
+  public CompletableFuture<Void> ready() {
+    return followsList ? Reply.of(environment, operations.hasData()) : CheckpointStore.super.ready();
   }
 
   private void requireWritable() {
@@ -138,10 +221,10 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     SortedMap<String, String> notes = new TreeMap<>(required("metadata", metadata));
     ManifestCodec.requireReadable(notes);
     SaveListener listener = new SaveListener(environment, required("progress", progress));
-    return calls.begin(
-        Calls.NO_LIMIT,
+    return beginFormed(
         result -> {
           requireWritable();
+          operations.requireMember();
           if (saves.size() == options.maxSavesInFlight()) {
             throw new RefusedException(saves.size() + " saves are in flight, the maximum");
           }
@@ -154,6 +237,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
           archiver
               .map(Archiver::known)
               .orElse(CompletableFuture.completedFuture(null))
+              .thenCompose(known -> copies.learnNewest())
               .thenCompose(known -> prepareNext())
               .whenComplete(
                   (id, failure) -> {
@@ -245,31 +329,25 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   @Override
   public CompletableFuture<Optional<CheckpointInfo>> latest() {
-    return calls.begin(
-        Calls.NO_LIMIT,
-        result ->
-            scope.blocking(directory, () -> new Newest(files, readOnly).find())
-                .thenCompose(
-                    here ->
-                        copies
-                            .newerThan(here.good())
-                            .thenCompose(found -> archived(found, Optional.empty()))
-                            .thenApply(found -> here.requireUsable(options.directory(), found)))
-                .whenComplete((info, failure) -> finish(result, info, failure)));
+    return newest(Optional.empty());
   }
 
   @Override
   public CompletableFuture<Optional<CheckpointInfo>> latestOf(String job) {
-    required("job", job);
-    return calls.begin(
-        Calls.NO_LIMIT,
-        result ->
-            scope.blocking(directory, () -> new Newest(files, readOnly).findOf(job))
+    return newest(Optional.of(required("job", job)));
+  }
+
+  private CompletableFuture<Optional<CheckpointInfo>> newest(Optional<String> job) {
+    Newest local = new Newest(files, readOnly);
+    return whenFormed(
+        () ->
+            scope.blocking(directory, () -> job.map(local::findOf).orElseGet(local::find))
                 .thenCompose(
                     here ->
-                        archived(here.good(), Optional.of(job))
-                            .thenApply(found -> here.requireUsable(options.directory(), found)))
-                .whenComplete((info, failure) -> finish(result, info, failure)));
+                        copies
+                            .newerThan(here.good(), job)
+                            .thenCompose(found -> archived(found, job))
+                            .thenApply(found -> here.requireUsable(options.directory(), found))));
   }
 
   private CompletableFuture<Optional<CheckpointInfo>> archived(
@@ -309,16 +387,13 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
         Calls.NO_LIMIT,
         result -> {
           busy.hold(checkpoint.id());
-          int lane = readLanes.take();
-          scope.blocking(
-                  readLanes.executor(lane),
+          onLane(
                   () -> {
                     files.copy(checkpoint.id(), info, out);
                     return true;
                   })
               .whenComplete(
                   (done, failure) -> {
-                    readLanes.free(lane);
                     busy.release(checkpoint.id());
                     finish(result, null, failure);
                   });
@@ -452,6 +527,8 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
       released = true;
       environmentEnd.close();
       figures.close();
+      registrations.forEach(Registration::close);
+      operations.close();
       copies.close();
       archiver.ifPresent(Archiver::close);
       Set<CheckpointId> unfinished = new TreeSet<>(writing);

@@ -1,11 +1,16 @@
 package io.quorate.replication.checkpoint;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.replication.calls.Zones;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
@@ -17,25 +22,54 @@ final class Spread implements AutoCloseable {
   private static final int MIN_ZONES = 3;
 
   private final NodeId self;
-  private final List<NodeId> peers;
+  private final Supplier<Keepers> keepers;
   private final Zones zones;
-  private final boolean applies;
 
-  Spread(NodeId self, CheckpointOptions options, Zones zones) {
+  Spread(NodeId self, Supplier<Keepers> keepers, Zones zones) {
     this.self = self;
-    this.peers = options.peers();
+    this.keepers = keepers;
     this.zones = zones;
-    this.applies = zones.isStated() && options.copies() > 1;
+  }
+
+  private boolean applies() {
+    return zones.isStated() && keepers.get().copies() > 1;
+  }
+
+  /** Takes the zones from the list of a cluster. */
+  void remember(Map<NodeId, String> listed) {
+    zones.remember(listed);
   }
 
   /** Asks the peers whose zones are unknown. Never fails. */
   CompletableFuture<?> learn() {
-    return zones.ask(peers.stream().filter(peer -> applies && zones.of(peer).isEmpty()).toList());
+    return zones.ask(
+        keepers.get().peers().stream()
+            .filter(peer -> applies() && zones.of(peer).isEmpty())
+            .toList());
+  }
+
+  /** Orders {@code nodes} so that each is in the zone with the fewest holders and earlier nodes. */
+  List<NodeId> inTurn(Collection<NodeId> nodes, Collection<NodeId> holders) {
+    Map<String, Integer> counts = new TreeMap<>();
+    Map<NodeId, Integer> ranks = new TreeMap<>();
+    Stream.concat(holders.stream(), nodes.stream())
+        .forEach(node -> ranks.put(node, counts.merge(zones.of(node).orElse(""), 1, Integer::sum)));
+    return nodes.stream().sorted(Comparator.comparing(ranks::get)).toList();
+  }
+
+  /** Returns whether all {@code holders} are in one zone, and {@code node} is in another. */
+  boolean isWidenedBy(NodeId node, Collection<NodeId> holders) {
+    List<Optional<String>> held = holders.stream().map(zones::of).distinct().toList();
+    return applies()
+        && held.size() == 1
+        && held.get(0).isPresent()
+        && zones.of(node).isPresent()
+        && !zones.of(node).equals(held.get(0));
   }
 
   /** Returns whether one of {@code nodes} is known to be in another zone than this node. */
   boolean isElsewhere(Collection<NodeId> nodes) {
-    return applies
+    return applies()
         && nodes.stream()
             .map(zones::of)
             .anyMatch(zone -> zone.isPresent() && !zone.equals(zones.of(self)));
@@ -43,8 +77,8 @@ final class Spread implements AutoCloseable {
 
   /** Returns whether a save fails without a copy in another zone. */
   boolean isRequired() {
-    return applies
-        && Stream.concat(Stream.of(self), peers.stream())
+    return applies()
+        && Stream.concat(Stream.of(self), keepers.get().peers().stream())
                 .flatMap(node -> zones.of(node).stream())
                 .distinct()
                 .count()
@@ -54,7 +88,7 @@ final class Spread implements AutoCloseable {
   /**
    * Returns whether each saved checkpoint has a copy outside {@code absent}: they form one zone.
    */
-  boolean survives(Collection<NodeId> absent) {
+  private boolean survives(Collection<NodeId> absent) {
     List<Optional<String>> lost = absent.stream().map(zones::of).distinct().toList();
     return isRequired() && lost.size() == 1 && lost.get(0).isPresent();
   }
@@ -62,5 +96,19 @@ final class Spread implements AutoCloseable {
   @Override
   public void close() {
     zones.close();
+  }
+
+  /** Throws unless this node and {@code answered} include a holder of every checkpoint. */
+  void requireWitnesses(Collection<NodeId> answered) {
+    Keepers now = keepers.get();
+    List<NodeId> absent = now.peers().stream().filter(peer -> !answered.contains(peer)).toList();
+    int present = now.peers().size() - absent.size();
+    if (present < now.witnesses() && !survives(absent)) {
+      throw new RefusedException(
+          (present + 1)
+              + " nodes answered, "
+              + (now.witnesses() + 1)
+              + " are needed to know the newest checkpoint");
+    }
   }
 }

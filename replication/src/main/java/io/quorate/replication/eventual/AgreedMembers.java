@@ -13,6 +13,7 @@ import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.Tag;
+import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.Requests;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.clock.TagClock;
@@ -22,11 +23,8 @@ import java.util.Collection;
 import java.util.List;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
 import java.util.function.LongConsumer;
-import java.util.function.LongSupplier;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -56,11 +54,10 @@ final class AgreedMembers implements Handler, AutoCloseable {
   private final EventLoop loop;
   private final NodeId self;
   private final TagClock clock;
-  private final LongSupplier wallMillis;
   private final Endpoint endpoint;
   private final Requests requests;
-  private final Function<List<NodeId>, CompletableFuture<Void>> goOver;
-  private final Supplier<CompletableFuture<Void>> leave;
+  private final Steps steps;
+
   private Listing newest;
 
   /** Former members that may not know {@link #newest}. */
@@ -74,53 +71,48 @@ final class AgreedMembers implements Handler, AutoCloseable {
 
   private boolean closed;
 
-  /** The members set by one call. */
-  private record Listing(Tag tag, List<NodeId> members) {
-    byte[] encode(long wallMillis) {
-      ByteWriter out = new ByteWriter().int8(VERSION);
-      Tag.CODEC.write(out, tag);
-      out.varint(members.size());
-      members.forEach(member -> out.text(member.value()));
-      return out.varint(DELETIONS).varint(Math.max(0, wallMillis)).toByteArray();
-    }
+  /** The changes of this node's callers, which take effect in the order of the calls. */
+  private CompletableFuture<?> lastChange = CompletableFuture.completedFuture(null);
 
-    static Listing decode(ByteReader in) {
-      in.expectVersion(VERSION, "list of members");
-      Tag tag = Tag.CODEC.read(in);
-      List<NodeId> members = new ArrayList<>();
-      for (int i = in.count(2, "members"); i > 0; i--) {
-        members.add(NodeId.of(in.text(64, "member")));
-      }
-      return new Listing(tag, List.copyOf(members));
-    }
+  /** The effects of a list on this node. */
+  interface Steps {
+    /** Exchanges all writes with {@code member}, while both still have the same members. */
+    CompletableFuture<?> sync(NodeId member);
+
+    /** Makes this node use the members, or leave if it is not among them. */
+    CompletableFuture<Void> use(Listing listing);
   }
 
-  /**
-   * Starts with the members given when the store was opened.
-   *
-   * @param goOver makes this node use other members
-   * @param leave makes this node continue alone
-   */
+  /** Starts with {@code first}. */
   AgreedMembers(
       Environment environment,
       EventLoop loop,
       TagClock clock,
-      LongSupplier wallMillis,
       StoreName name,
       String kind,
-      List<NodeId> members,
-      Function<List<NodeId>, CompletableFuture<Void>> goOver,
-      Supplier<CompletableFuture<Void>> leave) {
+      Listing first,
+      Steps steps) {
     this.loop = loop;
     this.self = environment.self();
     this.clock = clock;
-    this.wallMillis = wallMillis;
-    this.goOver = goOver;
-    this.leave = leave;
-    this.newest = new Listing(Tag.NONE, members);
+    this.steps = steps;
+    this.newest = first;
     this.endpoint = name.open(environment.transport(), kind + "-members", loop, this);
     this.requests = new Requests(endpoint, clock, MIN_TIMEOUT);
     round();
+  }
+
+  /** The newest list that this node knows. */
+  Listing newest() {
+    return newest;
+  }
+
+  private byte[] encode(Listing listing) {
+    return listing
+        .write(new ByteWriter().int8(VERSION))
+        .varint(DELETIONS)
+        .varint(Math.max(0, clock.ownWallMillis()))
+        .toByteArray();
   }
 
   /**
@@ -131,7 +123,7 @@ final class AgreedMembers implements Handler, AutoCloseable {
     if (closed) {
       return;
     }
-    TreeSet<NodeId> audience = new TreeSet<>(newest.members);
+    TreeSet<NodeId> audience = new TreeSet<>(newest.members());
     audience.addAll(departed);
     audience.remove(self);
     askedBack.clear();
@@ -157,23 +149,53 @@ final class AgreedMembers implements Handler, AutoCloseable {
   /**
    * Makes all nodes, former members and {@code members}, use {@code members}.
    *
+   * @param needed the nodes that must have opened the store if they answer
    * @param begins called when the change may take effect
+   * @return the list of this change
    */
-  CompletableFuture<Void> change(Collection<NodeId> members, Runnable begins) {
-    TreeSet<NodeId> audience = new TreeSet<>(newest.members);
+  CompletableFuture<Listing> change(
+      Collection<NodeId> members, Collection<NodeId> needed, Runnable begins) {
+    TreeSet<NodeId> audience = new TreeSet<>(newest.members());
     audience.addAll(members);
     audience.remove(self);
     // The first question changes nothing: a node that cannot understand it could not follow the
     // change.
-    return ask(audience, members)
-        .thenCompose(
-            known -> {
-              begins.run();
-              Tag tag = clock.above(newest.tag.time(), clock.wallMillis());
-              Listing next = new Listing(tag, List.copyOf(new TreeSet<>(members)));
-              CompletableFuture<Void> here = adopt(next);
-              return ask(audience, List.of()).thenCompose(told -> here);
-            });
+    CompletableFuture<Void> asked = ask(audience, needed);
+    CompletableFuture<Listing> told = new CompletableFuture<>();
+    lastChange =
+        lastChange
+            .thenCompose(earlier -> asked)
+            .thenCompose(known -> syncBeforeLeaving(members))
+            .thenRun(
+                () -> {
+                  begins.run();
+                  Tag tag = clock.above(newest.tag().time(), clock.wallMillis());
+                  Listing next = new Listing(tag, List.copyOf(new TreeSet<>(members)));
+                  CompletableFuture<Void> here = adopt(next);
+                  Calls.pipe(ask(audience, List.of()).thenCombine(here, (all, own) -> next), told);
+                })
+            .handle((done, failure) -> failure == null || told.completeExceptionally(failure));
+    return told;
+  }
+
+  /**
+   * Fetches the writes of the members that leave. Their later hand-over could lose old writes,
+   * which it cannot tell from those of deleted keys. An unreachable member is left out.
+   */
+  private CompletableFuture<?> syncBeforeLeaving(Collection<NodeId> members) {
+    boolean stays = members.contains(self);
+    return CompletableFuture.allOf(
+        newest.members().stream()
+            .filter(other -> !other.equals(self) && members.contains(other) != stays)
+            .map(other -> steps.sync(other).handle((done, failure) -> logUnsynced(other, failure)))
+            .toArray(CompletableFuture<?>[]::new));
+  }
+
+  private static Void logUnsynced(NodeId member, Throwable failure) {
+    if (failure != null) {
+      log.debug("not synced before the change member={}", member, failure);
+    }
+    return null;
   }
 
   /**
@@ -206,7 +228,7 @@ final class AgreedMembers implements Handler, AutoCloseable {
     Listing told = newest;
     long askedNanos = clock.monotonicNanos();
     return requests
-        .send(peer, told.encode(wallMillis.getAsLong()))
+        .send(peer, encode(told))
         .thenAcceptAsync(
             answer -> {
               Listing its =
@@ -224,7 +246,8 @@ final class AgreedMembers implements Handler, AutoCloseable {
 
   private Listing read(NodeId peer, byte[] payload, LongConsumer onWallMillis) {
     ByteReader in = new ByteReader(payload);
-    Listing its = Listing.decode(in);
+    in.expectVersion(VERSION, "list of members");
+    Listing its = Listing.read(in);
     if (in.remaining() > 0) {
       if ((in.varint() & DELETIONS) != 0) {
         reading.add(peer);
@@ -271,25 +294,20 @@ final class AgreedMembers implements Handler, AutoCloseable {
   }
 
   private void take(Listing its) {
-    if (its.tag.compareTo(newest.tag) > 0 && !closed) {
+    if (its.tag().compareTo(newest.tag()) > 0 && !closed) {
       adopt(its);
     }
   }
 
   private CompletableFuture<Void> adopt(Listing next) {
-    departed.addAll(newest.members);
-    departed.removeAll(next.members);
+    departed.addAll(newest.members());
+    departed.removeAll(next.members());
     departed.remove(self);
-    newest = next;
-    if (next.members.contains(self)) {
-      log.info("members changed self={} members={}", self, next.members);
-      return goOver.apply(next.members);
+    if (!next.members().equals(newest.members())) {
+      log.info("members changed self={} members={}", self, next.members());
     }
-    log.warn(
-        "this node was removed from the members and no longer syncs self={} members={}",
-        self,
-        next.members);
-    return leave.get();
+    newest = next;
+    return steps.use(next);
   }
 
   @Override
@@ -302,7 +320,7 @@ final class AgreedMembers implements Handler, AutoCloseable {
       return;
     }
     take(its);
-    request.respond(newest.encode(wallMillis.getAsLong()));
+    request.respond(encode(newest));
   }
 
   /** The age of a request is unknown, so its time can only prompt a measurement. */

@@ -8,16 +8,17 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
 import io.quorate.replication.Tag;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.Endings;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.clock.TagClock;
+import io.quorate.replication.cluster.HandOver;
+import io.quorate.replication.cluster.Opener;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
-import io.quorate.replication.local.LocalStore;
 import io.quorate.replication.quorum.Consistency;
 import io.quorate.replication.replica.Arrival;
 import io.quorate.replication.replica.CellTable;
@@ -26,6 +27,7 @@ import io.quorate.replication.replica.InitialSync;
 import io.quorate.replication.replica.LeftOut;
 import io.quorate.replication.replica.Quorums;
 import io.quorate.replication.replica.Repair;
+import io.quorate.replication.replica.ReplicaFiles;
 import io.quorate.replication.replica.TablePages;
 import io.quorate.replication.scan.Page;
 import io.quorate.replication.scan.Restore;
@@ -39,16 +41,21 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /**
  * One member: a table of cells, the news of its own writes to the others, and repair for whatever
  * news did not arrive. All state belongs to the event loop.
  */
-final class EventualNode {
+final class EventualNode implements AgreedMembers.Steps, Opener.Node {
   /** Of operations that are begun without one. */
   static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   private static final int MAX_OPERATIONS = 1 << 16;
+
+  private static final Repetition INSISTING = Repetition.pausing(200_000_000L, 5_000_000_000L);
+  private static final long PATIENCE_NANOS = 30_000_000_000L;
 
   private final Environment environment;
   private final Scope scope;
@@ -60,6 +67,8 @@ final class EventualNode {
   private final Repair repair;
   private final InitialSync initialSync;
   private final AgreedMembers agreed;
+  private final MembersFile file;
+  private final HandOver handOver;
   private final Registration environmentEnd;
 
   /** Completes when the store has released its files; fails after a fatal disk error. */
@@ -75,6 +84,12 @@ final class EventualNode {
   /** True if the others have gone on without this member. */
   private boolean isAway;
 
+  /** True while this node is no member, and so refuses writes. */
+  private boolean hasLeft;
+
+  /** The last wait for the data of the others; null until one is needed. */
+  private CompletableFuture<Void> syncing;
+
   private CompletableFuture<Void> ended;
 
   private EventualNode(
@@ -83,7 +98,10 @@ final class EventualNode {
       Identity identity,
       CellTable table,
       EventualOptions options,
-      String kind) {
+      String kind,
+      MembersFile file,
+      Listing first) {
+    this.file = file;
     this.environment = environment;
     this.scope = new Scope(loop, environment.clock(), "the store");
     this.identity = identity;
@@ -118,18 +136,15 @@ final class EventualNode {
                 new NoQuorums()),
             identity);
     this.initialSync = new InitialSync(environment, loop, repair);
-    this.agreed =
-        new AgreedMembers(
-            environment,
-            loop,
-            identity.clock(),
-            identity.clock()::ownWallMillis,
-            name,
-            kind,
-            table.topology().nodes(),
-            members -> goOverTo(Everywhere.among(members)),
-            this::left);
-    table.store().onFailure(outcome::completeExceptionally);
+    this.agreed = new AgreedMembers(environment, loop, identity.clock(), name, kind, first, this);
+    this.handOver = new HandOver(environment, name.service(kind + "-handover"), loop, this::finish);
+    handOver.track(first.members());
+    if (file.followsCluster() || !first.members().contains(environment.self())) {
+      loop.execute(() -> use(agreed.newest()));
+    }
+    hasLeft = !first.members().contains(environment.self());
+
+  table.store().onFailure(outcome::completeExceptionally);
     this.environmentEnd = environment.onClose(this::shutdown);
     calls.explainLateness(
         () -> table.store().isWritable() ? "" : ": the disk of this node is full or has failed");
@@ -149,56 +164,57 @@ final class EventualNode {
     }
   }
 
+  /** Opens a node with {@code members}, unless they were changed since the last such call. */
   static CompletableFuture<EventualNode> open(
       Environment environment, Collection<NodeId> members, EventualOptions options, String kind) {
     required("environment", environment);
     required("options", options);
-    Everywhere everywhere = everywhere(environment, members);
-    return Endings.untilClosed(environment, () -> open(environment, everywhere, options, kind));
+    List<NodeId> given = everywhere(environment, members).members();
+    return open(environment, given, () -> CompletableFuture.completedFuture(given), options, kind);
   }
 
-  private static CompletableFuture<EventualNode> open(
-      Environment environment, Everywhere everywhere, EventualOptions options, String kind) {
-    EventLoop loop = environment.eventLoop(kind);
-    return Endings.of(environment)
-        .ended(loop)
-        .thenCompose(ended -> LocalStore.open(environment, loop, options.local()))
-        .thenCompose(
-            store ->
-                Calls.endingOnFailure(
-                    Identity.begin(
-                            environment,
-                            loop,
-                            options.local(),
-                            Calls.millisOf(options.maxDrift()))
-                        .thenCompose(
-                            identity ->
-                                CellTable.over(store, loop, identity.clock(), everywhere, false)
-                                    .thenApply(
-                                        table ->
-                                            over(
-                                                environment,
-                                                loop,
-                                                identity,
-                                                table,
-                                                options,
-                                                kind))),
-                    store::shutdown));
-  }
-
-  private static EventualNode over(
+  /**
+   * Opens a node with the members on its disk.
+   *
+   * @param given see {@link MembersFile}
+   * @param first gives the members if the disk has none
+   */
+  static CompletableFuture<EventualNode> open(
       Environment environment,
-      EventLoop loop,
-      Identity identity,
-      CellTable table,
+      List<NodeId> given,
+      Supplier<CompletableFuture<List<NodeId>>> first,
       EventualOptions options,
       String kind) {
-    try {
-      return new EventualNode(environment, loop, identity, table, options, kind);
-    } catch (RuntimeException e) {
-      identity.close();
-      throw e;
-    }
+    return Endings.untilClosed(
+        environment,
+        () -> {
+          EventLoop loop = environment.eventLoop(kind);
+          MembersFile file = new MembersFile(environment, loop, options.local().directory(), given);
+          return file.read()
+              .thenCompose(
+                  kept ->
+                      kept.map(CompletableFuture::completedFuture)
+                          .orElseGet(() -> first.get().thenApply(its -> new Listing(Tag.NONE, its))))
+              .thenCompose(listing -> over(environment, loop, options, kind, file, listing));
+        });
+  }
+
+  private static CompletableFuture<EventualNode> over(
+      Environment environment,
+      EventLoop loop,
+      EventualOptions options,
+      String kind,
+      MembersFile file,
+      Listing first) {
+    return ReplicaFiles.open(
+        environment,
+        loop,
+        options.local(),
+        options.maxDrift(),
+        Everywhere.among(first.members()),
+        (identity, table) ->
+            CompletableFuture.completedFuture(
+                new EventualNode(environment, loop, identity, table, options, kind, file, first)));
   }
 
   static void requireOne(Consistency consistency) {
@@ -221,7 +237,9 @@ final class EventualNode {
   }
 
   private List<NodeId> others(List<NodeId> members) {
-    return members.stream().filter(node -> !node.equals(environment.self())).toList();
+    return members.contains(environment.self())
+        ? members.stream().filter(node -> !node.equals(environment.self())).toList()
+        : List.of();
   }
 
   /**
@@ -234,6 +252,7 @@ final class EventualNode {
         Calls.NO_LIMIT,
         result -> {
           calls.takesEffect(result);
+          file.reset();
           Calls.pipe(goOverTo(next), result);
         });
   }
@@ -247,17 +266,88 @@ final class EventualNode {
     List<NodeId> wanted = List.copyOf(members);
     return calls.begin(
         Calls.NO_LIMIT,
-        result -> Calls.pipe(agreed.change(wanted, () -> calls.takesEffect(result)), result));
+        result ->
+            Calls.pipe(
+                agreed
+                    .change(wanted, wanted, () -> calls.takesEffect(result))
+                    .thenCompose(listing -> awaitHandOver(listing, node -> !wanted.contains(node))),
+                result));
   }
 
-  /** The others go on without this member, and this member alone. */
-  private CompletableFuture<Void> left() {
+  /** Follows the list of a cluster: also waits for new members, and leaves out nodes without the store. */
+  CompletableFuture<Void> follow(Collection<NodeId> members, List<NodeId> former) {
+    return calls.begin(
+        Calls.NO_LIMIT,
+        result -> {
+          handOver.track(former);
+          Calls.pipe(
+              agreed
+                  .change(members, List.of(), () -> calls.takesEffect(result))
+                  .thenCompose(listing -> awaitHandOver(listing, node -> true)),
+              result);
+        });
+  }
+
+  /** A later change takes the wait over. */
+  private CompletableFuture<Void> awaitHandOver(Listing listing, Predicate<NodeId> isAwaited) {
+    return scope.repeat(
+        () ->
+            agreed.newest().equals(listing)
+                ? handOver.await(listing.members(), isAwaited)
+                : CompletableFuture.<Void>completedFuture(null),
+        INSISTING.within(PATIENCE_NANOS));
+  }
+
+  @Override
+  public CompletableFuture<?> sync(NodeId member) {
+    return repair.compareWith(member);
+  }
+
+  @Override
+  public CompletableFuture<Void> use(Listing listing) {
+    handOver.track(listing.members());
+    CompletableFuture<Void> kept = file.write(listing);
+    if (listing.members().contains(environment.self())) {
+      return goOverTo(Everywhere.among(listing.members())).thenCompose(done -> kept);
+    }
     isAway = true;
-    return goOverTo(Everywhere.among(List.of(environment.self())));
+    if (!file.followsCluster() && !hasLeft && !table.isUsed()) {
+      // A node that waits to be added serves alone.
+      return goOverTo(Everywhere.among(List.of(environment.self())));
+    }
+    CompletableFuture<Void> left = goOverTo(Everywhere.among(listing.members()));
+    // No node asks for the hand-over if this one was unreachable during the change.
+    scope.repeat(this::leave, INSISTING.after(failure -> agreed.newest() == listing && hasLeft));
+    return left;
+  }
+
+  /** This node's part in a {@link HandOver}. */
+  private CompletableFuture<?> finish(List<NodeId> members) {
+    if (outcome.isCompletedExceptionally()) {
+      return CompletableFuture.completedFuture(null);
+    }
+    return members.contains(environment.self()) ? synced() : leave();
+  }
+
+  private CompletableFuture<Void> leave() {
+    List<NodeId> members = agreed.newest().members();
+    if (members.contains(environment.self())) {
+      throw new RefusedException("it has not heard of the change");
+    }
+    return goOverTo(Everywhere.among(members)).thenCompose(done -> repair.giveStrays());
+  }
+
+  /** Throws unless the other members will receive a write. */
+  void requireMember() {
+    if (hasLeft) {
+      throw new RefusedException(
+          "node " + environment.self() + " is not among the members " + agreed.newest().members());
+    }
   }
 
   private CompletableFuture<Void> goOverTo(Everywhere next) {
     others = others(next.members());
+    hasLeft = !next.members().contains(environment.self());
     changed = changed.handle((done, failure) -> null).thenCompose(before -> goOver(next));
     return changed;
   }
@@ -266,7 +356,7 @@ final class EventualNode {
     if (next.equals(table.topology())) {
       return CompletableFuture.completedFuture(null);
     }
-    boolean isBack = isAway && next.members().size() > 1;
+    boolean isBack = isAway && !others(next.members()).isEmpty();
     CompletableFuture<Void> before =
         isBack ? identity.becomeOldCopy() : CompletableFuture.completedFuture(null);
     return before
@@ -278,6 +368,8 @@ final class EventualNode {
                 // The others may have deleted keys meanwhile, and forgotten that.
                 isAway = false;
                 repair.becomeOldCopy();
+                initialSync.restart();
+                syncing = null;
               }
               if (ended == null) {
                 repair.topologyChanged();
@@ -372,7 +464,25 @@ final class EventualNode {
 
   /** Completes once this member holds what the others held. */
   CompletableFuture<Void> ready() {
-    return calls.begin(Calls.NO_LIMIT, initialSync::await);
+    return calls.begin(
+        Calls.NO_LIMIT,
+        result ->
+            Calls.pipe(
+                file.followsCluster() ? scope.repeat(this::synced, INSISTING) : synced(), result));
+  }
+
+  private CompletableFuture<Void> synced() {
+    CompletableFuture<Void> synced = new CompletableFuture<>();
+    changed.whenComplete((done, failure) -> initialSync.await(synced));
+    return synced.thenRun(this::requireMember);
+  }
+
+  /** Returns whether {@link #ready} would complete now, or has since the last change. */
+  boolean hasData() {
+    if (syncing == null || syncing.isCompletedExceptionally()) {
+      syncing = synced();
+    }
+    return !hasLeft && syncing.isDone() && !syncing.isCompletedExceptionally();
   }
 
   CompletableFuture<Integer> repair() {
@@ -407,7 +517,8 @@ final class EventualNode {
   }
 
   /** Lets what is under way end, for a second at most, then lets go of the disk. */
-  CompletableFuture<Void> shutdown() {
+  @Override
+  public CompletableFuture<Void> shutdown() {
     CompletableFuture<Void> done = new CompletableFuture<>();
     Endings.of(environment).begun(done);
     Calls.pipe(done, outcome);
@@ -425,19 +536,18 @@ final class EventualNode {
     return done;
   }
 
-  /** As {@link #shutdown}, with a future for users. */
-  CompletableFuture<Void> shutdownForUser() {
-    return Reply.ofEnd(environment, shutdown());
-  }
-
-  CompletableFuture<Void> outcome() {
-    return Reply.ofEnd(environment, outcome);
+  @Override
+  public CompletableFuture<Void> outcome() {
+    return outcome;
   }
 
   private CompletableFuture<Void> end() {
     environmentEnd.close();
     news.close();
     agreed.close();
+    handOver.close();
+    file.close();
+    scope.close();
     identity.close();
     initialSync.close();
     repair.close();

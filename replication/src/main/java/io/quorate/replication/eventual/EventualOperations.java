@@ -1,13 +1,11 @@
 package io.quorate.replication.eventual;
 
-import io.quorate.core.NodeId;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.scan.KeyValueActions;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
 
 /** The reports and the actions of the two kinds of eventually consistent stores. */
@@ -15,7 +13,7 @@ final class EventualOperations {
   private EventualOperations() {}
 
   /** The operations of a store in which the last write wins. */
-  static final class LastWriter<K, V> extends KeyValueActions<K, V> implements Operable.Movable {
+  static final class LastWriter<K, V> extends KeyValueActions<K, V> {
     private final LastWriterStore<K, V> store;
 
     LastWriter(LastWriterStore<K, V> store, Codec<K> keys, Codec<V> values) {
@@ -29,26 +27,16 @@ final class EventualOperations {
     }
 
     @Override
-    public CompletableFuture<?> use(SortedSet<NodeId> nodes) {
-      return store.changeMembersEverywhere(nodes);
-    }
-
-    @Override
     public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
       return store.backupAfterRepair(out);
     }
   }
 
   /** The operations of a store that merges values, which therefore cannot be overwritten. */
-  record Merging(JoiningStore<?, ?> store) implements Operable.Movable {
+  record Merging(JoiningStore<?, ?> store) implements Operable {
     @Override
     public CompletableFuture<Report> report() {
       return store.report();
-    }
-
-    @Override
-    public CompletableFuture<?> use(SortedSet<NodeId> nodes) {
-      return store.changeMembersEverywhere(nodes);
     }
 
     @Override

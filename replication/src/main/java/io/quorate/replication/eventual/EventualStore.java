@@ -1,8 +1,12 @@
 package io.quorate.replication.eventual;
 
+import static io.quorate.replication.calls.Values.required;
+
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
+import io.quorate.core.Text;
+import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
@@ -29,6 +33,28 @@ import java.util.concurrent.CompletableFuture;
  * not confirm, {@link io.quorate.core.IndeterminateException}.
  */
 public interface EventualStore<K, V> extends KeyValue<K, V>, Lifecycle {
+  /**
+   * Opens the store called {@code name} on this node of a cluster, in the directory {@code name}.
+   * All listed nodes are members. Returns at once; on a new disk, calls wait within their time-out
+   * until the list is known. If the directory cannot be used, {@link #ended} fails.
+   *
+   * @param name 1 to 40 of the characters {@code a-z A-Z 0-9 . _ -}; the same on all nodes
+   * @param keys must give every key at least one byte
+   */
+  static <K, V> EventualStore<K, V> open(
+      ClusterNode cluster, String name, Codec<K> keys, Codec<V> values) {
+    return open(cluster, name, keys, values, EventualOptions.in(Text.requireName("name", name)));
+  }
+
+  /**
+   * As {@link #open(ClusterNode, String, Codec, Codec)}, with {@code options}.
+   *
+   * @param name replaces the name in the options; empty for a store that had none so far
+   */
+  static <K, V> EventualStore<K, V> open(
+      ClusterNode cluster, String name, Codec<K> keys, Codec<V> values, EventualOptions options) {
+    return LastWriterStore.open(cluster, keys, values, required("options", options).withName(name));
+  }
   /**
    * Opens this node's copy. The future completes once its disk has been read, on the store's event
    * loop; it does not wait for other nodes. Fails with {@link
@@ -116,9 +142,9 @@ public interface EventualStore<K, V> extends KeyValue<K, V>, Lifecycle {
    * know of them; the others hear of it when they are back. Of two changes at once one wins, on all
    * nodes alike.
    *
-   * <p>A node that was taken out goes on alone, and must come back without its old directory. Nodes
-   * may be opened with the members of before: they hear of the change from the others. Once all
-   * nodes have stopped at the same time, open them with the new ones.
+   * <p>A reachable node that is taken out hands its writes over before the future completes, and
+   * refuses writes from then on. Each node stores the change, so it may be opened with the same
+   * members as before.
    *
    * <p>Fails with {@link io.quorate.core.RefusedException}, and nothing has changed, if a member
    * is up and has not opened the store, or runs release 0.1: then call {@link #changeMembers} on each.

@@ -6,6 +6,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.replication.calls.Calls;
@@ -35,21 +36,39 @@ import java.util.function.BiConsumer;
  * <p>Codecs, changes and the merge function run away from the event loop, for each key one after
  * the other. What they cannot join stays as it is here, is named, and holds up no other key.
  */
-final class JoiningStore<K, V> extends MemberStore implements MergingStore<K, V> {
+final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore<K, V> {
   /** The time that joining received values may take before they are left out. */
   private static final Duration JOIN_TIMEOUT = Duration.ofSeconds(2);
 
-  private final Values<K, V> values;
+  private static final String KIND = "merging";
+
   private final V empty;
   private final Merge<V> merge;
   private final KeyTurns turns = new KeyTurns();
 
-  private JoiningStore(EventualNode node, Values<K, V> values, V empty, Merge<V> merge) {
-    super(node);
-    this.values = values;
-    this.empty = empty;
-    this.merge = merge;
-    node.joinWith(this::arrive);
+  private JoiningStore(
+      Environment environment,
+      Codec<K> keys,
+      Codec<V> values,
+      V empty,
+      Merge<V> merge,
+      EventualOptions options) {
+    super(environment, KIND, keys, values, options);
+    this.empty = required("empty", empty);
+    this.merge = required("merge", merge);
+  }
+
+  static <K, V> MergingStore<K, V> open(
+      ClusterNode cluster,
+      Codec<K> keys,
+      Codec<V> values,
+      V empty,
+      Merge<V> merge,
+      EventualOptions options) {
+    Environment environment = required("cluster", cluster).environment();
+    JoiningStore<K, V> store = new JoiningStore<>(environment, keys, values, empty, merge, options);
+    store.serve(cluster, new EventualOperations.Merging(store));
+    return store;
   }
 
   static <K, V> CompletableFuture<MergingStore<K, V>> open(
@@ -64,19 +83,20 @@ final class JoiningStore<K, V> extends MemberStore implements MergingStore<K, V>
     required("values", values);
     required("empty", empty);
     required("merge", merge);
-    return EventualNode.open(environment, members, options, "merging")
+    return EventualNode.open(environment, members, options, KIND)
         .thenApply(
             node -> {
               JoiningStore<K, V> store =
-                  new JoiningStore<>(
-                      node,
-                      new Values<>(keys, values, options.maxValueBytes(), node.maxPayloadBytes()),
-                      empty,
-                      merge);
-              store.register(
-                  environment, "merging", options, new EventualOperations.Merging(store));
+                  new JoiningStore<>(environment, keys, values, empty, merge, options);
+              store.serve(node, new EventualOperations.Merging(store));
               return store;
             });
+  }
+
+  @Override
+  void opened(EventualNode opened) {
+    super.opened(opened);
+    opened.joinWith(this::arrive);
   }
 
   /** The held cell; empty if it is deleted or has expired. */
@@ -92,10 +112,10 @@ final class JoiningStore<K, V> extends MemberStore implements MergingStore<K, V>
   @Override
   public CompletableFuture<V> get(K key) {
     Key its = values.keyOf(key);
-    return node.calls()
-        .begin(
-            EventualNode.TIMEOUT,
-            result ->
+    return begin(
+EventualNode.TIMEOUT,
+0,
+result ->
                 node.table()
                     .read(its)
                     .whenComplete(
@@ -133,10 +153,10 @@ final class JoiningStore<K, V> extends MemberStore implements MergingStore<K, V>
 
   private CompletableFuture<V> update(
       Key key, Change<V> change, Duration timeout, Optional<Duration> timeToLive) {
-    return node.calls()
-        .begin(
-            timeout,
-            result ->
+    return begin(
+timeout,
+0,
+result ->
                 whenUnderstood(
                     timeToLive.isPresent(),
                     result,
@@ -147,10 +167,10 @@ final class JoiningStore<K, V> extends MemberStore implements MergingStore<K, V>
   @Override
   public CompletableFuture<Boolean> delete(K key) {
     Key its = values.keyOf(key);
-    return node.calls()
-        .begin(
-            EventualNode.TIMEOUT,
-            result ->
+    return begin(
+EventualNode.TIMEOUT,
+0,
+result ->
                 whenUnderstood(
                     true,
                     result,
@@ -256,6 +276,7 @@ final class JoiningStore<K, V> extends MemberStore implements MergingStore<K, V>
   }
 
   private void keep(Key key, Made<V> made, CompletableFuture<V> result) {
+    node.requireMember();
     Cell cell = Cell.value(node.newTag(key), made.expiryMillis, made.stored);
     long sequence = node.table().keep(key, cell);
     node.calls().takesEffect(result);
@@ -394,24 +415,25 @@ final class JoiningStore<K, V> extends MemberStore implements MergingStore<K, V>
   @Override
   public CompletableFuture<Long> forEach(BiConsumer<? super K, ? super V> visitor) {
     required("visitor", visitor);
-    return scan()
+    return whenOpen(() -> scan()
         .forEach(
             found -> {
               K key = values.read(found.key());
               V value = values.read(found.key(), found.cell().value());
               return () -> visitor.accept(key, value);
-            });
+            }));
   }
 
   @Override
   public CompletableFuture<Long> restore(InputStream in) {
-    return node.restore(
+    required("in", in);
+return whenOpen(() -> node.restore(
             (key, value, timeToLive) ->
                 update(
                     key,
                     (old, its) -> merge.merge(old, values.read(key, value)),
                     EventualNode.TIMEOUT,
                     timeToLive))
-        .from(required("in", in));
+        .from(in));
   }
 }

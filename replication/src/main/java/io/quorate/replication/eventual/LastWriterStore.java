@@ -4,11 +4,11 @@ import static io.quorate.replication.calls.Values.required;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
 import io.quorate.replication.calls.Calls;
-import io.quorate.replication.calls.Values;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.quorum.ReadOptions;
@@ -21,12 +21,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 
 /** The larger version wins. */
-final class LastWriterStore<K, V> extends MemberStore implements EventualStore<K, V> {
-  private final Values<K, V> values;
+final class LastWriterStore<K, V> extends MemberStore<K, V> implements EventualStore<K, V> {
+  private static final String KIND = "eventual";
 
-  private LastWriterStore(EventualNode node, Values<K, V> values) {
-    super(node);
-    this.values = values;
+  private LastWriterStore(
+      Environment environment, Codec<K> keys, Codec<V> values, EventualOptions options) {
+    super(environment, KIND, keys, values, options);
   }
 
   static <K, V> CompletableFuture<EventualStore<K, V>> open(
@@ -37,20 +37,21 @@ final class LastWriterStore<K, V> extends MemberStore implements EventualStore<K
       EventualOptions options) {
     required("keys", keys);
     required("values", values);
-    return EventualNode.open(environment, members, options, "eventual")
+    return EventualNode.open(environment, members, options, KIND)
         .thenApply(
             node -> {
-              LastWriterStore<K, V> store =
-                  new LastWriterStore<>(
-                      node,
-                      new Values<>(keys, values, options.maxValueBytes(), node.maxPayloadBytes()));
-              store.register(
-                  environment,
-                  "eventual",
-                  options,
-                  new EventualOperations.LastWriter<>(store, keys, values));
+              LastWriterStore<K, V> store = new LastWriterStore<>(environment, keys, values, options);
+              store.serve(node, new EventualOperations.LastWriter<>(store, keys, values));
               return store;
             });
+  }
+
+  static <K, V> EventualStore<K, V> open(
+      ClusterNode cluster, Codec<K> keys, Codec<V> values, EventualOptions options) {
+    Environment environment = required("cluster", cluster).environment();
+    LastWriterStore<K, V> store = new LastWriterStore<>(environment, keys, values, options);
+    store.serve(cluster, new EventualOperations.LastWriter<>(store, keys, values));
+    return store;
   }
 
   @Override
@@ -67,10 +68,10 @@ final class LastWriterStore<K, V> extends MemberStore implements EventualStore<K
 
   private CompletableFuture<Versioned<V>> get(K key, Duration timeout) {
     Key its = values.keyOf(key);
-    return node.calls()
-        .begin(
-            timeout,
-            result ->
+    return begin(
+timeout,
+0,
+result ->
                 node.table()
                     .read(its)
                     .whenComplete(
@@ -116,8 +117,7 @@ final class LastWriterStore<K, V> extends MemberStore implements EventualStore<K
 
   private CompletableFuture<Tag> put(
       Key key, byte[] value, Duration timeout, Optional<Duration> timeToLive) {
-    return node.calls()
-        .begin(
+    return begin(
             timeout,
             value.length,
             result -> {
@@ -143,10 +143,10 @@ final class LastWriterStore<K, V> extends MemberStore implements EventualStore<K
 
   private CompletableFuture<Optional<Tag>> delete(K key, Duration timeout) {
     Key its = values.keyOf(key);
-    return node.calls()
-        .begin(
-            timeout,
-            result -> {
+    return begin(
+timeout,
+0,
+result -> {
               boolean isAbsent =
                   node.table()
                       .find(its)
@@ -161,20 +161,21 @@ final class LastWriterStore<K, V> extends MemberStore implements EventualStore<K
   @Override
   public CompletableFuture<Long> forEach(BiConsumer<? super K, ? super Versioned<V>> visitor) {
     required("visitor", visitor);
-    return scan()
+    return whenOpen(() -> scan()
         .forEach(
             found -> {
               K key = values.read(found.key());
               Versioned<V> value =
                   values.versioned(found.key(), found.cell(), node.clock().wallMillis());
               return () -> visitor.accept(key, value);
-            });
+            }));
   }
 
   @Override
   public CompletableFuture<Long> restore(InputStream in) {
-    return node.restore(
+    required("in", in);
+return whenOpen(() -> node.restore(
             (key, value, timeToLive) -> put(key, value, EventualNode.TIMEOUT, timeToLive))
-        .from(required("in", in));
+        .from(in));
   }
 }

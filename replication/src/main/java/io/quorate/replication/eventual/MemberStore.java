@@ -2,31 +2,108 @@ package io.quorate.replication.eventual;
 
 import static io.quorate.replication.calls.Values.required;
 
+import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.Reply;
+import io.quorate.core.cluster.ClusterNode;
+import io.quorate.core.cluster.ListedNode;
+import io.quorate.core.codec.Codec;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.StoreName;
+import io.quorate.replication.calls.Values;
+import io.quorate.replication.cluster.Adoption;
+import io.quorate.replication.cluster.Gate;
+import io.quorate.replication.cluster.Moving;
+import io.quorate.replication.cluster.Opener;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.scan.Scan;
 import java.io.OutputStream;
+import java.time.Duration;
 import java.util.Collection;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 /** The common part of a member's stores, whichever way they resolve conflicts. */
-abstract class MemberStore {
+abstract class MemberStore<K, V> implements Lifecycle {
   private static final long RECENT_NANOS = 60_000_000_000L;
 
-  final EventualNode node;
-  private volatile Registration operations = () -> {};
+  private final Environment environment;
+  private final String kind;
+  private final EventualOptions options;
+  private final Opener opener;
+  private final Gate gate;
 
-  MemberStore(EventualNode node) {
-    this.node = node;
+  /** Null until the gate opens. */
+  volatile EventualNode node;
+
+  /** Without the limit of the transport until the gate opens. */
+  volatile Values<K, V> values;
+
+  MemberStore(
+      Environment environment,
+      String kind,
+      Codec<K> keys,
+      Codec<V> values,
+      EventualOptions options) {
+    this.environment = environment;
+    this.kind = kind;
+    this.options = options;
+    this.values = new Values<>(keys, values, options.maxValueBytes(), Integer.MAX_VALUE);
+    this.opener = new Opener(environment, kind);
+    this.gate = opener.gate();
+  }
+
+  /** Begins to serve on {@code opened}, and lets the list of any cluster change the members. */
+  final void serve(EventualNode opened, Operable operations) {
+    opener.begin(CompletableFuture.completedFuture(opened), this::opened);
+    register(new Moving(operations, nodes -> opened.follow(nodes, List.of())));
+  }
+
+  /** Opens the node in the background, and hands this store over to {@code cluster}. */
+  final void serve(ClusterNode cluster, Operable operations) {
+    Supplier<CompletableFuture<List<NodeId>>> listed =
+        () -> opener.scope().call(cluster::listedNodes).thenApply(Adoption::idsOf);
+    opener.begin(EventualNode.open(environment, List.of(), listed, options, kind), this::opened);
+    register(operations);
+    Adoption.Steps steps =
+        new Adoption.Steps() {
+          @Override
+          public CompletableFuture<Void> hasData() {
+            return ready();
+          }
+
+          @Override
+          public CompletableFuture<?> use(List<ListedNode> nodes, List<NodeId> former) {
+            return whenOpen(() -> node.follow(Adoption.idsOf(nodes), former));
+          }
+        };
+    AgreedValue<byte[]> used =
+        cluster.agreed(new StoreName(options.name()).service(kind + "-nodes"));
+    opener.own(cluster.adopt(kind, nameForOperators(), new Adoption(used, this, steps)));
+  }
+
+  /** Receives the node before any operation begins. */
+  void opened(EventualNode opened) {
+    node = opened;
+    values = values.within(opened.maxPayloadBytes());
+  }
+
+  /** Starts an operation that holds {@code bytes} of memory, once the node is open. */
+  final <T> CompletableFuture<T> begin(Duration timeout, long bytes, Calls.Work<T> work) {
+    return gate.pass(timeout, left -> node.calls().begin(left, bytes, work));
+  }
+
+  /** Runs work that has no time-out of its own, once the node is open. */
+  final <T> CompletableFuture<T> whenOpen(Supplier<CompletableFuture<T>> work) {
+    return gate.pass(EventualNode.TIMEOUT, left -> work.get());
   }
 
   /**
@@ -34,6 +111,7 @@ abstract class MemberStore {
    * durable, and a deletion is older than all later writes of other members.
    */
   final <T> void write(Key key, Cell cell, CompletableFuture<T> result, T written) {
+    node.requireMember();
     long sequence = node.table().keep(key, cell);
     node.calls().takesEffect(result);
     node.tell(key, cell);
@@ -47,23 +125,25 @@ abstract class MemberStore {
     return new RefusedException("the value is damaged on this node", failure);
   }
 
+  private String nameForOperators() {
+    return StoreName.forOperators(options.name(), options.local().directory());
+  }
+
   /** Shows this store to operators until it closes. */
-  final void register(
-      Environment environment, String kind, EventualOptions options, Operable operable) {
-    String name = StoreName.forOperators(options.name(), options.local().directory());
-    operations = Admin.of(environment).register(kind, name, operable);
+  private void register(Operable operable) {
+    opener.own(Admin.of(environment).register(kind, nameForOperators(), operable));
   }
 
   final CompletableFuture<Report> report() {
-    return node.calls()
-        .begin(
-            Calls.NO_LIMIT,
-            result ->
-                result.complete(
-                    Report.of("backup", true)
-                        .with("members", node.table().topology().nodes())
-                        .with("writable", node.table().store().isWritable())
-                        .with("keys", node.table().size())));
+    return opener.report(() -> begin(Calls.NO_LIMIT, 0, result -> result.complete(describe())));
+  }
+
+  private Report describe() {
+    return Report.of("backup", true)
+        .with("members", node.table().topology().nodes())
+        .with("ready", node.hasData())
+        .with("writable", node.table().store().isWritable())
+        .with("keys", node.table().size());
   }
 
   /** Scans all keys of this member. */
@@ -72,11 +152,12 @@ abstract class MemberStore {
   }
 
   public CompletableFuture<Long> count() {
-    return scan().count();
+    return whenOpen(() -> scan().count());
   }
 
   public CompletableFuture<Long> backup(OutputStream out) {
-    return scan().backup(required("out", out));
+    required("out", out);
+    return whenOpen(() -> scan().backup(out));
   }
 
   /**
@@ -102,36 +183,38 @@ abstract class MemberStore {
   }
 
   public CompletableFuture<Void> changeMembers(Collection<NodeId> members) {
-    return node.changeMembers(members);
+    return whenOpen(() -> node.changeMembers(members));
   }
 
   public CompletableFuture<Void> changeMembersEverywhere(Collection<NodeId> members) {
-    return node.changeMembersEverywhere(members);
+    return whenOpen(() -> node.changeMembersEverywhere(members));
   }
 
+  @Override
   public CompletableFuture<Void> ready() {
-    return node.ready();
+    return gate.pass(() -> node.ready());
   }
 
   public CompletableFuture<Integer> repair() {
-    return node.repair();
+    return whenOpen(() -> node.repair());
   }
 
   public CompletableFuture<Staleness> staleness() {
-    return node.staleness();
+    return whenOpen(() -> node.staleness());
   }
 
+  @Override
   public CompletableFuture<Void> shutdown() {
-    operations.close();
-    return node.shutdownForUser();
+    return Reply.ofEnd(environment, opener.shutdown());
   }
 
+  @Override
   public CompletableFuture<Void> ended() {
-    return node.outcome();
+    return opener.ended();
   }
 
+  @Override
   public void close() {
-    operations.close();
-    node.shutdown();
+    opener.shutdown();
   }
 }

@@ -1,8 +1,12 @@
 package io.quorate.replication.eventual;
 
+import static io.quorate.replication.calls.Values.required;
+
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
+import io.quorate.core.Text;
+import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.crdt.Actor;
 import io.quorate.replication.crdt.Merge;
@@ -26,7 +30,36 @@ import java.util.function.BiConsumer;
  */
 public interface MergingStore<K, V> extends Lifecycle {
   /**
-   * Opens this node's copy, as {@link EventualStore#open} does.
+   * Opens the store called {@code name} on this node of a cluster, as {@link
+   * EventualStore#open(ClusterNode, String, Codec, Codec)} does.
+   *
+   * @param empty the value of a key that was never changed
+   * @param merge joins two values; must be commutative, associative and idempotent, in bytes too
+   */
+  static <K, V> MergingStore<K, V> open(
+      ClusterNode cluster, String name, Codec<K> keys, Codec<V> values, V empty, Merge<V> merge) {
+    EventualOptions options = EventualOptions.in(Text.requireName("name", name));
+    return open(cluster, name, keys, values, empty, merge, options);
+  }
+
+  /**
+   * As {@link #open(ClusterNode, String, Codec, Codec, Object, Merge)}, with {@code options}.
+   *
+   * @param name replaces the name in the options; empty for a store that had none so far
+   */
+  static <K, V> MergingStore<K, V> open(
+      ClusterNode cluster,
+      String name,
+      Codec<K> keys,
+      Codec<V> values,
+      V empty,
+      Merge<V> merge,
+      EventualOptions options) {
+    EventualOptions named = required("options", options).withName(name);
+    return JoiningStore.open(cluster, keys, values, empty, merge, named);
+  }
+  /**
+   * Opens this node's copy, as an {@link EventualStore} with members does.
    *
    * @param empty what a key holds that was never changed
    * @param merge joins two values; must be commutative, associative and idempotent, in bytes too
@@ -99,9 +132,9 @@ public interface MergingStore<K, V> extends Lifecycle {
    * know of them; the others hear of it when they are back. Of two changes at once one wins, on all
    * nodes alike.
    *
-   * <p>A node that was taken out goes on alone, and must come back without its old directory. Nodes
-   * may be opened with the members of before: they hear of the change from the others. Once all
-   * nodes have stopped at the same time, open them with the new ones.
+   * <p>A reachable node that is taken out hands its writes over before the future completes, and
+   * refuses writes from then on. Each node stores the change, so it may be opened with the same
+   * members as before.
    *
    * <p>Fails with {@link io.quorate.core.RefusedException}, and nothing has changed, if a member
    * is up and has not opened the store, or runs release 0.1: then call {@link #changeMembers} on each.

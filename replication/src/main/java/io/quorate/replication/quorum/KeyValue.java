@@ -143,8 +143,8 @@ public interface KeyValue<K, V> extends AutoCloseable {
 
   /**
    * Completes once the store is ready: a read or write with its defaults then succeeds if no
-   * failure occurs meanwhile. The store can be used earlier, but operations may fail. Fails if the
-   * store cannot become ready without intervention.
+   * failure occurs meanwhile. The store can be used earlier, but operations may fail. Waits while
+   * an operator can recover the store, and fails if the store cannot become ready.
    */
   default CompletableFuture<Void> ready() {
     return CompletableFuture.completedFuture(null);

@@ -17,7 +17,7 @@ import java.util.TreeMap;
  * @param readReplicas how many replicas a read at {@code QUORUM} asks; 0 for a majority
  * @param writeReplicas how many replicas a write at {@code QUORUM} waits for; 0 for a majority
  * @param zones which zone each node is in; nodes that are not named are in the one that the
- *     partitioner of the placement says, or else in zone {@code ""}
+ *     partitioner of the placement says, or else in the zone that they state, or else in {@code ""}
  * @param maxDrift how far clocks may differ. Deletions and expired values are kept for at least so
  *     long, and versions that are further ahead are counted in {@link ReplicaStatus#refusedByDrift}
  * @param repairInterval how often a node compares itself with one of its peers

@@ -1,8 +1,12 @@
 package io.quorate.replication.quorum;
 
+import static io.quorate.replication.calls.Values.required;
+
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
+import io.quorate.core.Text;
+import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
@@ -31,6 +35,49 @@ import java.util.function.Consumer;
  * QuorumOptions.Limits#maxOperations} are in flight; more are refused at once.
  */
 public interface QuorumStore<K, V> extends KeyValue<K, V>, Lifecycle {
+  /**
+   * Opens the store called {@code name} on this node of a cluster, in the directory {@code name}.
+   * Returns at once; calls wait within their time-out until the store is formed.
+   *
+   * <p>Each key has three replicas, in distinct zones as far as possible, and the keys move with the
+   * list of nodes. A new store serves once all listed nodes have opened it. If the directory cannot
+   * be used, {@link #ended} fails.
+   *
+   * @param name 1 to 40 of the characters {@code a-z A-Z 0-9 . _ -}; the same on all nodes
+   * @param keys must give every key at least one byte
+   */
+  static <K, V> QuorumStore<K, V> open(
+      ClusterNode cluster, String name, Codec<K> keys, Codec<V> values) {
+    return open(cluster, name, keys, values, QuorumOptions.in(Text.requireName("name", name)));
+  }
+
+  /**
+   * As {@link #open(ClusterNode, String, Codec, Codec)}, with {@code options}.
+   *
+   * @param name replaces the name in the options; empty for a store that had none so far
+   */
+  static <K, V> QuorumStore<K, V> open(
+      ClusterNode cluster, String name, Codec<K> keys, Codec<V> values, QuorumOptions options) {
+    QuorumOptions named = required("options", options).withName(name);
+    return TypedQuorumStore.open(cluster, keys, values, named, Optional.empty());
+  }
+
+  /**
+   * As {@link #open(ClusterNode, String, Codec, Codec, QuorumOptions)}, with the placement in {@code
+   * register}: for a store that has used this register so far, or that begins with a placement of
+   * your own.
+   */
+  static <K, V> QuorumStore<K, V> open(
+      ClusterNode cluster,
+      String name,
+      Codec<K> keys,
+      Codec<V> values,
+      QuorumOptions options,
+      PlacementRegister register) {
+    QuorumOptions named = required("options", options).withName(name);
+    return TypedQuorumStore.open(
+        cluster, keys, values, named, Optional.of(required("register", register)));
+  }
   /**
    * Opens this node's replica and begins to serve. The future completes once its disk has been
    * read, on the store's event loop; it does not wait for other nodes. Fails with {@link

@@ -3,7 +3,9 @@ package io.quorate.replication.replica;
 import io.quorate.core.NodeId;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.IntUnaryOperator;
 
@@ -28,8 +30,21 @@ import java.util.function.IntUnaryOperator;
  * all of the new epoch, that every quorum of the epoch before had one of them: then it holds all
  * that was acknowledged under that epoch, and nothing can be any more. Keys that stay where they are
  * need no comparison.
+ *
+ * <p>A write at a weaker level may be on one source alone. So the move <em>is complete</em> here
+ * only once this replica has also compared itself with every source that gives up keys, unless that
+ * source does not serve or has failed for a while.
  */
 final class CatchUp {
+  /** The wait for an unreachable source that stays: it hands its writes over when it returns. */
+  private static final long STAYING_NANOS = 1_000_000_000L;
+
+  /** The wait for an unreachable source that is being removed. */
+  private static final long LEAVING_NANOS = 5_000_000_000L;
+
+  /** The wait for a source that answers and fails, and for a neighbour that may be restarting. */
+  private static final long FAILING_NANOS = 60_000_000_000L;
+
   private final NodeId self;
   private final Quorums quorums;
   private final Set<NodeId> serving = new TreeSet<>();
@@ -49,6 +64,12 @@ final class CatchUp {
    * no other node has asked.
    */
   private List<List<NodeId>> arriving;
+
+  /** The sources that give up keys and that are still awaited. */
+  private final Set<NodeId> givers = new TreeSet<>();
+
+  /** The first failure of each of {@link #givers}. */
+  private final Map<NodeId, Long> failingSinceNanos = new TreeMap<>();
 
   private boolean caughtUp;
   private boolean formed;
@@ -78,6 +99,9 @@ final class CatchUp {
     this.topology = topology;
     this.own = topology.sourcesWith(self);
     this.arriving = topology.isReceiver(self) ? topology.sourcesFor(self) : List.of();
+    givers.clear();
+    givers.addAll(arriving.isEmpty() ? List.of() : topology.giversTo(self));
+    failingSinceNanos.clear();
     serving.clear();
     unused.clear();
     compared.clear();
@@ -94,6 +118,8 @@ final class CatchUp {
     if (topology.isMoving() && arriving.isEmpty()) {
       arriving = topology.sourcesFor(self);
       received &= arriving.isEmpty();
+      givers.addAll(topology.giversTo(self));
+      givers.removeAll(compared);
     }
   }
 
@@ -116,14 +142,37 @@ final class CatchUp {
     return received;
   }
 
+  /** Returns whether it has received its keys, including those that one source alone held. */
+  boolean isComplete() {
+    return received && givers.isEmpty();
+  }
+
+  /**
+   * Records that a question to {@code peer}, or a comparison with it, has failed.
+   *
+   * @param isNeighbour whether reads within a zone rely on this replica in the place of the peer
+   */
+  void failed(NodeId peer, boolean isUnreachable, boolean isNeighbour, long nowNanos) {
+    long patienceNanos = FAILING_NANOS;
+    if (isUnreachable && topology.isLeaving(peer)) {
+      patienceNanos = LEAVING_NANOS;
+    } else if (isUnreachable && !isNeighbour) {
+      patienceNanos = STAYING_NANOS;
+    }
+    if (givers.contains(peer)
+        && nowNanos - failingSinceNanos.computeIfAbsent(peer, first -> nowNanos) >= patienceNanos) {
+      givers.remove(peer);
+    }
+  }
+
   /** Returns whether there is anything left to compare for. */
   boolean isDone() {
-    return caughtUp && formed && (received || !topology.isMoving()) || !concernsSelf();
+    return caughtUp && formed && (isComplete() || !topology.isMoving()) || !concernsSelf();
   }
 
   /** The other nodes that this one has to know more about, sorted. */
   Set<NodeId> peers() {
-    Set<NodeId> peers = new TreeSet<>();
+    Set<NodeId> peers = new TreeSet<>(givers);
     if (!caughtUp || !formed) {
       own.forEach(peers::addAll);
     }
@@ -143,6 +192,9 @@ final class CatchUp {
     mark(serving, peer, standing.serving());
     mark(unused, peer, !standing.used());
     known.add(peer);
+    if (!standing.serving()) {
+      givers.remove(peer);
+    }
   }
 
   private static void mark(Set<NodeId> nodes, NodeId peer, boolean mark) {
@@ -158,6 +210,7 @@ final class CatchUp {
     examined.add(peer);
     if (serving.contains(peer)) {
       compared.add(peer);
+      givers.remove(peer);
     }
   }
 
@@ -256,6 +309,11 @@ final class CatchUp {
                     count(known, set) == set.size() - 1
                         && count(unused, set) < set.size() - 1
                         && count(serving, set) < quorums.catchUp(set.size()));
+  }
+
+  /** Returns whether a peer has said that its disk was used. */
+  boolean knowsUsedDisk() {
+    return !unused.containsAll(known);
   }
 
   /** Returns whether it may take writes of keys that come to it. */

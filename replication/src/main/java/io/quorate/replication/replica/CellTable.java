@@ -137,6 +137,11 @@ public final class CellTable {
     return forest.strays();
   }
 
+  /** The sets of nodes that hold these keys now. */
+  List<List<NodeId>> straySets() {
+    return forest.straySets();
+  }
+
   /** The nodes that hold these keys now. */
   public Set<NodeId> strayOwners() {
     return forest.strayOwners();
@@ -151,6 +156,7 @@ public final class CellTable {
    */
   public CompletableFuture<Integer> dropStrays(int from) {
     if (forest.strays() == 0) {
+      forest.releaseStrays();
       return CompletableFuture.completedFuture(MerkleTree.LEAVES);
     }
     int end = rangeEnd(from, KEYS_PER_TURN);

@@ -26,6 +26,9 @@ final class Forest {
   /** The number of keys that have moved away, or came from a node that did not know that. */
   private int strays;
 
+  /** The same keys, by the set of nodes that holds them now. */
+  private final Map<List<NodeId>, MerkleTree> strayTrees = new LinkedHashMap<>();
+
   /** The replicas of all keys that have been counted in {@link #strays}. */
   private final Set<NodeId> strayOwners = new TreeSet<>();
 
@@ -60,6 +63,16 @@ final class Forest {
     return Collections.unmodifiableSet(strayOwners);
   }
 
+  /** The sets of nodes that hold the strays. */
+  List<List<NodeId>> straySets() {
+    return List.copyOf(strayTrees.keySet());
+  }
+
+  /** Frees the trees of strays, once none is left. */
+  void releaseStrays() {
+    strayTrees.clear();
+  }
+
   /** Replaces the version of a key; {@link Tag#NONE} stands for none. */
   void put(Key key, Tag before, Tag after) {
     List<NodeId> set = topology.setOf(key.bytes());
@@ -72,6 +85,7 @@ final class Forest {
     } else {
       strays += (before.isNone() ? 0 : -1) + (after.isNone() ? 0 : 1);
       strayOwners.addAll(set);
+      strayTrees.computeIfAbsent(set, first -> new MerkleTree()).put(key, before, after);
     }
   }
 
@@ -104,7 +118,7 @@ final class Forest {
 
   /** The keys that {@code set} shares; do not modify. Peers may ask about sets that share none. */
   MerkleTree treeOf(List<NodeId> set) {
-    return trees.getOrDefault(set, EMPTY);
+    return (set.contains(self) ? trees : strayTrees).getOrDefault(set, EMPTY);
   }
 
   /**

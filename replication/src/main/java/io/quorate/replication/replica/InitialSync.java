@@ -110,6 +110,15 @@ public final class InitialSync {
     peers.values().removeIf(peer -> !peer.synced);
   }
 
+  /** Begins again, for a node that has become a member. */
+  public void restart() {
+    peers.clear();
+    if (synced) {
+      synced = false;
+      scope.execute(this::round);
+    }
+  }
+
   private List<NodeId> missing() {
     return repair.others().stream()
         .filter(other -> !peers.computeIfAbsent(other, id -> new Peer(nowNanos())).synced)

@@ -47,9 +47,6 @@ final class KeyLists {
   /** The keys of {@code leaves} that are shared by {@code set}. */
   CompletableFuture<List<Stored>> sharedBy(List<NodeId> set, Collection<Integer> leaves) {
     List<Stored> found = new ArrayList<>();
-    if (!set.contains(self)) {
-      return CompletableFuture.completedFuture(found);
-    }
     BitSet wanted = new BitSet(MerkleTree.LEAVES);
     leaves.forEach(wanted::set);
     return collect(wanted, 0, topology.get(), set, found);

@@ -18,6 +18,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -63,6 +64,7 @@ public final class Repair implements AutoCloseable {
   private final GenerationExchange generations;
   private final Exchanges.Tools tools;
   private final Pace pace;
+  private final Strays strays;
   private final boolean hadData;
   private Consumer<NodeId> onNewerTopology = peer -> {};
   /** True if it is kept that this replica has caught up. */
@@ -173,6 +175,7 @@ public final class Repair implements AutoCloseable {
                 new RepairServer(
                     table,
                     this::take,
+                    sender -> sender,
                     this::standing,
                     this::firstContactWith,
                     catchUp::mayGiveTo,
@@ -197,6 +200,7 @@ public final class Repair implements AutoCloseable {
     this.pace = new Pace(loop, environment.clock(), options.bytesPerSecond());
     this.tools =
         new Exchanges.Tools(environment, loop, table, this::take, endpoint, leftOut, intake);
+    this.strays = new Strays(tools, options.service() + "-strays", pace, this::standing);
     this.transfer =
         new Transfer(tools, catchUp, pace, result -> bytes.add(result.bytes()), this::received);
     this.generations =
@@ -272,6 +276,11 @@ public final class Repair implements AutoCloseable {
     onNewerTopology = listener;
   }
 
+  /** Names the peers in this node's zone, whose writes a move must bring even after a short outage. */
+  public void neighbours(Predicate<NodeId> isNeighbour) {
+    transfer.isNeighbour = isNeighbour;
+  }
+
   /** Records an accepted hint. Comparisons yield while many hints arrive. */
   public void hintArrived(int bytes) {
     tools.intake.hintArrived(bytes);
@@ -297,7 +306,7 @@ public final class Repair implements AutoCloseable {
     if (wasDone && !catchUp.isDone()) {
       hurry();
     }
-    return catchUp.hasReceived();
+    return catchUp.isComplete();
   }
 
   /** Takes the next step now: it must not wait for as long as there was nothing to do. */
@@ -357,6 +366,26 @@ public final class Repair implements AutoCloseable {
    */
   public boolean isStuck() {
     return catchUp.isStuck();
+  }
+
+  /** Returns whether the store is new, and waits for a node that runs and has not opened it. */
+  public boolean awaitsOpening() {
+    return !table.isUsed() && !catchUp.knowsUsedDisk() && transfer.awaitsOpening();
+  }
+
+  /** Returns whether a peer has said that its disk was used. */
+  public boolean knowsUsedDisk() {
+    return catchUp.knowsUsedDisk();
+  }
+
+  /** Returns whether the change in progress still waits for this replica. */
+  public boolean isReceiving() {
+    return table.topology().isReceiver(self) && !catchUp.hasReceived();
+  }
+
+  /** Completes once the keys that belong to other replicas are on one of them; see {@link Strays}. */
+  public CompletableFuture<Void> giveStrays() {
+    return strays.give();
   }
 
   /** Why it does not receive keys; empty if it does. */
@@ -531,7 +560,7 @@ public final class Repair implements AutoCloseable {
    *
    * @return how many values did not come
    */
-  CompletableFuture<Integer> compareWith(NodeId peer) {
+  public CompletableFuture<Integer> compareWith(NodeId peer) {
     return compare(peer).thenApply(RepairExchange.Result::missing);
   }
 
@@ -643,5 +672,6 @@ public final class Repair implements AutoCloseable {
     endpoint.close();
     roots.ifPresent(Roots::close);
     generations.close();
+    strays.close();
   }
 }

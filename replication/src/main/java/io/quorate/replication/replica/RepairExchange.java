@@ -246,6 +246,10 @@ final class RepairExchange {
   private CompletableFuture<Void> compare(
       Collection<Stored> ours, List<RepairMessage.Version> theirs) {
     requireCurrent();
+    if (!set.contains(tools.environment.self())) {
+      offerStrays(ours, theirs);
+      return DONE;
+    }
     List<RepairMessage.Version> newerThere = new ArrayList<>();
     List<Key> newerHere = new ArrayList<>();
     // Deleted since, perhaps, and written anew: not to be merged with what was there before.
@@ -282,6 +286,15 @@ final class RepairExchange {
               wanted.addAll(newerThere);
               offered.addAll(newerHere);
             });
+  }
+
+  /** Offers older versions too: the peer may merge them, and this node fetches nothing. */
+  private void offerStrays(Collection<Stored> ours, List<RepairMessage.Version> theirs) {
+    Map<Key, Tag> known = new LinkedHashMap<>();
+    theirs.forEach(version -> known.put(version.key(), version.tag()));
+    ours.stream()
+        .filter(its -> !its.tag().equals(known.get(its.key())))
+        .forEach(its -> offered.add(its.key()));
   }
 
   /** Removes {@code keys}, unless they were written after they had been listed. */

@@ -19,6 +19,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.IntSupplier;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 
 /** Answers a peer that compares itself with this replica. Runs on the table's event loop. */
 final class RepairServer implements Handler {
@@ -27,6 +28,9 @@ final class RepairServer implements Handler {
 
   private final CellTable table;
   private final Arrival arrival;
+
+  /** Given the sender of a question, the node that must be in the question's set. */
+  private final UnaryOperator<NodeId> member;
   private final Supplier<RepairMessage.Standing> standing;
   private final Function<NodeId, CompletableFuture<Void>> firstContact;
   private final BiPredicate<NodeId, List<NodeId>> mayGive;
@@ -42,6 +46,7 @@ final class RepairServer implements Handler {
   RepairServer(
       CellTable table,
       Arrival arrival,
+      UnaryOperator<NodeId> member,
       Supplier<RepairMessage.Standing> standing,
       Function<NodeId, CompletableFuture<Void>> firstContact,
       BiPredicate<NodeId, List<NodeId>> mayGive,
@@ -53,6 +58,7 @@ final class RepairServer implements Handler {
     this.table = table;
     this.lastReads = new ReadAhead(table::read);
     this.arrival = arrival;
+    this.member = member;
     this.standing = standing;
     this.firstContact = firstContact;
     this.mayGive = mayGive;
@@ -83,8 +89,8 @@ final class RepairServer implements Handler {
       }
     } else if (ask instanceof RepairMessage.Groups) {
       answer(request, new RepairMessage.Shared(standing.get(), groups(request.from())));
-    } else if (!ask.scope().set().contains(request.from())) {
-      request.refuse("the set does not contain " + request.from());
+    } else if (!ask.scope().set().contains(member.apply(request.from()))) {
+      request.refuse("the set does not contain " + member.apply(request.from()));
     } else {
       firstContact
           .apply(request.from())

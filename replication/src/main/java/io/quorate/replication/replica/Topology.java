@@ -2,6 +2,7 @@ package io.quorate.replication.replica;
 
 import io.quorate.core.NodeId;
 import java.util.List;
+import java.util.Set;
 
 /** The assignment of keys to replicas, as far as a table and its repair need it. Immutable. */
 public interface Topology {
@@ -31,6 +32,16 @@ public interface Topology {
    * already. Empty unless keys are moving.
    */
   List<List<NodeId>> sourcesFor(NodeId node);
+
+  /** The sources that may give up keys which {@code node} will hold. Empty unless keys are moving. */
+  default Set<NodeId> giversTo(NodeId node) {
+    return Set.of();
+  }
+
+  /** Returns whether the change in progress takes all keys from {@code node}. */
+  default boolean isLeaving(NodeId node) {
+    return false;
+  }
 
   /** Returns whether the change in progress waits for {@code node} to receive keys. */
   boolean isReceiver(NodeId node);

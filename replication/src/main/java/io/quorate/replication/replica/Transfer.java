@@ -4,6 +4,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.NoServiceException;
 import io.quorate.replication.calls.Requests;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -16,6 +17,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /**
  * Brings here what the peers hold for this replica, until enough were
@@ -30,6 +32,9 @@ final class Transfer {
 
   private static final int MAX_DISTANT_PEERS = 4;
 
+  /** The time in which a peer that has just started opens its stores. */
+  private static final long OPENING_NANOS = 5_000_000_000L;
+
   private final Exchanges.Tools tools;
   private final CellTable table;
   private final CatchUp catchUp;
@@ -42,6 +47,9 @@ final class Transfer {
   private final Map<String, RepairMessage.Group> expected = new TreeMap<>();
   private long lastSequence;
   private int turn;
+
+  /** See {@link Repair#neighbours}. */
+  Predicate<NodeId> isNeighbour = peer -> false;
   private String problem = "";
 
   /** Peers whose comparison is in progress. */
@@ -49,6 +57,9 @@ final class Transfer {
 
   /** Peers that have not told what they are like, and why. */
   private final Map<NodeId, String> silent = new TreeMap<>();
+
+  /** The time since which each peer has answered that it has not opened the store. */
+  private final Map<NodeId, Long> unopenedSinceNanos = new TreeMap<>();
 
   /** Peers to which {@link #next} has sent a question that is still open. */
   private final Set<NodeId> asking = new TreeSet<>();
@@ -73,6 +84,7 @@ final class Transfer {
   void begin() {
     expected.clear();
     silent.clear();
+    unopenedSinceNanos.clear();
     problem = "";
   }
 
@@ -175,17 +187,38 @@ final class Transfer {
         .whenCompleteAsync(
             (answer, failure) -> {
               if (failure != null) {
+                unanswered(peer, Failures.cause(failure));
                 heard.completeExceptionally(failure);
                 return;
               }
+              unopenedSinceNanos.remove(peer);
               try {
                 heard.complete(take(peer, epoch, RepairMessage.CODEC.decode(answer)));
               } catch (RuntimeException e) {
+                catchUp.failed(peer, false, false, nowNanos());
                 heard.completeExceptionally(e);
               }
             },
             loop);
     return heard;
+  }
+
+  private void unanswered(NodeId peer, Throwable cause) {
+    catchUp.failed(peer, !requests.mayBeSlow(peer), isNeighbour.test(peer), nowNanos());
+    if (cause instanceof NoServiceException) {
+      unopenedSinceNanos.putIfAbsent(peer, nowNanos());
+    } else {
+      unopenedSinceNanos.remove(peer);
+    }
+  }
+
+  /** Returns whether a peer has been running for a few seconds without opening the store. */
+  boolean awaitsOpening() {
+    return unopenedSinceNanos.values().stream().anyMatch(since -> nowNanos() - since >= OPENING_NANOS);
+  }
+
+  private long nowNanos() {
+    return tools.environment.clock().monotonicNanos();
   }
 
   private RepairMessage.Shared take(NodeId peer, long epoch, RepairMessage message) {
@@ -215,6 +248,7 @@ final class Transfer {
             (v, failure) -> {
               if (failure != null) {
                 problem = peer + ": " + failure;
+                catchUp.failed(peer, false, false, nowNanos());
               } else if (table.topology().epoch() == epoch) {
                 problem = "";
                 catchUp.compared(peer);

@@ -231,7 +231,7 @@ class EventualStoreTest {
       cluster.simulation.run(Duration.ofMinutes(3));
 
       for (int node = 0; node < 3; node++) {
-        MemberStore store = (MemberStore) cluster.store(node);
+        MemberStore<?, ?> store = (MemberStore<?, ?>) cluster.store(node);
         // One cell remembers up to which version keys were forgotten.
         assertThat(store.node.table().store().size()).isEqualTo(1);
       }

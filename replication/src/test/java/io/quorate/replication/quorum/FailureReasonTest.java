@@ -1,10 +1,13 @@
 package io.quorate.replication.quorum;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.admin.Admin;
+import io.quorate.core.admin.Report;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
@@ -75,10 +78,19 @@ class FailureReasonTest {
         cluster.nodes.get(node).restart();
       }
 
-      assertThatThrownBy(
-              () -> cluster.simulation.await(cluster.store(0).ready(), Duration.ofMinutes(1)))
-          .hasCauseInstanceOf(RefusedException.class)
-          .hasMessageContaining("acceptLoss");
+      var ready = cluster.store(0).ready();
+      cluster.simulation.run(Duration.ofMinutes(1));
+
+      // A service that ends when ready() fails could never accept the loss.
+      assertThat(ready).isNotDone();
+      var report = Admin.of(cluster.nodes.get(0).environment()).report();
+      Report store =
+          cluster.simulation.await(report, Duration.ofMinutes(1)).reports("components").get(0);
+      assertThat(store.flag("ready")).isFalse();
+      assertThat(store.text("problem")).contains("acceptLoss");
+
+      cluster.simulation.await(cluster.store(0).acceptLoss(), Duration.ofMinutes(1));
+      cluster.simulation.await(ready, Duration.ofMinutes(1));
     }
   }
 }

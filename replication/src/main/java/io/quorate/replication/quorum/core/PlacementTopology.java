@@ -59,12 +59,14 @@ public record PlacementTopology(PlacementState state, Moves moves) implements To
     return state.nodes();
   }
 
-  /** The zones of {@code known} nodes, and of others those that a partitioner says they are in. */
-  Map<NodeId, String> zones(Map<NodeId, String> known) {
-    Map<NodeId, String> zones = new TreeMap<>();
+  /** The zone of each node: by the options, or else by a partitioner, or else as it has stated. */
+  Map<NodeId, String> zones(Map<NodeId, String> known, StatedZones stated) {
+    Map<NodeId, String> zones = new TreeMap<>(stated.zones());
+    stated.unknown().forEach(node -> zones.put(node, Plan.UNKNOWN_ZONE));
     Stream.concat(Stream.of(state.current()), state.next().stream())
         .filter(Partitioned.class::isInstance)
         .flatMap(its -> ((Partitioned) its).partitioner().members().stream())
+        .filter(member -> !member.zone().isEmpty())
         .forEach(member -> zones.put(member.node(), member.zone()));
     zones.putAll(known);
     return zones;
@@ -113,6 +115,29 @@ public record PlacementTopology(PlacementState state, Moves moves) implements To
   @Override
   public List<List<NodeId>> sourcesFor(NodeId node) {
     return moves.sourcesFor(node);
+  }
+
+  @Override
+  public Set<NodeId> giversTo(NodeId node) {
+    Set<NodeId> givers = new TreeSet<>();
+    // Without common ranges, the targets of a move are only the nodes that its keys may go to.
+    boolean scatters =
+        state.next().filter(Partitioned.class::isInstance).isPresent()
+            && !Ranges.areInBoth(state.current(), state.next().get());
+    for (Moves.Move move : moves.moves()) {
+      if (move.targets().contains(node)) {
+        move.sources().stream()
+            .filter(source -> scatters || !move.targets().contains(source))
+            .forEach(givers::add);
+      }
+    }
+    givers.remove(node);
+    return givers;
+  }
+
+  @Override
+  public boolean isLeaving(NodeId node) {
+    return state.next().filter(next -> !next.nodes().contains(node)).isPresent();
   }
 
   @Override

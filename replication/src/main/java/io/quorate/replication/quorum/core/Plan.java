@@ -24,6 +24,9 @@ record Plan(List<NodeId> replicas, List<Quota> read, List<Quota> hold, List<Quot
   /** The most replicas of a key; while it moves there are twice as many. */
   static final int MAX_REPLICAS = 32;
 
+  /** The zone of a replica that may be in any zone: levels that count by zone need its answer. */
+  static final String UNKNOWN_ZONE = "\0";
+
   /**
    * The plan of an operation.
    *
@@ -43,7 +46,13 @@ record Plan(List<NodeId> replicas, List<Quota> read, List<Quota> hold, List<Quot
     List<Quota> hold = new ArrayList<>();
     List<Quota> write = new ArrayList<>();
     for (List<NodeId> set : sets) {
-      for (Share share : shares(level, set, sizes, self, zones)) {
+      List<Share> shares = new ArrayList<>(shares(level, set, sizes, self, zones));
+      if (level == Consistency.LOCAL_QUORUM || level == Consistency.EACH_QUORUM) {
+        set.stream()
+            .filter(node -> UNKNOWN_ZONE.equals(zones.get(node)))
+            .forEach(node -> shares.add(new Share(List.of(node), 1)));
+      }
+      for (Share share : shares) {
         long members = bitsOf(replicas, share.members);
         int size = share.members.size();
         read.add(new Quota(members, share.needed));

@@ -13,6 +13,7 @@ public final class Plans implements CoordinatorCore.Planner {
   private static final int MAX_KNOWN = 1_024;
 
   private final Supplier<PlacementTopology> topology;
+  private final Supplier<StatedZones> stated;
   private final QuorumSizes sizes;
 
   /** The configured zones; those of other nodes come from the placement. */
@@ -24,6 +25,7 @@ public final class Plans implements CoordinatorCore.Planner {
   /** The placement for which the cached plans were made. */
   private PlacementTopology placed;
 
+  private StatedZones learned;
   private Map<NodeId, String> zones;
 
   /** The last subject and its plan, since the next one is usually the same. */
@@ -43,20 +45,34 @@ public final class Plans implements CoordinatorCore.Planner {
   }
 
   /** Creates plans for the current placement from {@code topology}. */
-  public Plans(Supplier<PlacementTopology> topology, QuorumOptions options, NodeId self) {
+  public Plans(
+      Supplier<PlacementTopology> topology,
+      Supplier<StatedZones> stated,
+      QuorumOptions options,
+      NodeId self) {
+    this.stated = stated;
     this.topology = topology;
     this.sizes = QuorumSizes.of(options);
     this.knownZones = options.zones();
     this.self = self;
   }
 
+  /** Returns whether there are several zones, and {@code node} may be in that of this node. */
+  public boolean isNeighbour(NodeId node) {
+    Map<NodeId, String> now = topology.get().zones(knownZones, stated.get());
+    String its = now.getOrDefault(node, "");
+    return now.values().stream().distinct().count() > 1
+        && (its.equals(now.getOrDefault(self, "")) || its.equals(Plan.UNKNOWN_ZONE));
+  }
+
   @Override
   public Plan plan(Operation operation) {
     PlacementTopology now = topology.get();
-    if (now != placed) {
+    if (now != placed || stated.get() != learned) {
+      learned = stated.get();
       known.clear();
       lastPlan = null;
-      zones = now.zones(knownZones);
+      zones = now.zones(knownZones, learned);
       placed = now;
     }
     Subject subject = new Subject(operation.level, now.quorumSetsOf(operation.key.bytes()));

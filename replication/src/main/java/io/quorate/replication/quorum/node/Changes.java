@@ -23,9 +23,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -103,11 +107,68 @@ final class Changes {
         .thenCompose(
             newest -> {
               Placement next = checked(newest, epoch, change);
-              return newcomersReady(newest, newest.moveTo(next))
-                  .thenCompose(v -> zones.ask(next.nodes()))
-                  .thenApply(stated -> ZoneWatch.inZones(next, stated))
+              return newcomersReady(newest, newest.moveTo(next), true)
+                  .thenCompose(v -> inZones(next))
                   .thenCompose(zoned -> begin(newest.moveTo(zoned), listener));
             });
+  }
+
+  /** A node that is down keeps the zone that it has stated last. */
+  private CompletableFuture<Placement> inZones(Placement next) {
+    return zones.ask(next.nodes()).thenApply(answered -> ZoneWatch.inZones(next, statedBy(next)));
+  }
+
+  private Map<NodeId, String> statedBy(Placement placement) {
+    Map<NodeId, String> stated = new TreeMap<>(zones.all());
+    stated.keySet().retainAll(new TreeSet<>(placement.nodes()));
+    return stated;
+  }
+
+  /**
+   * Makes the placement follow a list of nodes. Completes or cancels a change in progress first,
+   * and is not refused because of a node that is down or has not opened the store.
+   *
+   * @param onNodes gives a placement with exactly {@code nodes}
+   */
+  CompletableFuture<Void> use(SortedSet<NodeId> nodes, UnaryOperator<Placement> onNodes) {
+    return read()
+        .thenCompose(
+            newest -> {
+              if (newest.isMoving()) {
+                CompletableFuture<?> ended =
+                    leadsTo(newest, nodes) ? follow(newest, any -> {}) : put(newest.cancelled());
+                return ended.thenCompose(v -> use(nodes, onNodes));
+              } else if (newest.nodes().equals(List.copyOf(nodes))) {
+                return CompletableFuture.completedFuture(null);
+              }
+              PlacementChange change = PlacementChange.to(onNodes.apply(newest.current()));
+              Placement next = checked(newest, OptionalLong.empty(), change);
+              return newcomersReady(newest, newest.moveTo(next), false)
+                  .thenCompose(v -> inZones(next))
+                  .thenCompose(zoned -> moveOrPlace(newest, zoned));
+            });
+  }
+
+  /** Returns whether the move adds only nodes of the list, and removes none of them. */
+  private static boolean leadsTo(PlacementState moving, SortedSet<NodeId> nodes) {
+    List<NodeId> before = moving.current().nodes();
+    List<NodeId> after = moving.next().orElseThrow().nodes();
+    return moving.nodes().stream()
+        .allMatch(
+            node ->
+                before.contains(node) == after.contains(node)
+                    || after.contains(node) == nodes.contains(node));
+  }
+
+  /** A store that has never served has no keys to move, and no quorum that could move them. */
+  private CompletableFuture<Void> moveOrPlace(PlacementState newest, Placement next) {
+    return mover
+        .hasNeverServed(newest.nodes())
+        .thenCompose(
+            isEmpty ->
+                isEmpty
+                    ? put(new PlacementState(newest.epoch() + 1, next, Optional.empty()))
+                    : begin(newest.moveTo(next), any -> {}).thenRun(() -> {}));
   }
 
   private CompletableFuture<PlacementState> begin(
@@ -201,20 +262,22 @@ final class Changes {
   }
 
   /** Nodes that are to hold keys for the first time must answer, and have room. */
-  private CompletableFuture<Void> newcomersReady(PlacementState newest, PlacementState moving) {
+  private CompletableFuture<Void> newcomersReady(
+      PlacementState newest, PlacementState moving, boolean mustAnswer) {
     List<NodeId> newcomers = new ArrayList<>(moving.nodes());
     newcomers.removeAll(newest.nodes());
     List<CompletableFuture<Void>> ready = new ArrayList<>();
     for (NodeId node : newcomers) {
       CompletableFuture<Void> its = new CompletableFuture<>();
-      askNewcomer(node, ATTEMPTS, its);
+      askNewcomer(node, ATTEMPTS, mustAnswer, its);
       ready.add(its);
     }
     return CompletableFuture.allOf(ready.toArray(CompletableFuture[]::new));
   }
 
   /** More than once: the first question may find no connection yet. */
-  private void askNewcomer(NodeId node, int attempts, CompletableFuture<Void> ready) {
+  private void askNewcomer(
+      NodeId node, int attempts, boolean mustAnswer, CompletableFuture<Void> ready) {
     mover
         .ask(node)
         .whenCompleteAsync(
@@ -228,12 +291,15 @@ final class Changes {
                             + node
                             + " is full or has failed"));
               } else if (attempts > 1) {
-                loop.schedule(RETRY_NANOS, () -> askNewcomer(node, attempts - 1, ready));
+                loop.schedule(
+                    RETRY_NANOS, () -> askNewcomer(node, attempts - 1, mustAnswer, ready));
+              } else if (!mustAnswer) {
+                ready.complete(null);
               } else {
                 ready.completeExceptionally(
                     new RefusedException(
-                        "node must be reachable to be added; " + node + " does not"
-                            + " answer", failure));
+                        "node must be reachable to be added; " + node + " does not" + " answer",
+                        failure));
               }
             },
             loop);
@@ -310,7 +376,12 @@ final class Changes {
     }
     return nodes.entrySet().stream()
         .limit(MAX_OBSTACLES)
-        .map(each -> each.getValue() + " lack keys" + (each.getKey().isEmpty() ? "" : ": ") + each.getKey())
+        .map(
+            each ->
+                each.getValue()
+                    + " lack keys"
+                    + (each.getKey().isEmpty() ? "" : ": ")
+                    + each.getKey())
         .collect(Collectors.joining("; "));
   }
 

@@ -1,6 +1,5 @@
 package io.quorate.replication.quorum.node;
 
-import io.quorate.core.Clock;
 import io.quorate.core.RefusedException;
 import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
@@ -13,6 +12,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.LongSupplier;
 
 /** Remembers the newest version it has seen of each key, and reads until it has that or a newer. */
 final class MonotonicSession<K, V> implements Session<K, V> {
@@ -34,15 +34,15 @@ final class MonotonicSession<K, V> implements Session<K, V> {
   }
 
   private final QuorumStore<K, V> store;
-  private final Clock clock;
+  private final LongSupplier wallMillis;
   private final Map<K, Seen> seen;
 
-  MonotonicSession(QuorumStore<K, V> store, Clock clock, int maxKeys) {
+  MonotonicSession(QuorumStore<K, V> store, LongSupplier wallMillis, int maxKeys) {
     if (maxKeys < 1) {
       throw new IllegalArgumentException("maxKeys must be at least 1, was " + maxKeys);
     }
     this.store = store;
-    this.clock = clock;
+    this.wallMillis = wallMillis;
     this.seen =
         new LinkedHashMap<>(16, 0.75f, true) {
           @Override
@@ -70,7 +70,7 @@ final class MonotonicSession<K, V> implements Session<K, V> {
         .get(key, options)
         .thenCompose(
             found -> {
-              if (seenOf(key).isReachedBy(found, clock.wallMillis()) || options.consistency() == Consistency.ALL) {
+              if (seenOf(key).isReachedBy(found, wallMillis.getAsLong()) || options.consistency() == Consistency.ALL) {
                 return CompletableFuture.completedFuture(found);
               }
               Consistency stronger =
@@ -81,7 +81,7 @@ final class MonotonicSession<K, V> implements Session<K, V> {
             })
         .thenApply(
             found -> {
-              if (!seenOf(key).isReachedBy(found, clock.wallMillis())) {
+              if (!seenOf(key).isReachedBy(found, wallMillis.getAsLong())) {
                 throw new RefusedException(
                     "no reachable replica has version " + seenOf(key).tag);
               }

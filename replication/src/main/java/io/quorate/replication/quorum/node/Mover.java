@@ -60,6 +60,10 @@ final class Mover implements Handler, AutoCloseable {
   private final List<Consumer<MoveProgress>> listeners = new ArrayList<>();
   private boolean polling;
   private boolean settling;
+  private boolean giving;
+
+  /** The topology under which the keys that have moved away were given to their replicas. */
+  private PlacementTopology given;
 
   Mover(
       Environment environment,
@@ -202,6 +206,10 @@ final class Mover implements Handler, AutoCloseable {
     MoveProgress progress = core.progress(topology, table.strayOwners());
     List.copyOf(listeners).forEach(listener -> listener.accept(progress));
     int movedAway = table.strayCount();
+    if (!topology.isMoving() && given != topology) {
+      give(topology);
+      return;
+    }
     switch (core.next(topology, progress, movedAway, scope.nowNanos())) {
       case SETTLE -> settle(topology.state(), progress.waitingFor());
       case FORGET -> {
@@ -210,6 +218,38 @@ final class Mover implements Handler, AutoCloseable {
       }
       case WAIT -> {}
     }
+  }
+
+  /** This node may have been away during the move, with writes that no other node has. */
+  private void give(PlacementTopology topology) {
+    if (!giving) {
+      giving = true;
+      scope.then(
+          repair.giveStrays(),
+          (done, failure) -> {
+            giving = false;
+            if (failure == null) {
+              given = topology;
+            } else {
+              log.debug("moved keys not handed over yet", failure);
+            }
+          });
+    }
+  }
+
+  /** Completes with true if the store is new here, and none of {@code nodes} serves. */
+  CompletableFuture<Boolean> hasNeverServed(List<NodeId> nodes) {
+    CompletableFuture<Boolean> all =
+        CompletableFuture.completedFuture(
+            nodes.contains(self) && !table.isUsed() && !repair.isCaughtUp());
+    for (NodeId node : all.join() ? nodes : List.<NodeId>of()) {
+      all =
+          all.thenCombineAsync(
+              ask(node).handle((report, silent) -> report == null || !report.serving()),
+              Boolean::logicalAnd,
+              scope);
+    }
+    return all.thenApply(noneServes -> noneServes && !repair.knowsUsedDisk());
   }
 
   /** The progress that the nodes reported last. */

@@ -2,6 +2,7 @@ package io.quorate.replication.quorum.node;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.callback.Failures;
@@ -9,7 +10,6 @@ import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.calls.Calls;
-import io.quorate.replication.calls.Endings;
 import io.quorate.replication.local.LocalOptions;
 import io.quorate.replication.local.LocalStore;
 import io.quorate.replication.quorum.Placement;
@@ -19,9 +19,12 @@ import io.quorate.replication.quorum.QuorumOptions;
 import io.quorate.replication.quorum.core.PlacementTopology;
 import io.quorate.replication.replica.CellTable;
 import io.quorate.replication.replica.Identity;
+import io.quorate.replication.replica.ReplicaFiles;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.Supplier;
 
 /** Opens one node, step by step: the placement, the disk, the identity, the table, the hints. */
 final class Opening {
@@ -70,51 +73,51 @@ final class Opening {
   /** Opens a node that follows the placement in a register. */
   CompletableFuture<QuorumNode> following(PlacementRegister users) {
     PlacementRegister register = new ContainedRegister(environment, loop, users);
+    return kept().thenCompose(kept -> following(register, kept, () -> agreed(register)));
+  }
+
+  /**
+   * Opens a node of a store in a cluster, and forms the store if it is new. A node that has a
+   * placement on its disk does not wait for the cluster.
+   */
+  CompletableFuture<QuorumNode> forming(Forming forming) {
+    PlacementRegister register = new ContainedRegister(environment, loop, forming.register());
+    Supplier<CompletableFuture<PlacementState>> first =
+        () ->
+            scope
+                .blocking(disk, () -> environment.storage().exists(directory))
+                .thenCompose(forming::form);
     return kept()
         .thenCompose(
-            kept ->
-                kept.isPresent()
-                    ? opened(new PlacementTopology(kept.get()), false, Optional.of(register))
-                    : agreed(register)
-                        .thenCompose(
-                            state ->
-                                opened(new PlacementTopology(state), true, Optional.of(register))));
+            kept -> {
+              kept.ifPresent(forming::restore);
+              return following(register, kept, first);
+            });
+  }
+
+  private CompletableFuture<QuorumNode> following(
+      PlacementRegister register,
+      Optional<PlacementState> kept,
+      Supplier<CompletableFuture<PlacementState>> first) {
+    return kept.map(CompletableFuture::completedFuture)
+        .orElseGet(first)
+        .thenCompose(
+            state -> opened(new PlacementTopology(state), kept.isEmpty(), Optional.of(register)));
   }
 
   /** Opens the cells, then the hints; closes everything again after a failure. */
   private CompletableFuture<QuorumNode> opened(
       PlacementTopology topology, boolean isNew, Optional<PlacementRegister> register) {
-    return Endings.of(environment)
-        .ended(loop)
-        .thenCompose(ended -> LocalStore.open(environment, loop, options.local()))
-        .thenCompose(
-            store ->
-                Calls.endingOnFailure(
-                    Identity.begin(
-                            environment, loop, options.local(), Calls.millisOf(options.maxDrift()))
-                        .thenCompose(identity -> node(store, identity, topology, isNew, register)),
-                    store::shutdown));
-  }
-
-  private CompletableFuture<QuorumNode> node(
-      LocalStore store,
-      Identity identity,
-      PlacementTopology topology,
-      boolean isNew,
-      Optional<PlacementRegister> register) {
-    return CellTable.over(store, loop, identity.clock(), topology, options.local().onDisk())
-        .thenCompose(
-            cells ->
-                isNew
-                    ? begin(cells, topology).thenApply(begun -> cells)
-                    : CompletableFuture.completedFuture(cells))
-        .thenCompose(cells -> withHints(cells, identity, register))
-        .whenComplete(
-            (node, failure) -> {
-              if (failure != null) {
-                identity.close();
-              }
-            });
+    return ReplicaFiles.open(
+        environment,
+        loop,
+        options.local(),
+        options.maxDrift(),
+        topology,
+        (identity, cells) ->
+            (isNew ? begin(cells, topology) : CompletableFuture.<Void>completedFuture(null))
+                .thenCompose(begun -> ZoneMemory.read(environment, scope, directory))
+                .thenCompose(zones -> withHints(cells, identity, zones, register)));
   }
 
   /**
@@ -136,7 +139,10 @@ final class Opening {
   }
 
   private CompletableFuture<QuorumNode> withHints(
-      CellTable cells, Identity identity, Optional<PlacementRegister> register) {
+      CellTable cells,
+      Identity identity,
+      Map<NodeId, String> zones,
+      Optional<PlacementRegister> register) {
     LocalOptions local = options.local();
     LocalOptions hints =
         LocalOptions.in(local.directory() + "-hints")
@@ -158,6 +164,7 @@ final class Opening {
                           cells,
                           new HintLog(
                               store, options.limits().maxHints(), cells.store()::isWritable),
+                          zones,
                           register));
               return Calls.endingOnFailure(node, store::shutdown);
             });

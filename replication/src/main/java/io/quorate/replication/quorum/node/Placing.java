@@ -110,7 +110,7 @@ final class Placing implements PlacementFollower.Steps, AutoCloseable {
     follower.look(peer);
   }
 
-  private void readRegister() {
+  void readRegister() {
     follower.look();
   }
 

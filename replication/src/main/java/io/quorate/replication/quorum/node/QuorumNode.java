@@ -7,7 +7,6 @@ import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
-import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.Wakeup;
 import io.quorate.core.codec.MalformedException;
@@ -21,6 +20,7 @@ import io.quorate.replication.calls.Endings;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.calls.Zones;
 import io.quorate.replication.clock.TagClock;
+import io.quorate.replication.cluster.Opener;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.quorum.Consistency;
@@ -34,6 +34,7 @@ import io.quorate.replication.quorum.core.Plans;
 import io.quorate.replication.quorum.core.QuorumFrames;
 import io.quorate.replication.quorum.core.QuorumMessage;
 import io.quorate.replication.quorum.core.QuorumSizes;
+import io.quorate.replication.quorum.core.StatedZones;
 import io.quorate.replication.replica.CellTable;
 import io.quorate.replication.replica.Identity;
 import io.quorate.replication.replica.LeftOut;
@@ -59,7 +60,7 @@ import org.slf4j.LoggerFactory;
  * Drives one node's coordinator and replica: takes operations from any thread, carries messages,
  * lets time pass. All state belongs to the event loop.
  */
-final class QuorumNode implements CoordinatorCore.Effects, Handler {
+final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node {
   private static final Logger log =
       LoggerFactory.getLogger("io.quorate.replication.quorum.QuorumNode");
   private static final long TICK_NANOS = 5_000_000;
@@ -98,6 +99,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
   private final Calls calls;
   private final QuorumPages pages;
   private final Zones zones;
+  private final ZoneMemory zoneMemory;
   private final SilentReplicas silences;
   private final ClockComparison comparison;
   private final Registration environmentEnd;
@@ -107,6 +109,8 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
 
   /** Empty if the placement is fixed. */
   private final Optional<Placing> placing;
+
+  private final Optional<NodeChanges> nodeChanges;
 
   /** Even and positive. */
   private long nextOperation = 2;
@@ -148,6 +152,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
       Identity identity,
       CellTable table,
       HintLog hintLog,
+      Map<NodeId, String> keptZones,
       Optional<PlacementRegister> register) {
     this.environment = environment;
     this.scope = new Scope(loop, environment.clock(), "the store");
@@ -157,7 +162,8 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     this.identity = identity;
     this.clock = identity.clock();
     this.table = table;
-    this.coordinator = new CoordinatorCore(clock, new Plans(this::topology, options, self), this);
+    Plans plans = new Plans(this::topology, this::statedZones, options, self);
+    this.coordinator = new CoordinatorCore(clock, plans, this);
     StoreName name = new StoreName(options.name());
     this.labels = name.labels();
     this.admission = new Admission(environment, options.limits().maxOperations());
@@ -185,8 +191,19 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
                 options.moves().bytesPerSecond(),
                 QuorumSizes.of(options)),
             identity);
+    repair.neighbours(plans::isNeighbour);
     this.replica = new Replica(table, clock, new Standing(), this::repairDamaged);
     this.zones = new Zones(environment, name.service("quorum-zones"), loop);
+    this.zoneMemory =
+        new ZoneMemory(
+            environment,
+            scope,
+            zones,
+            options.local().directory(),
+            keptZones,
+            () -> topology().nodes());
+    this.nodeChanges =
+        register.map(its -> new NodeChanges(environment, loop, name, this, table, hintLog));
     this.placing =
         register.map(
             its ->
@@ -221,6 +238,18 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
         () -> new IllegalStateException("the store was opened with a fixed placement"));
   }
 
+  NodeChanges nodeChanges() {
+    return nodeChanges.orElseThrow();
+  }
+
+  Zones zones() {
+    return zones;
+  }
+
+  private StatedZones statedZones() {
+    return zoneMemory.stated();
+  }
+
   /** The requests for which other nodes may rely on this replica, according to its repair. */
   private final class Standing implements Replica.Standing {
     @Override
@@ -238,6 +267,8 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
   private void replan() {
     topology().state().nodes().forEach(environment.transport()::reserveConnection);
     hints.placementChanged();
+    zoneMemory.placementChanged();
+    nodeChanges.ifPresent(NodeChanges::placementChanged);
     coordinator.replan(topology().epoch(), scope.nowNanos());
     settle();
   }
@@ -289,6 +320,11 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
   /** Returns whether this node's replica does its part; one that is to hold no keys has none. */
   boolean servesItsKeys() {
     return !topology().state().current().nodes().contains(self) || repair.isServing();
+  }
+
+  /** Returns whether this node has its keys, or the store is new and others have not opened it. */
+  boolean hasData() {
+    return servesItsKeys() && !repair.isReceiving() || repair.awaitsOpening();
   }
 
   /** Begins an operation, from any thread; the future completes on the loop. */
@@ -351,6 +387,12 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     looking--;
     if (ended) {
       refuse(submission, "the store is closed");
+      return;
+    }
+    if (submission.kind != Operation.Kind.GET
+        && nodeChanges.isPresent()
+        && nodeChanges().hasLeft()) {
+      refuse(submission, "this node was removed from the store");
       return;
     }
     try {
@@ -555,7 +597,8 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
    * Stops accepting, lets operations under way end for a second at most, then lets go of the disk.
    * From any thread.
    */
-  CompletableFuture<Void> shutdown() {
+  @Override
+  public CompletableFuture<Void> shutdown() {
     closed = true;
     CompletableFuture<Void> done = new CompletableFuture<>();
     Endings.of(environment).begun(done);
@@ -573,8 +616,9 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     return done;
   }
 
-  CompletableFuture<Void> outcome() {
-    return Reply.ofEnd(environment, outcome);
+  @Override
+  public CompletableFuture<Void> outcome() {
+    return outcome;
   }
 
   private void beginShutdown() {
@@ -607,6 +651,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler {
     repair.close();
     pages.close();
     zones.close();
+    nodeChanges.ifPresent(NodeChanges::close);
     frames.close();
     Metrics metrics = environment.metrics();
     metrics.remove("quorum_operations_in_flight", labels);

@@ -1,12 +1,10 @@
 package io.quorate.replication.quorum.node;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.quorum.Placement;
 import io.quorate.replication.quorum.PlacementState;
-import io.quorate.replication.quorum.QuorumStore;
 import io.quorate.replication.quorum.ReplicaStatus;
 import io.quorate.replication.quorum.core.QuorumSizes;
 import io.quorate.replication.scan.KeyValueActions;
@@ -17,22 +15,38 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 
 /** The report and the actions of a quorum store. */
-class QuorumOperations<K, V> extends KeyValueActions<K, V> {
-  final QuorumStore<K, V> store;
+final class QuorumOperations<K, V> extends KeyValueActions<K, V> {
+  private final TypedQuorumStore<K, V> store;
   private final NodeId self;
   private final QuorumSizes quorums;
+  private final boolean isFixed;
 
-  QuorumOperations(
-      QuorumStore<K, V> store, Codec<K> keys, Codec<V> values, NodeId self, QuorumSizes quorums) {
+  QuorumOperations(TypedQuorumStore<K, V> store, Codec<K> keys, Codec<V> values, boolean isFixed) {
     super(store, keys, values);
     this.store = store;
-    this.self = self;
-    this.quorums = quorums;
+    this.self = store.self();
+    this.quorums = store.quorums();
+    this.isFixed = isFixed;
   }
 
   @Override
   public CompletableFuture<Report> report() {
-    return store.status().thenCombine(store.placement(), this::describe);
+    return store
+        .report(QuorumOperations::readiness)
+        .thenCompose(
+            ready ->
+                ready.flag("opening")
+                    ? CompletableFuture.completedFuture(ready)
+                    : store
+                        .status()
+                        .thenCombine(store.placement(), this::describe)
+                        .thenApply(ready::with));
+  }
+
+  private static Report readiness(QuorumNode node) {
+    return node.hasData()
+        ? Report.of("ready", true)
+        : Report.of("ready", false).with("problem", Readiness.problemOf(node));
   }
 
   /** The partners share keys with this node; a key survives the loss of {@code spare} replicas. */
@@ -51,7 +65,7 @@ class QuorumOperations<K, V> extends KeyValueActions<K, V> {
     }
     partners.remove(self);
     return Report.of("backup", true)
-        .with("fixed", !(this instanceof Operable.Movable))
+        .with("fixed", isFixed)
         .with("members", state.nodes())
         .with("partners", partners)
         .with("spare", spare)
@@ -67,18 +81,5 @@ class QuorumOperations<K, V> extends KeyValueActions<K, V> {
     return action.equals("accept-loss")
         ? store.acceptLoss().thenApply(done -> Report.EMPTY)
         : super.act(action, arguments);
-  }
-
-  /** The operations of a store whose placement can change. */
-  static final class Changing<K, V> extends QuorumOperations<K, V> implements Operable.Movable {
-    Changing(
-        QuorumStore<K, V> store, Codec<K> keys, Codec<V> values, NodeId self, QuorumSizes quorums) {
-      super(store, keys, values, self, quorums);
-    }
-
-    @Override
-    public CompletableFuture<?> use(SortedSet<NodeId> nodes) {
-      return store.changeNodes(nodes);
-    }
   }
 }

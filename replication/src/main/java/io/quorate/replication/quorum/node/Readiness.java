@@ -1,7 +1,6 @@
 package io.quorate.replication.quorum.node;
 
 import io.quorate.core.Clock;
-import io.quorate.core.RefusedException;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.quorum.Consistency;
 import io.quorate.replication.quorum.core.CoordinatorCore;
@@ -21,7 +20,7 @@ final class Readiness {
   private static final long RETRY_NANOS = 50_000_000;
   private static final long PROBE_NANOS = 1_000_000_000;
 
-  /** Limit for a wait without progress, and the interval of log lines with the reason. */
+  /** The interval of log lines with the reason. */
   private static final long PATIENCE_NANOS = 10_000_000_000L;
 
   private final QuorumNode node;
@@ -29,20 +28,32 @@ final class Readiness {
   private final CompletableFuture<Void> ready;
   private long loggedNanos;
 
-  /** The last time when this node seemed able to catch up. */
-  private long hopefulNanos;
-
   private Readiness(QuorumNode node, Clock clock, CompletableFuture<Void> ready) {
     this.node = node;
     this.clock = clock;
     this.ready = ready;
     this.loggedNanos = clock.monotonicNanos();
-    this.hopefulNanos = loggedNanos;
   }
 
-  /** Completes {@code ready} once the node is ready, or fails it if that cannot happen. */
+  /**
+   * Completes {@code ready} once the node is ready. An operator may have to recover the store
+   * first.
+   */
   static void await(QuorumNode node, Clock clock, CompletableFuture<Void> ready) {
     new Readiness(node, clock, ready).look();
+  }
+
+  /** Completes {@code hasData} once the node {@linkplain QuorumNode#hasData has its data}. */
+  static void awaitData(QuorumNode node, Clock clock, CompletableFuture<Void> hasData) {
+    new Readiness(node, clock, hasData).lookForData();
+  }
+
+  private void lookForData() {
+    if (node.hasData()) {
+      ready.complete(null);
+    } else if (!ready.isDone()) {
+      retry(problemOf(node), this::lookForData);
+    }
   }
 
   private void look() {
@@ -50,7 +61,7 @@ final class Readiness {
       return;
     }
     if (!node.servesItsKeys()) {
-      awaitReplica();
+      retry(problemOf(node), this::look);
       return;
     }
     node.submit(Operation.Kind.GET, PROBE, Consistency.QUORUM, null, 0, PROBE_NANOS)
@@ -59,32 +70,26 @@ final class Readiness {
               if (outcome instanceof CoordinatorCore.Outcome.Done) {
                 ready.complete(null);
               } else {
-                retry(failure == null ? outcome.toString() : failure.getMessage());
+                retry(failure == null ? outcome.toString() : failure.getMessage(), this::look);
               }
             });
   }
 
-  private void awaitReplica() {
-    long nowNanos = clock.monotonicNanos();
-    if (!node.repair().isStuck()) {
-      hopefulNanos = nowNanos;
-    } else if (nowNanos - hopefulNanos >= PATIENCE_NANOS) {
-      ready.completeExceptionally(
-          new RefusedException(
-              "too many disks are new for this node to know what was acknowledged: put their data"
-                  + " back, or call acceptLoss on the nodes with new disks, even if these nodes"
-                  + " were added to the list of a fixed placement"));
-      return;
-    }
-    retry("the replica of this node has not caught up " + node.repair().problem());
+  /** The reason why the replica of {@code node} does not serve. */
+  static String problemOf(QuorumNode node) {
+    return node.repair().isStuck()
+        ? "too many disks are new for this node to know what was acknowledged: put their data"
+            + " back, or call acceptLoss on the nodes with new disks, even if these nodes were"
+            + " added to the list of a fixed placement"
+        : "the replica of this node has not caught up " + node.repair().problem();
   }
 
-  private void retry(String problem) {
+  private void retry(String problem, Runnable step) {
     long nowNanos = clock.monotonicNanos();
     if (nowNanos - loggedNanos >= PATIENCE_NANOS) {
       loggedNanos = nowNanos;
       log.warn("not ready yet problem={}", problem);
     }
-    node.loop().schedule(RETRY_NANOS, this::look);
+    node.loop().schedule(RETRY_NANOS, step);
   }
 }

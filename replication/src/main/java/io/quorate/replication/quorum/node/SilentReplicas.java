@@ -23,6 +23,10 @@ final class SilentReplicas {
   /** The state of one replica. */
   private static final class Silence {
     boolean asking;
+
+    /** True if the last request was answered, which says nothing about the next one. */
+    boolean isReachable;
+
     long askedNanos;
     String reason = "it has not answered";
   }
@@ -46,6 +50,7 @@ final class SilentReplicas {
     }
     Silence its = silence == null ? new Silence() : silence;
     silences.put(replica, its);
+    its.reason = its.isReachable ? "it has not answered" : its.reason;
     its.asking = true;
     its.askedNanos = nowNanos;
     question
@@ -53,6 +58,7 @@ final class SilentReplicas {
         .whenComplete(
             (answer, failure) -> {
               its.asking = false;
+              its.isReachable = failure == null;
               its.reason =
                   failure == null
                       ? "it can be reached, and has not answered in time"

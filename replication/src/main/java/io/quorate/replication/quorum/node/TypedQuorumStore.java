@@ -5,9 +5,12 @@ import static io.quorate.replication.calls.Values.required;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
+import io.quorate.core.admin.Operable;
+import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.cluster.ClusterNode;
+import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
@@ -15,6 +18,10 @@ import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.Endings;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.calls.Values;
+import io.quorate.replication.cluster.Adoption;
+import io.quorate.replication.cluster.Gate;
+import io.quorate.replication.cluster.Moving;
+import io.quorate.replication.cluster.Opener;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.quorum.Consistency;
@@ -40,23 +47,35 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.SortedSet;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Function;
 
 /** Encodes and decodes keys and values around a {@link QuorumNode}. */
 public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   private final Environment environment;
-  private final QuorumNode node;
-  private final Values<K, V> values;
-  private volatile Registration operations = () -> {};
+  private final QuorumOptions options;
+  private final Opener opener;
+  private final Gate gate;
 
-  private TypedQuorumStore(Environment environment, QuorumNode node, Values<K, V> values) {
+  /** Null until the gate opens. */
+  private volatile QuorumNode node;
+
+  /** Without the limit of the transport until the gate opens. */
+  private volatile Values<K, V> values;
+
+  private TypedQuorumStore(
+      Environment environment, Codec<K> keys, Codec<V> values, QuorumOptions options) {
     this.environment = environment;
-    this.node = node;
-    this.values = values;
+    this.options = options;
+    this.values = new Values<>(keys, values, options.limits().maxValueBytes(), Integer.MAX_VALUE);
+    this.opener = new Opener(environment, "quorum");
+    this.gate = opener.gate();
   }
 
   public static <K, V> CompletableFuture<QuorumStore<K, V>> open(
@@ -93,6 +112,27 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
         .thenApply(node -> over(environment, node, keys, values, options, true));
   }
 
+  /** Opens a store on a cluster; {@code register} is empty unless the application has its own. */
+  public static <K, V> QuorumStore<K, V> open(
+      ClusterNode cluster,
+      Codec<K> keys,
+      Codec<V> values,
+      QuorumOptions options,
+      Optional<PlacementRegister> register) {
+    Environment environment = required("cluster", cluster).environment();
+    TypedQuorumStore<K, V> store = new TypedQuorumStore<>(environment, keys, values, options);
+    StoreName name = new StoreName(options.name());
+    Forming forming = new Forming(cluster, store.opener.scope(), name, register);
+    store.begin(
+        Endings.untilClosed(environment, () -> new Opening(environment, options).forming(forming)));
+    store.register(new QuorumOperations<>(store, keys, values, false));
+    Adoption adoption =
+        new Adoption(cluster.agreed(name.service("quorum-nodes")), store, store.new Steps());
+    store.opener.own(cluster.adopt("quorum", store.nameForOperators(), adoption));
+    store.opener.own(cluster.watchNodes(store::rememberZones));
+    return store;
+  }
+
   private static <K, V> QuorumStore<K, V> over(
       Environment environment,
       QuorumNode node,
@@ -100,28 +140,85 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
       Codec<V> values,
       QuorumOptions options,
       boolean movable) {
-    int maxValueBytes = options.limits().maxValueBytes();
-    TypedQuorumStore<K, V> store =
-        new TypedQuorumStore<>(
-            environment, node, new Values<>(keys, values, maxValueBytes, node.maxPayloadBytes()));
-    QuorumSizes quorums = QuorumSizes.of(options);
-    store.operations =
-        Admin.of(environment)
-            .register(
-                "quorum",
-                StoreName.forOperators(options.name(), options.local().directory()),
-                movable
-                    ? new QuorumOperations.Changing<>(
-                        store, keys, values, environment.self(), quorums)
-                    : new QuorumOperations<>(store, keys, values, environment.self(), quorums));
+    TypedQuorumStore<K, V> store = new TypedQuorumStore<>(environment, keys, values, options);
+    store.begin(CompletableFuture.completedFuture(node));
+    Operable operations = new QuorumOperations<>(store, keys, values, !movable);
+    store.register(movable ? new Moving(operations, store::use) : operations);
     return store;
+  }
+
+  private void begin(CompletableFuture<QuorumNode> opening) {
+    opener.begin(
+        opening,
+        opened -> {
+          node = opened;
+          values = values.within(opened.maxPayloadBytes());
+        });
+  }
+
+  private String nameForOperators() {
+    return StoreName.forOperators(options.name(), options.local().directory());
+  }
+
+  private void register(Operable operations) {
+    opener.own(Admin.of(environment).register("quorum", nameForOperators(), operations));
+  }
+
+  private void rememberZones(List<ListedNode> nodes) {
+    gate.pass(
+        () ->
+            CompletableFuture.runAsync(
+                () -> node.zones().remember(Adoption.zonesOf(nodes)), node.loop()));
+  }
+
+  /** The steps by which a cluster drives this store. */
+  private final class Steps implements Adoption.Steps {
+    @Override
+    public CompletableFuture<Void> hasData() {
+      return gate.pass(
+          () ->
+              node.calls()
+                  .begin(
+                      Calls.NO_LIMIT, has -> Readiness.awaitData(node, environment.clock(), has)));
+    }
+
+    @Override
+    public CompletableFuture<?> use(List<ListedNode> listed, List<NodeId> former) {
+      SortedSet<NodeId> nodes = new TreeSet<>(Adoption.idsOf(listed));
+      rememberZones(listed);
+      return onLoop(
+          () -> node.nodeChanges().use(nodes, former, now -> NodeChanges.adapted(now, nodes)));
+    }
+  }
+
+  /** As {@link Operable.Movable#use}, for a store that was opened with a register. */
+  private CompletableFuture<?> use(SortedSet<NodeId> nodes) {
+    return onLoop(
+        () -> node.nodeChanges().use(nodes, List.of(), now -> PlacementChange.toNodes(now, nodes)));
+  }
+
+  /** Describes this node's part by {@code description}, which runs on the loop. */
+  CompletableFuture<Report> report(Function<QuorumNode, Report> description) {
+    return opener.report(
+        () -> onLoop(() -> CompletableFuture.completedFuture(description.apply(node))));
+  }
+
+  NodeId self() {
+    return environment.self();
+  }
+
+  QuorumSizes quorums() {
+    return QuorumSizes.of(options);
   }
 
   @Override
   public CompletableFuture<Versioned<V>> get(K key, ReadOptions options) {
     Key its = values.keyOf(key);
     Consistency level = required("options", options).consistency();
-    long timeoutNanos = Calls.nanosOf(options.timeout());
+    return gate.pass(options.timeout(), left -> get(its, level, Calls.nanosOf(left)));
+  }
+
+  private CompletableFuture<Versioned<V>> get(Key its, Consistency level, long timeoutNanos) {
     long startNanos = environment.clock().monotonicNanos();
     Reply<Versioned<V>> reply = new Reply<>(environment);
     node.submit(Operation.Kind.GET, its, level, null, 0, timeoutNanos)
@@ -163,7 +260,9 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     Key its = values.keyOf(key);
     byte[] bytes = values.bytesOf(value);
     Consistency level = required("options", options).consistency();
-    return Reply.of(environment, put(its, bytes, level, options.timeToLive(), options.timeout()));
+    return gate.pass(
+        options.timeout(),
+        left -> Reply.of(environment, put(its, bytes, level, options.timeToLive(), left)));
   }
 
   private CompletableFuture<Tag> put(
@@ -182,15 +281,19 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   public CompletableFuture<Optional<Tag>> delete(K key, WriteOptions options) {
     Key its = values.keyOf(key);
     Consistency level = required("options", options).consistency();
-    return Reply.of(
-        environment,
-        node.submit(Operation.Kind.DELETE, its, level, null, 0, Calls.nanosOf(options.timeout()))
-            .thenApply(Outcomes::deletedTag));
+    return gate.pass(
+        options.timeout(),
+        left ->
+            Reply.of(
+                environment,
+                node.submit(Operation.Kind.DELETE, its, level, null, 0, Calls.nanosOf(left))
+                    .thenApply(Outcomes::deletedTag)));
   }
 
   @Override
   public Session<K, V> session(int maxKeys) {
-    return new MonotonicSession<>(this, node.clock(), maxKeys);
+    return new MonotonicSession<>(
+        this, () -> (gate.isOpen() ? node.clock() : environment.clock()).wallMillis(), maxKeys);
   }
 
   private Scan scan() {
@@ -200,6 +303,10 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   @Override
   public CompletableFuture<Long> forEach(BiConsumer<? super K, ? super Versioned<V>> visitor) {
     required("visitor", visitor);
+    return gate.pass(TIMEOUT, left -> visit(visitor));
+  }
+
+  private CompletableFuture<Long> visit(BiConsumer<? super K, ? super Versioned<V>> visitor) {
     return scan()
         .forEach(
             found -> {
@@ -212,27 +319,29 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
 
   @Override
   public CompletableFuture<Long> count() {
-    return scan().count();
+    return gate.pass(TIMEOUT, left -> scan().count());
   }
 
   @Override
   public CompletableFuture<Long> backup(OutputStream out) {
-    return scan().backup(required("out", out));
+    required("out", out);
+    return gate.pass(TIMEOUT, left -> scan().backup(out));
   }
 
   @Override
   public CompletableFuture<Long> restore(InputStream in) {
-    return new Restore(
-            node.calls(),
-            node.clock(),
-            (key, value, timeToLive) -> put(key, value, Consistency.QUORUM, timeToLive, TIMEOUT))
-        .from(required("in", in));
+    required("in", in);
+    Restore.Target target =
+        (key, value, timeToLive) -> put(key, value, Consistency.QUORUM, timeToLive, TIMEOUT);
+    return gate.pass(TIMEOUT, left -> new Restore(node.calls(), node.clock(), target).from(in));
   }
 
   @Override
   public CompletableFuture<Void> ready() {
-    return node.calls()
-        .begin(Calls.NO_LIMIT, result -> Readiness.await(node, environment.clock(), result));
+    return gate.pass(
+        () ->
+            node.calls()
+                .begin(Calls.NO_LIMIT, ready -> Readiness.await(node, environment.clock(), ready)));
   }
 
   @Override
@@ -259,8 +368,8 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
       PlacementChange change, Consumer<MoveProgress> listener) {
     required("change", change);
     required("listener", listener);
-    Changes changes = node.placing().changes();
-    return onLoop(() -> changes.change(OptionalLong.empty(), change, listener));
+    requireRegister();
+    return onLoop(() -> changes().change(OptionalLong.empty(), change, listener));
   }
 
   @Override
@@ -271,25 +380,36 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     }
     required("change", change);
     required("listener", listener);
-    Changes changes = node.placing().changes();
-    return onLoop(() -> changes.change(OptionalLong.of(epoch), change, listener));
+    requireRegister();
+    return onLoop(() -> changes().change(OptionalLong.of(epoch), change, listener));
   }
 
   @Override
   public CompletableFuture<PlacementState> cancelChange() {
-    Changes changes = node.placing().changes();
-    return onLoop(changes::cancel);
+    requireRegister();
+    return onLoop(() -> changes().cancel());
   }
 
   @Override
   public CompletableFuture<Optional<MoveProgress>> changeInProgress() {
-    Changes changes = node.placing().changes();
-    return onLoop(() -> CompletableFuture.completedFuture(changes.inProgress()));
+    requireRegister();
+    return onLoop(() -> CompletableFuture.completedFuture(changes().inProgress()));
   }
 
   @Override
   public CompletableFuture<PlacementState> placement() {
     return onLoop(() -> CompletableFuture.completedFuture(node.topology().state()));
+  }
+
+  /** Throws if the placement is fixed, which that of a store in a cluster never is. */
+  private void requireRegister() {
+    if (gate.isOpen()) {
+      changes();
+    }
+  }
+
+  private Changes changes() {
+    return node.placing().changes();
   }
 
   private interface Work<T> {
@@ -298,29 +418,26 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
 
   /** Runs work that ends by itself, or with the store. */
   private <T> CompletableFuture<T> onLoop(Work<T> work) {
-    return node.calls()
-        .begin(
-            Calls.NO_LIMIT,
-            result -> {
-              node.calls().takesEffect(result);
-              Calls.pipe(work.run(), result);
-            });
+    Calls.Work<T> call =
+        result -> {
+          node.calls().takesEffect(result);
+          Calls.pipe(work.run(), result);
+        };
+    return gate.pass(TIMEOUT, left -> node.calls().begin(Calls.NO_LIMIT, call));
   }
 
   @Override
   public CompletableFuture<Void> shutdown() {
-    operations.close();
-    return Reply.of(environment, node.shutdown());
+    return Reply.of(environment, opener.shutdown());
   }
 
   @Override
   public CompletableFuture<Void> ended() {
-    return node.outcome();
+    return opener.ended();
   }
 
   @Override
   public void close() {
-    operations.close();
-    node.shutdown();
+    opener.shutdown();
   }
 }

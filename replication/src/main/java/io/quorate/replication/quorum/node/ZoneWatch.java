@@ -41,6 +41,11 @@ final class ZoneWatch {
   /** The placement and the zones of the last search for exposed keys. */
   private List<Object> examined = List.of();
 
+  /** The state from which this node last began a move, and the target of that move. */
+  private long movedEpoch;
+
+  private Optional<Placement> movedTo = Optional.empty();
+
   ZoneWatch(
       Scope scope,
       NodeId self,
@@ -101,10 +106,13 @@ final class ZoneWatch {
 
   private void follow(PlacementState now, Map<NodeId, String> stated) {
     Placement next = changes.isEmpty() ? now.current() : inZones(now.current(), stated);
-    if (next == now.current()) {
+    // A later epoch with the same target means that an operator has cancelled the move.
+    if (next == now.current() || movedTo.equals(Optional.of(next)) && now.epoch() > movedEpoch) {
       warnIfExposed(now.current(), stated);
       return;
     }
+    movedEpoch = now.epoch();
+    movedTo = Optional.of(next);
     log.info("spreading replicas over zones zones={}", stated);
     scope.then(
         changes.get().change(OptionalLong.of(now.epoch()), PlacementChange.to(next), any -> {}),

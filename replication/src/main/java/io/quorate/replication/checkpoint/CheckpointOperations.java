@@ -1,0 +1,195 @@
+package io.quorate.replication.checkpoint;
+
+import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.admin.Operable;
+import io.quorate.core.admin.Report;
+import io.quorate.core.callback.Repetition;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.cluster.ListedNode;
+import io.quorate.replication.calls.StoreName;
+import io.quorate.replication.cluster.Adoption;
+import io.quorate.replication.cluster.Gate;
+import io.quorate.replication.cluster.HandOver;
+import io.quorate.replication.cluster.Moving;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+
+/**
+ * A checkpoint store as operators and its cluster see it: its report, its backup, and its part in a
+ * change of nodes. The methods of the interfaces may be called by any thread; the state belongs to
+ * the event loop.
+ */
+final class CheckpointOperations implements Operable, Adoption.Steps {
+  private static final Repetition INSISTING = Repetition.pausing(1_000_000_000L, 30_000_000_000L);
+
+  private final NodeId self;
+  private final Scope scope;
+  private final ReplicatedCheckpointStore store;
+  private final Copies copies;
+  private final CheckpointFiles files;
+  private final Gate gate;
+
+  /** Empty for a store without peers. */
+  private final Optional<HandOver> handOver;
+
+  /** The list of the cluster; empty before the first one, and for a store with fixed peers. */
+  private List<NodeId> listed = List.of();
+
+  /** True from this node's hand-over until it is listed again. */
+  private boolean hasLeft;
+
+  CheckpointOperations(
+      Environment environment,
+      EventLoop loop,
+      StoreName name,
+      ReplicatedCheckpointStore store,
+      Copies copies,
+      CheckpointFiles files) {
+    this.self = environment.self();
+    this.scope = new Scope(loop, environment.clock(), "the checkpoint store");
+    this.store = store;
+    this.copies = copies;
+    this.files = files;
+    this.gate = new Gate(environment, loop, "the checkpoint store");
+    String service = name.service("checkpoint-handover");
+    this.handOver =
+        copies.upkeep().map(its -> new HandOver(environment, service, loop, this::finish));
+  }
+
+  /** Opens once the nodes that keep copies are known. */
+  Gate gate() {
+    return gate;
+  }
+
+  /**
+   * The operations of a store that keeps its peers, and hands over when its node leaves a cluster.
+   */
+  Operable withFixedPeers() {
+    gate.open();
+    if (handOver.isEmpty()) {
+      return this;
+    }
+    scope.execute(() -> handOver.get().track(members()));
+    return new Moving(this, nodes -> scope.call(() -> handOver.get().await(nodes)));
+  }
+
+  /** Receives each list of the cluster. */
+  void follow(List<ListedNode> nodes) {
+    scope.execute(
+        () -> {
+          copies.follow(nodes);
+          List<NodeId> ids = Adoption.idsOf(nodes);
+          boolean isOther = !ids.equals(listed);
+          listed = ids;
+          hasLeft &= !(isOther && ids.contains(self));
+          gate.open();
+          if (isOther && ids.contains(self) && !scope.isClosed()) {
+            upkeep().restore();
+          }
+        });
+  }
+
+  private Upkeep upkeep() {
+    return copies.upkeep().orElseThrow();
+  }
+
+  private List<NodeId> members() {
+    return listed.isEmpty()
+        ? Stream.concat(Stream.of(self), copies.keepers().peers().stream()).sorted().toList()
+        : listed;
+  }
+
+  /** Throws if a save would be lost with this node. */
+  void requireMember() {
+    if (hasLeft) {
+      throw new RefusedException("node " + self + " was removed from the cluster");
+    }
+  }
+
+  @Override
+  public CompletableFuture<Report> report() {
+    return scope.call(
+        () ->
+            CompletableFuture.completedFuture(
+                Report.of("backup", true)
+                    .with("members", members())
+                    .with("ready", copies.upkeep().map(Upkeep::hasData).orElse(true))
+                    .with("copies", copies.keepers().copies())));
+  }
+
+  @Override
+  public CompletableFuture<Void> hasData() {
+    return gate.pass(
+        () ->
+            scope.repeat(
+                () ->
+                    upkeep().hasData()
+                        ? CompletableFuture.completedFuture(null)
+                        : upkeep().restore(),
+                INSISTING));
+  }
+
+  @Override
+  public CompletableFuture<?> use(List<ListedNode> nodes, List<NodeId> former) {
+    return scope.call(
+        () -> {
+          handOver.orElseThrow().track(former);
+          return handOver.get().await(Adoption.idsOf(nodes));
+        });
+  }
+
+  /** This node's part in a {@link HandOver}. */
+  private CompletableFuture<?> finish(List<NodeId> nodes) {
+    if (nodes.contains(self)) {
+      return gate.pass(ReplicatedCheckpointStore.FORMING, left -> scope.call(upkeep()::restore));
+    }
+    hasLeft = !listed.isEmpty();
+    int wanted = copies.keepers().copies();
+    return store.whenSaved().thenCompose(saved -> upkeep().handOver(nodes, wanted));
+  }
+
+  @Override
+  public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
+    return store.whenFormed(
+        () ->
+            copies
+                .upkeep()
+                .map(Upkeep::fetchAll)
+                .orElse(CompletableFuture.completedFuture(null))
+                .thenCompose(fetched -> store.onLane(() -> CheckpointBackup.write(files, out))));
+  }
+
+  @Override
+  public CompletableFuture<Long> restore(InputStream in) {
+    return store.whenFormed(
+        () -> store.onLane(() -> CheckpointBackup.read(files, in)).thenCompose(this::replicate));
+  }
+
+  private CompletableFuture<Long> replicate(List<CheckpointInfo> restored) {
+    CompletableFuture<?> all = CompletableFuture.completedFuture(null);
+    for (CheckpointInfo info : restored) {
+      all =
+          all.thenComposeAsync(
+              earlier -> {
+                CompletableFuture<CheckpointInfo> copied = new CompletableFuture<>();
+                copies.replicate(info, SaveProgress.NONE, copied);
+                return copied;
+              },
+              scope);
+    }
+    return all.thenApply(done -> (long) restored.size());
+  }
+
+  void close() {
+    scope.close();
+    gate.refuse(new RefusedException("the checkpoint store is closed"));
+    handOver.ifPresent(HandOver::close);
+  }
+}

@@ -1,0 +1,277 @@
+package io.quorate.replication.checkpoint;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps the number of copies while nodes change: fetches the checkpoints that have lost copies, and
+ * hands all checkpoints over when this node leaves. Owned by the event loop.
+ */
+final class Upkeep {
+  private static final Logger log = LoggerFactory.getLogger(Upkeep.class);
+
+  private static final long ROUND_NANOS = 30_000_000_000L;
+  private static final CompletableFuture<Void> DONE = CompletableFuture.completedFuture(null);
+
+  private final NodeId self;
+  private final Scope scope;
+  private final CheckpointFiles files;
+  private final CheckpointPeers peers;
+  private final Spread spread;
+  private final Supplier<Keepers> keepers;
+  private final int keepLast;
+
+  /** The jobs of the checkpoints that some node still has. */
+  private final Map<CheckpointId, String> jobs = new TreeMap<>();
+
+  /** For each checkpoint with too few copies, the number of rounds that have found this. */
+  private Map<CheckpointId, Integer> shortRounds = new TreeMap<>();
+
+  /** The end of the last round; rounds do not overlap. */
+  private CompletableFuture<?> last = DONE;
+
+  /** True once a round has left nothing for this node to fetch. */
+  private boolean hasData;
+
+  Upkeep(
+      NodeId self,
+      Scope scope,
+      CheckpointFiles files,
+      CheckpointPeers peers,
+      Spread spread,
+      Supplier<Keepers> keepers,
+      int keepLast) {
+    this.self = self;
+    this.scope = scope;
+    this.files = files;
+    this.peers = peers;
+    this.spread = spread;
+    this.keepers = keepers;
+    this.keepLast = keepLast;
+    scope.every(ROUND_NANOS, this::restoreUnlessBusy);
+  }
+
+  boolean hasData() {
+    return hasData;
+  }
+
+  private void restoreUnlessBusy() {
+    if (last.isDone() && !keepers.get().peers().isEmpty()) {
+      restore();
+    }
+  }
+
+  /** Fetches the checkpoints that lack copies, as far as it is this node's turn. */
+  CompletableFuture<Void> restore() {
+    return round(this::restore).thenRun(() -> hasData = true);
+  }
+
+  /** Fetches the newest checkpoints of each job, and fails if some may be unknown. */
+  CompletableFuture<Void> fetchAll() {
+    return round(
+        holders -> {
+          spread.requireWitnesses(holders.answered());
+          return fetchCurrent(holders, holders.byId().keySet());
+        });
+  }
+
+  private CompletableFuture<Void> round(Function<Holders, CompletableFuture<Void>> work) {
+    CompletableFuture<Void> round =
+        last.thenCompose(earlier -> spread.learn())
+            .thenCompose(zones -> survey())
+            .thenCompose(work);
+    last =
+        round.exceptionally(
+            failure -> {
+              if (!scope.isClosed()) {
+                log.warn("checkpoints not fetched yet reason={}", Failures.reason(failure));
+              }
+              return null;
+            });
+    return round;
+  }
+
+  private CompletableFuture<Holders> survey() {
+    List<NodeId> others = keepers.get().peers();
+    return Holders.ask(peers, others, others.size(), scope)
+        .thenCompose(
+            holders ->
+                peers
+                    .onDisk(files::committed)
+                    .thenApply(
+                        own -> {
+                          holders.add(self, own);
+                          jobs.keySet().retainAll(holders.byId().keySet());
+                          return holders;
+                        }));
+  }
+
+  /** The candidates take turns, so that a full disk or an older release blocks nothing. */
+  private CompletableFuture<Void> restore(Holders holders) {
+    Map<CheckpointId, Integer> rounds = new TreeMap<>();
+    Set<CheckpointId> wanted = new TreeSet<>();
+    holders
+        .byId()
+        .forEach(
+            (id, nodes) -> {
+              List<NodeId> candidates = spread.inTurn(holders.without(id), nodes);
+              int missing =
+                  Math.max(
+                      keepers.get().copies() - nodes.size(),
+                      spread.isWidenedBy(self, nodes) ? 1 : 0);
+              if (missing > 0 && candidates.contains(self) && !peers.isReceiving(id)) {
+                int earlier = shortRounds.getOrDefault(id, 0);
+                rounds.put(id, earlier + 1);
+                if (candidates.indexOf(self) < missing + earlier) {
+                  wanted.add(id);
+                }
+              }
+            });
+    shortRounds = rounds;
+    return wanted.isEmpty() ? DONE : fetchCurrent(holders, wanted);
+  }
+
+  /** Fetches those of {@code wanted} that a collection would keep, the newest first. */
+  private CompletableFuture<Void> fetchCurrent(Holders holders, Set<CheckpointId> wanted) {
+    Map<String, Integer> newer = new TreeMap<>();
+    CompletableFuture<Void> all = DONE;
+    for (CheckpointId id : holders.byId().keySet()) {
+      List<NodeId> nodes = holders.of(id);
+      all =
+          all.thenComposeAsync(done -> jobOf(id, nodes), scope)
+              .thenCompose(
+                  job -> {
+                    boolean isCurrent =
+                        job.isPresent() && newer.merge(job.get(), 1, Integer::sum) <= keepLast;
+                    return isCurrent && wanted.contains(id) && !nodes.contains(self)
+                        ? fetch(id, nodes)
+                        : DONE;
+                  });
+    }
+    return all;
+  }
+
+  /** Empty if no holder can describe the checkpoint any more. */
+  private CompletableFuture<Optional<String>> jobOf(CheckpointId id, List<NodeId> nodes) {
+    if (jobs.containsKey(id) || nodes.isEmpty()) {
+      return CompletableFuture.completedFuture(Optional.ofNullable(jobs.get(id)));
+    }
+    NodeId last = nodes.get(nodes.size() - 1);
+    return (last.equals(self) ? peers.onDisk(() -> files.info(id)) : peers.describe(last, id))
+        .handleAsync(
+            (info, gone) -> gone == null ? jobs.put(id, Retention.jobOf(info)) : null, scope)
+        .thenCompose(known -> jobOf(id, nodes.subList(0, nodes.size() - 1)));
+  }
+
+  /** A checkpoint that is damaged on every holder is skipped, since no later round could help. */
+  private CompletableFuture<Void> fetch(CheckpointId id, List<NodeId> nodes) {
+    CompletableFuture<?> fetched = peers.fetch(nodes.get(0), id);
+    for (NodeId other : nodes.subList(1, nodes.size())) {
+      fetched =
+          fetched
+              .thenRun(() -> {})
+              .exceptionallyComposeAsync(
+                  failure -> peers.fetch(other, id).thenRun(() -> {}), scope);
+    }
+    return fetched.handleAsync(
+        (done, failure) -> {
+          if (failure != null && !CheckpointPeers.isDamage(failure)) {
+            throw new CompletionException(Failures.cause(failure));
+          } else if (failure != null) {
+            log.warn("checkpoint not copied, it is damaged id={} nodes={}", id, nodes);
+          }
+          return null;
+        },
+        scope);
+  }
+
+  /** Copies every intact checkpoint of this node, with its pin, to enough of {@code nodes}. */
+  CompletableFuture<Void> handOver(List<NodeId> nodes, int copies) {
+    return Holders.ask(peers, nodes, nodes.size(), scope)
+        .thenCompose(
+            holders ->
+                peers
+                    .onDisk(files::committed)
+                    .thenCompose(
+                        own -> {
+                          CompletableFuture<Void> all = DONE;
+                          for (CheckpointId id : own) {
+                            all =
+                                all.thenComposeAsync(done -> handOver(id, holders, copies), scope);
+                          }
+                          return all;
+                        }));
+  }
+
+  private CompletableFuture<Void> handOver(CheckpointId id, Holders holders, int copies) {
+    files.busy().hold(id);
+    Deque<NodeId> candidates = new ArrayDeque<>(holders.of(id));
+    candidates.addAll(spread.inTurn(holders.without(id), holders.of(id)));
+    return peers
+        .onDisk(
+            () ->
+                files.judge(id).isGood()
+                    ? Optional.of(files.info(id))
+                    : Optional.<CheckpointInfo>empty())
+        .thenCompose(
+            info -> info.isEmpty() ? DONE : new Giving(info.get(), candidates, copies).next())
+        .whenComplete((done, failure) -> files.busy().release(id));
+  }
+
+  /** The hand-over of one checkpoint. A node that has a copy only verifies it. */
+  private final class Giving {
+    private final CheckpointInfo info;
+    private final Deque<NodeId> candidates;
+    private final int copies;
+    private final List<NodeId> holders = new ArrayList<>();
+    private String problem = "none of the remaining nodes answers for these checkpoints";
+
+    Giving(CheckpointInfo info, Deque<NodeId> candidates, int copies) {
+      this.info = info;
+      this.candidates = candidates;
+      this.copies = copies;
+    }
+
+    CompletableFuture<Void> next() {
+      candidates.removeIf(node -> holders.size() >= copies && !spread.isWidenedBy(node, holders));
+      NodeId node = candidates.poll();
+      if (node == null) {
+        return holders.isEmpty()
+            ? CompletableFuture.failedFuture(
+                new RefusedException("checkpoint " + info.id() + " was not copied: " + problem))
+            : DONE;
+      }
+      return peers
+          .push(node, info)
+          .thenCompose(pushed -> peers.copyPin(node, info.id()))
+          .handleAsync((done, failure) -> given(node, failure), scope)
+          .thenCompose(Giving::next);
+    }
+
+    private Giving given(NodeId node, Throwable failure) {
+      if (failure == null) {
+        holders.add(node);
+      } else {
+        problem = node + ": " + Failures.reason(failure);
+      }
+      return this;
+    }
+  }
+}

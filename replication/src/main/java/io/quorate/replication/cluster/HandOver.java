@@ -1,0 +1,222 @@
+package io.quorate.replication.cluster;
+
+import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.Text;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.MalformedException;
+import io.quorate.core.transport.Endpoint;
+import io.quorate.core.transport.Handler;
+import io.quorate.core.transport.Request;
+import io.quorate.replication.calls.Calls;
+import io.quorate.replication.calls.Requests;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The last step of a change of a component's nodes. Each node that leaves gives all that it alone
+ * may hold to the nodes that stay, and each new node fetches its data. The node that makes the
+ * change asks these nodes until they have finished. Owned by the event loop.
+ *
+ * <p>A node is left out once it has not answered for a few seconds: it is dead, has not opened the
+ * component, or runs release 4aa5a810, which lacks this service.
+ *
+ * <pre>
+ * 1 byte    version, 1
+ * question: number of the change (8 bytes), then the nodes after it, see {@link NodeLists}
+ * answer:   0 working, 1 finished, 2 failed; then the reason of a failure (text)
+ * </pre>
+ */
+public final class HandOver implements Handler, AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(HandOver.class);
+
+  private static final int VERSION = 1;
+  private static final int WORKING = 0;
+  private static final int FINISHED = 1;
+  private static final int FAILED = 2;
+  private static final int MAX_REASON = 500;
+  private static final long POLL_NANOS = 100_000_000L;
+  private static final long SILENCE_NANOS = 5_000_000_000L;
+
+  private final Environment environment;
+  private final String service;
+  private final Scope scope;
+  private final Endpoint endpoint;
+  private final Requests requests;
+  private final Function<List<NodeId>, CompletableFuture<?>> work;
+
+  /** The nodes that have joined or left, and have not finished a hand-over for this node since. */
+  private final Set<NodeId> changed = new TreeSet<>();
+
+  private List<NodeId> members = List.of();
+  private long lastChange;
+
+  /** The question that has begun {@link #running}. */
+  private byte[] question = {};
+
+  private CompletableFuture<?> running = CompletableFuture.completedFuture(null);
+
+  /**
+   * Opens the service.
+   *
+   * @param work this node's part, given the nodes after the change; may be repeated
+   */
+  public HandOver(
+      Environment environment,
+      String service,
+      EventLoop loop,
+      Function<List<NodeId>, CompletableFuture<?>> work) {
+    this.environment = environment;
+    this.service = service;
+    this.scope = new Scope(loop, environment.clock(), "the hand-over");
+    this.work = work;
+    this.lastChange = environment.random(service).nextLong();
+    this.endpoint = environment.transport().open(service, loop, this);
+    this.requests = new Requests(endpoint, environment.clock(), Duration.ofSeconds(1));
+  }
+
+  /** Records the present nodes of the component; an empty list says nothing. */
+  public void track(Collection<NodeId> nodes) {
+    if (nodes.isEmpty()) {
+      return;
+    }
+    if (!members.isEmpty()) {
+      Set<NodeId> staying = new TreeSet<>(members);
+      staying.retainAll(new TreeSet<>(nodes));
+      Stream.concat(members.stream(), nodes.stream())
+          .filter(node -> !staying.contains(node))
+          .forEach(changed::add);
+    }
+    members = List.copyOf(nodes);
+  }
+
+  /** Completes once the reachable nodes that have joined or left {@code nodes} have finished. */
+  public CompletableFuture<Void> await(Collection<NodeId> nodes) {
+    return await(nodes, node -> true);
+  }
+
+  /** As {@link #await(Collection)}, only for the nodes that {@code isAwaited} selects. */
+  public CompletableFuture<Void> await(Collection<NodeId> nodes, Predicate<NodeId> isAwaited) {
+    track(nodes);
+    List<NodeId> after = members;
+    byte[] asked =
+        NodeLists.write(new ByteWriter().int8(VERSION).int64(++lastChange), after).toByteArray();
+    List<CompletableFuture<?>> all = new ArrayList<>();
+    for (NodeId node : changed.stream().filter(isAwaited).toList()) {
+      Call call = new Call(node, asked, !after.contains(node));
+      all.add(scope.call(call::run).thenRun(() -> changed.remove(node)));
+    }
+    return CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new));
+  }
+
+  /** The questions to one node. */
+  private final class Call {
+    private final NodeId node;
+    private final byte[] asked;
+    private final boolean leaves;
+    private final CompletableFuture<Void> done = new CompletableFuture<>();
+    private long heardNanos = scope.nowNanos();
+
+    Call(NodeId node, byte[] asked, boolean leaves) {
+      this.node = node;
+      this.asked = asked;
+      this.leaves = leaves;
+    }
+
+    CompletableFuture<Void> run() {
+      scope.then(
+          node.equals(environment.self())
+              ? CompletableFuture.completedFuture(answer(asked))
+              : requests.send(node, asked),
+          (answer, failure) ->
+              Calls.orFail(done, failure == null ? () -> heard(answer) : () -> silent(failure)));
+      return done;
+    }
+
+    private void heard(byte[] answer) {
+      heardNanos = scope.nowNanos();
+      ByteReader in = new ByteReader(answer);
+      in.expectVersion(VERSION, "hand-over");
+      switch (in.uint8()) {
+        case WORKING -> scope.later(POLL_NANOS, this::run);
+        case FINISHED -> done.complete(null);
+        default ->
+            throw new RefusedException(
+                "node "
+                    + node
+                    + (leaves ? " has not handed its data over: " : " does not have its data: ")
+                    + in.text());
+      }
+    }
+
+    private void silent(Throwable failure) {
+      if (scope.nowNanos() - heardNanos < SILENCE_NANOS || requests.mayBeSlow(node)) {
+        scope.later(POLL_NANOS, this::run);
+        return;
+      }
+      if (leaves) {
+        log.warn(
+            "node leaves without a hand-over, data that only this node holds is lost node={}"
+                + " service={} reason={}",
+            node,
+            service,
+            Failures.reason(failure));
+      }
+      done.complete(null);
+    }
+  }
+
+  @Override
+  public void onRequest(Request request) {
+    try {
+      request.respond(answer(request.payload()));
+    } catch (MalformedException e) {
+      request.refuse(e.getMessage());
+    }
+  }
+
+  /** Only work that began after a question can answer it. */
+  private byte[] answer(byte[] asked) {
+    if (running.isDone() && !Arrays.equals(asked, question)) {
+      ByteReader in = new ByteReader(asked);
+      in.expectVersion(VERSION, "hand-over");
+      in.int64();
+      List<NodeId> nodes = NodeLists.read(in);
+      question = asked;
+      running = scope.call(() -> work.apply(nodes).thenRun(() -> {}));
+    }
+    ByteWriter out = new ByteWriter().int8(VERSION);
+    if (!running.isDone()) {
+      out.int8(WORKING);
+    } else if (running.isCompletedExceptionally()) {
+      String reason = running.handle((none, failure) -> Failures.reason(failure)).join();
+      out.int8(FAILED).text(Text.excerpt(reason, MAX_REASON));
+    } else {
+      out.int8(FINISHED);
+    }
+
+    return out.toByteArray();
+  }
+
+  @Override
+  public void close() {
+    scope.close();
+    endpoint.close();
+  }
+}

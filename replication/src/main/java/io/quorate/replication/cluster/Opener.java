@@ -1,0 +1,130 @@
+package io.quorate.replication.cluster;
+
+import io.quorate.core.Environment;
+import io.quorate.core.OperationException;
+import io.quorate.core.RefusedException;
+import io.quorate.core.Registration;
+import io.quorate.core.admin.Report;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.Scope;
+import io.quorate.replication.calls.Endings;
+import java.util.Deque;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/**
+ * The life of a store whose node opens in the background: the store can be called, and closed,
+ * before its node exists. Thread-safe.
+ */
+public final class Opener {
+  /** The part of a store that exists once its files are open. */
+  public interface Node {
+    /** Closes the node; completes once it has released its files. */
+    CompletableFuture<Void> shutdown();
+
+    /** As {@link Lifecycle#ended}. */
+    CompletableFuture<Void> outcome();
+  }
+
+  private final Environment environment;
+  private final Scope scope;
+  private final Gate gate;
+  private final CompletableFuture<Node> opened = new CompletableFuture<>();
+  private final Deque<Registration> registrations =
+      new java.util.concurrent.ConcurrentLinkedDeque<>();
+
+  /** Creates the life of a store that runs on the event loop called {@code loop}. */
+  public Opener(Environment environment, String loop) {
+    this.environment = environment;
+    this.scope = new Scope(environment.eventLoop(loop), environment.clock(), "the store");
+    this.gate = new Gate(environment, scope, "the store");
+  }
+
+  /** Holds calls until the node is open. */
+  public Gate gate() {
+    return gate;
+  }
+
+  /** Closes with the store, and so ends the waits for the cluster. */
+  public Scope scope() {
+    return scope;
+  }
+
+  /** Closes {@code registration} when the store closes. */
+  public void own(Registration registration) {
+    registrations.push(registration);
+    if (scope.isClosed()) {
+      release();
+    }
+  }
+
+  /** Gives the node to {@code onOpen}, and then opens the gate. */
+  public <N extends Node> void begin(CompletableFuture<N> opening, Consumer<N> onOpen) {
+    opening.whenComplete(
+        (node, failure) -> {
+          if (failure == null) {
+            onOpen.accept(node);
+            gate.open();
+            opened.complete(node);
+          } else {
+            Throwable cause = Failures.cause(failure);
+            gate.refuse(
+                new RefusedException("the store was not opened: " + Failures.reason(cause), cause));
+            opened.completeExceptionally(cause);
+          }
+        });
+  }
+
+  /** Reports a store that has no node yet, and otherwise calls {@code report}. */
+  public CompletableFuture<Report> report(Supplier<CompletableFuture<Report>> report) {
+    if (gate.isOpen()) {
+      return report.get();
+    }
+    Report opening = Report.of("ready", false).with("backup", true).with("opening", true);
+    return opened.isCompletedExceptionally()
+        ? opened.handle((none, failure) -> opening.with("failure", Failures.reason(failure)))
+        : CompletableFuture.completedFuture(opening);
+  }
+
+  /** Closes the store; completes once it has released its files. */
+  public CompletableFuture<Void> shutdown() {
+    scope.close();
+    release();
+    gate.refuse(new RefusedException("the store is closed"));
+    boolean isOpening = !opened.isDone();
+    CompletableFuture<Void> done =
+        opened.handle((node, failure) -> node).thenCompose(Opener::shutdown);
+    if (isOpening) {
+      Endings.of(environment).begun(done);
+    }
+    return done;
+  }
+
+  private static CompletableFuture<Void> shutdown(Node nodeOrNull) {
+    return nodeOrNull == null ? CompletableFuture.completedFuture(null) : nodeOrNull.shutdown();
+  }
+
+  private void release() {
+    for (Registration next = registrations.poll(); next != null; next = registrations.poll()) {
+      next.close();
+    }
+  }
+
+  /**
+   * As {@link Lifecycle#ended}. A store that closes while it waits for its cluster ends in order.
+   */
+  public CompletableFuture<Void> ended() {
+    return Reply.ofEnd(
+        environment,
+        opened
+            .thenApply(Node::outcome)
+            .exceptionally(
+                failure ->
+                    Failures.cause(failure) instanceof OperationException
+                        ? CompletableFuture.completedFuture(null)
+                        : CompletableFuture.failedFuture(failure))
+            .thenCompose(outcome -> outcome));
+  }
+}

@@ -1,0 +1,60 @@
+package io.quorate.replication.eventual;
+
+import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
+import io.quorate.core.NodeId;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.replication.Tag;
+import io.quorate.replication.cluster.NodeLists;
+import io.quorate.replication.cluster.NoteFile;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Keeps the newest members of a store in the file {@code members}: those that the application gave
+ * when it opened the store, see {@link NodeLists}, then the {@link Listing}. An application that
+ * opens the store with other members overrules the file. Owned by the event loop.
+ */
+final class MembersFile {
+  private final Scope scope;
+  private final NoteFile file;
+
+  /** Sorted; empty for a store that follows the list of a cluster. */
+  private final List<NodeId> given;
+
+  MembersFile(Environment environment, EventLoop loop, String directory, List<NodeId> given) {
+    this.scope = new Scope(loop, environment.clock(), "the store");
+    this.file = new NoteFile(environment, scope, directory, "members");
+    this.given = given;
+  }
+
+  boolean followsCluster() {
+    return given.isEmpty();
+  }
+
+  CompletableFuture<Optional<Listing>> read() {
+    return file.read(
+            in ->
+                NodeLists.read(in).equals(given) || followsCluster()
+                    ? Optional.of(Listing.read(in))
+                    : Optional.<Listing>empty())
+        .thenApply(found -> found.flatMap(listing -> listing));
+  }
+
+  CompletableFuture<Void> write(Listing listing) {
+    return file.write(listing.write(NodeLists.write(new ByteWriter(), given)));
+  }
+
+  /** Makes the next start use the members that the application gives, unless it gives none. */
+  void reset() {
+    if (!followsCluster()) {
+      write(new Listing(Tag.NONE, given));
+    }
+  }
+
+  void close() {
+    scope.close();
+  }
+}

@@ -1,0 +1,99 @@
+package io.quorate.replication.quorum.node;
+
+import io.quorate.core.AgreedValue;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Repetition;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.cluster.ClusterNode;
+import io.quorate.core.cluster.ListedNode;
+import io.quorate.replication.calls.StoreName;
+import io.quorate.replication.cluster.Adoption;
+import io.quorate.replication.quorum.Placement;
+import io.quorate.replication.quorum.PlacementRegister;
+import io.quorate.replication.quorum.PlacementState;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/** Gives a store its first placement, from the list of its cluster. */
+final class Forming {
+  private static final Repetition INSISTING = Repetition.pausing(50_000_000L, 1_000_000_000L);
+
+  /** The time that the nodes of a new cluster have to enter their zones into the list. */
+  private static final long DESCRIBING_NANOS = 10_000_000_000L;
+
+  private final ClusterNode cluster;
+  private final Scope scope;
+  private final PlacementRegister register;
+
+  /** The value behind {@link #register}; empty if the application has provided the register. */
+  private final Optional<AgreedValue<byte[]>> value;
+
+  /** Creates the forming of a store; it ends when {@code scope} closes. */
+  Forming(ClusterNode cluster, Scope scope, StoreName name, Optional<PlacementRegister> own) {
+    this.cluster = cluster;
+    this.scope = scope;
+    this.value =
+        own.isPresent()
+            ? Optional.empty()
+            : Optional.of(cluster.agreed(name.service("quorum-placement")));
+    this.register = own.orElseGet(() -> PlacementRegister.on(value.orElseThrow()));
+  }
+
+  PlacementRegister register() {
+    return register;
+  }
+
+  /**
+   * Completes with the agreed placement, however long that takes.
+   *
+   * @param hasFiles whether the store ran with a fixed placement before, which has no zones
+   */
+  CompletableFuture<PlacementState> form(boolean hasFiles) {
+    return scope.repeat(
+        () ->
+            register
+                .read()
+                .thenCompose(
+                    found ->
+                        found
+                            .map(CompletableFuture::completedFuture)
+                            .orElseGet(() -> first(hasFiles).thenCompose(register::form))),
+        INSISTING);
+  }
+
+  private CompletableFuture<Placement> first(boolean hasFiles) {
+    return cluster
+        .listedNodes()
+        .thenCompose(
+            nodes -> {
+              long deadlineNanos = scope.nowNanos() + DESCRIBING_NANOS;
+              return scope.repeat(
+                  () -> cluster.listedNodes().thenApply(now -> described(now, deadlineNanos)),
+                  INSISTING);
+            })
+        .thenApply(
+            nodes -> {
+              Placement ring = NodeChanges.ring(Adoption.idsOf(nodes));
+              return hasFiles ? ring : ZoneWatch.inZones(ring, Adoption.zonesOf(nodes));
+            });
+  }
+
+  private List<ListedNode> described(List<ListedNode> nodes, long deadlineNanos) {
+    if (cluster.environment().zone().isPresent()
+        && scope.nowNanos() - deadlineNanos < 0
+        && nodes.stream().anyMatch(node -> node.address().isEmpty() && node.zone().isEmpty())) {
+      throw new RefusedException("the list lacks the zones of some nodes");
+    }
+    return nodes;
+  }
+
+  /**
+   * Agrees on the placement of this node's disk if the cluster has none: the store had another
+   * register before, or the cluster was restored.
+   */
+  void restore(PlacementState kept) {
+    byte[] bytes = PlacementState.CODEC.encode(kept);
+    value.ifPresent(its -> scope.repeat(() -> its.compareAndSet(0, bytes), INSISTING));
+  }
+}

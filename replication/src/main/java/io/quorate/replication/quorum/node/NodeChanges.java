@@ -1,0 +1,153 @@
+package io.quorate.replication.quorum.node;
+
+import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Repetition;
+import io.quorate.core.callback.Scope;
+import io.quorate.partitioning.ConsistentHashRing;
+import io.quorate.partitioning.Member;
+import io.quorate.partitioning.Partitioner;
+import io.quorate.partitioning.RingOptions;
+import io.quorate.replication.calls.Calls;
+import io.quorate.replication.calls.StoreName;
+import io.quorate.replication.cluster.HandOver;
+import io.quorate.replication.local.Cell;
+import io.quorate.replication.local.Key;
+import io.quorate.replication.quorum.Placement;
+import io.quorate.replication.quorum.PlacementChange;
+import io.quorate.replication.quorum.core.Partitioned;
+import io.quorate.replication.replica.CellTable;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.SortedSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.UnaryOperator;
+
+/** Changes the nodes of a store with the list of its cluster. Owned by the event loop. */
+final class NodeChanges implements AutoCloseable {
+  private static final int REPLICAS = 3;
+
+  private static final Repetition WAITING =
+      Repetition.pausing(100_000_000L, 1_000_000_000L).within(30_000_000_000L);
+
+  private final NodeId self;
+  private final Scope scope;
+  private final QuorumNode node;
+  private final CellTable table;
+  private final HintLog hints;
+  private final HandOver handOver;
+
+  /** True from this node's hand-over until it is added again. */
+  private boolean hasLeft;
+
+  /** True after an error of the disk, from which nothing can be handed over then. */
+  private boolean hasFailed;
+
+  NodeChanges(
+      Environment environment,
+      EventLoop loop,
+      StoreName name,
+      QuorumNode node,
+      CellTable table,
+      HintLog hints) {
+    this.self = environment.self();
+    this.scope = new Scope(loop, environment.clock(), "the store");
+    this.node = node;
+    this.table = table;
+    this.hints = hints;
+    this.handOver = new HandOver(environment, name.service("quorum-handover"), loop, this::finish);
+    table.store().onFailure(failure -> hasFailed = true);
+    placementChanged();
+  }
+
+  /** A ring with three copies of each key, or with as many as there are nodes. */
+  static Placement ring(Collection<NodeId> nodes) {
+    RingOptions ring = RingOptions.defaults().withReplicas(Math.min(REPLICAS, nodes.size()));
+    return Placement.of(ConsistentHashRing.of(Member.all(nodes, NodeId::value), ring));
+  }
+
+  /** As {@link PlacementChange#toNodes}; a ring on fewer than three nodes changes its copies. */
+  static Placement adapted(Placement placement, SortedSet<NodeId> nodes) {
+    boolean isSmall = Math.min(placement.nodes().size(), nodes.size()) < REPLICAS;
+    return isSmall && placement instanceof Partitioned its && isDefault(its)
+        ? ring(nodes)
+        : PlacementChange.toNodes(placement, nodes);
+  }
+
+  private static boolean isDefault(Partitioned placement) {
+    Partitioner<NodeId> its = placement.partitioner();
+    return its instanceof ConsistentHashRing
+        && its.replicas() == Math.min(REPLICAS, its.members().size());
+  }
+
+  void placementChanged() {
+    List<NodeId> nodes = table.topology().nodes();
+    handOver.track(nodes);
+    hasLeft &= !nodes.contains(self);
+  }
+
+  boolean hasLeft() {
+    return hasLeft;
+  }
+
+  /** Moves the keys to {@code nodes}, and waits for the hand-over of those that have left. */
+  CompletableFuture<Void> use(
+      SortedSet<NodeId> nodes, List<NodeId> former, UnaryOperator<Placement> onNodes) {
+    return node.placing()
+        .changes()
+        .use(nodes, onNodes)
+        .thenCompose(
+            settled -> {
+              handOver.track(former);
+              return handOver.await(nodes, other -> !nodes.contains(other));
+            });
+  }
+
+  private CompletableFuture<?> finish(List<NodeId> nodes) {
+    return scope.repeat(this::leave, WAITING);
+  }
+
+  private CompletableFuture<Void> leave() {
+    if (hasFailed) {
+      return CompletableFuture.completedFuture(null);
+    } else if (table.topology().nodes().contains(self)) {
+      node.placing().readRegister();
+      throw new RefusedException(
+          "it still uses the placement of epoch " + table.topology().epoch());
+    }
+    hasLeft = true;
+    CompletableFuture<Void> kept = CompletableFuture.completedFuture(null);
+    for (NodeId target : hints.targets()) {
+      for (Key key : hints.keys(target)) {
+        kept = kept.thenComposeAsync(done -> keepHint(target, key), scope);
+      }
+    }
+    return kept.thenCompose(done -> node.repair().giveStrays());
+  }
+
+  /** Turns a hint into a key of this node, which any of its replicas can take. */
+  private CompletableFuture<Void> keepHint(NodeId target, Key key) {
+    CompletableFuture<Void> kept = new CompletableFuture<>();
+    scope.then(
+        hints.read(target, key),
+        (hint, neverFails) ->
+            table.store().whenFound(key, () -> Calls.complete(kept, () -> keep(key, hint))));
+    return kept;
+  }
+
+  private Void keep(Key key, Optional<Cell> hint) {
+    if (hint.isPresent() && table.store().isWritable()) {
+      table.keep(key, hint.get());
+    }
+    return null;
+  }
+
+  @Override
+  public void close() {
+    scope.close();
+    handOver.close();
+  }
+}

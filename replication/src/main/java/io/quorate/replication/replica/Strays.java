@@ -1,0 +1,134 @@
+package io.quorate.replication.replica;
+
+import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.NoServiceException;
+import io.quorate.core.transport.Endpoint;
+import io.quorate.replication.local.Cell;
+import io.quorate.replication.local.Key;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+
+/**
+ * Gives the keys of which this node is no longer a replica to their present replicas, and takes
+ * such keys from other nodes. A node may be the only one with some writes: it has just left, or was
+ * away while its keys moved. Uses the messages of repair on a service of its own. Owned by the
+ * table's event loop.
+ *
+ * <p>A replica refuses the versions that are older than deletions which it has forgotten, since
+ * deleted keys would come back.
+ */
+final class Strays implements AutoCloseable {
+  private final Exchanges.Tools replica;
+  private final Exchanges.Tools tools;
+  private final CellTable table;
+  private final BooleanSupplier isServing;
+  private final Pace pace;
+
+  Strays(
+      Exchanges.Tools replica,
+      String service,
+      Pace pace,
+      Supplier<RepairMessage.Standing> standing) {
+    this.replica = replica;
+    this.table = replica.table;
+    this.pace = pace;
+    this.isServing = () -> standing.get().serving();
+    Environment environment = replica.environment;
+    RepairServer server =
+        new RepairServer(
+            table,
+            this::take,
+            sender -> environment.self(),
+            standing,
+            sender -> CompletableFuture.completedFuture(null),
+            (sender, set) -> true,
+            sender -> {},
+            replica.loop,
+            replica.leftOut,
+            replica.intake,
+            replica.endpoint::maxPayloadBytes);
+    Endpoint endpoint = environment.transport().open(service, replica.loop, server);
+    this.tools =
+        new Exchanges.Tools(
+            environment,
+            replica.loop,
+            table,
+            this::take,
+            endpoint,
+            replica.leftOut,
+            replica.intake);
+  }
+
+  private CompletableFuture<Long> take(Key key, Cell cell) {
+    if (!isServing.getAsBoolean()) {
+      return CompletableFuture.failedFuture(new RefusedException("the replica has not caught up"));
+    }
+    boolean[] isTooOld = {false};
+    return table
+        .keys()
+        .forEachFound(List.of(key), found -> isTooOld[0] = table.isTooOld(key, cell.tag()))
+        .thenCompose(
+            found ->
+                isTooOld[0]
+                    ? CompletableFuture.completedFuture(0L)
+                    : replica.arrival.take(key, cell));
+  }
+
+  /**
+   * Completes once each stray is durable on one of its replicas; repair brings it to the others.
+   */
+  CompletableFuture<Void> give() {
+    if (!table.isSummarized()) {
+      return CompletableFuture.failedFuture(new RefusedException(CellTable.NOT_SUMMARIZED));
+    }
+    List<List<NodeId>> left = new ArrayList<>(table.straySets());
+    Map<NodeId, Throwable> failures = new TreeMap<>();
+    CompletableFuture<Void> all = CompletableFuture.completedFuture(null);
+    for (NodeId owner : List.copyOf(table.strayOwners())) {
+      all = all.thenComposeAsync(done -> giveTo(owner, left, failures), replica.loop);
+    }
+    return all.thenRun(() -> left.forEach(set -> requireOlder(set, failures)));
+  }
+
+  private CompletableFuture<Void> giveTo(
+      NodeId owner, List<List<NodeId>> left, Map<NodeId, Throwable> failures) {
+    List<List<NodeId>> its = left.stream().filter(set -> set.contains(owner)).toList();
+    return new Exchanges(tools, owner, pace, false)
+        .run(its, new RepairMessage.Standing(false, true, 0))
+        .handle(
+            (result, failure) -> {
+              if (failure == null) {
+                left.removeIf(set -> set.contains(owner));
+              } else {
+                failures.put(owner, Failures.cause(failure));
+              }
+              return null;
+            });
+  }
+
+  /** Replicas of release 4aa5a810 take no strays, and must not block a change. */
+  private static void requireOlder(List<NodeId> set, Map<NodeId, Throwable> failures) {
+    long older =
+        set.stream().filter(its -> failures.get(its) instanceof NoServiceException).count();
+    if (2 * older <= set.size()) {
+      throw new RefusedException(
+          "none of "
+              + set
+              + " has taken the keys: "
+              + set.stream().map(failures::get).map(Failures::reason).distinct().toList());
+    }
+  }
+
+  @Override
+  public void close() {
+    tools.endpoint.close();
+  }
+}
