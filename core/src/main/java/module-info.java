@@ -27,6 +27,8 @@ module io.quorate.core {
   exports io.quorate.core.flow to
       io.quorate.consensus,
       io.quorate.replication;
+  exports io.quorate.core.identity to
+      io.quorate.consensus;
   exports io.quorate.core.sim;
   exports io.quorate.core.lsm to
       io.quorate.replication,

@@ -174,6 +174,9 @@ public interface Environment extends AutoCloseable {
    * stops all that it gave out. Called on one of its event loops, it returns at once
    * if components take time to end, and does the rest on a thread of its own. A call on another
    * thread in the meantime waits until the components and the network have closed.
+   *
+   * <p>With a {@code Cluster}, the application's {@linkplain #onClose hooks}, jobs and deliveries
+   * finish first, and have up to 30 seconds together.
    */
   @Override
   void close();

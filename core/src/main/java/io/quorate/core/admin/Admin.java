@@ -11,6 +11,7 @@ import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
@@ -50,6 +51,10 @@ public final class Admin {
   private final Components components;
   private final Transfers transfers;
   private final Endpoint endpoint;
+
+  /** Empty on a node without files, and in a simulation. */
+  private final Optional<StoreIdentity> storeIdentity;
+
   private final Set<String> operators = new ConcurrentSkipListSet<>();
 
   /** An answer for an HTTP server. */
@@ -66,6 +71,10 @@ public final class Admin {
         .filter(name -> !name.isEmpty())
         .forEach(operators::add);
     this.endpoint = environment.transport().open(SERVICE, loop, new Requests());
+    this.storeIdentity =
+        Identity.of(environment).hasDirectory()
+            ? Optional.of(new StoreIdentity(environment, loop, components))
+            : Optional.empty();
     if (environment.transport().certificateExpiry().isPresent()) {
       environment.metrics().describe(EXPIRY, "End of the certificate's validity, since 1970.");
       environment
@@ -93,10 +102,15 @@ public final class Admin {
    * @return removes the component when closed
    */
   public Registration register(String kind, String name, Operable component) {
-    return components.register(
-        Text.requireName("kind", kind),
-        Objects.requireNonNull(name, "name"),
-        Objects.requireNonNull(component, "component"));
+    Registration registration =
+        components.register(
+            Text.requireName("kind", kind),
+            Objects.requireNonNull(name, "name"),
+            Objects.requireNonNull(component, "component"));
+    if (!kind.equals("node")) {
+      storeIdentity.ifPresent(StoreIdentity::lookSoon);
+    }
+    return registration;
   }
 
   /**
@@ -115,6 +129,7 @@ public final class Admin {
   /**
    * The reports of all {@code nodes} that the components name; needs no quorum. The {@code state}
    * of a node is {@code up}, {@code silent}, or {@code older} for a release without this service.
+   * The field {@code gaps} lists the components that some of their members do not serve.
    *
    * @param patience the time after which a node counts as silent
    */
@@ -164,12 +179,14 @@ public final class Admin {
   }
 
   /**
-   * Answers a GET request of any HTTP server: {@code /ready}, {@code /metrics}, {@code /report} for
-   * this node and {@code /cluster} for all nodes. Other paths get status 404.
+   * Answers a GET request of any HTTP server: {@code /ready}, {@code /metrics} and {@code /report}
+   * for this node, {@code /cluster} for all nodes, and {@code /health}, which is {@code /ready}
+   * unless a store has no quorum. Other paths get status 404.
    */
   public CompletableFuture<Page> page(String path) {
     return switch (path) {
       case "/ready" -> report().thenApply(Admin::readiness);
+      case "/health" -> report().thenCombine(gather(PATIENCE), Admin::health);
       case "/report" -> report().thenApply(Admin::json);
       case "/cluster" -> gather(PATIENCE).thenApply(Admin::json);
       case "/metrics" -> metrics();
@@ -178,11 +195,18 @@ public final class Admin {
   }
 
   private static Page readiness(Report node) {
-    return node.reports("components").stream()
-        .filter(part -> part.has("failure") || part.has("ready") && !part.flag("ready"))
+    return node.texts("unready").stream()
         .findFirst()
-        .map(part -> text(503, part.text("kind") + " " + part.text("name") + " is not ready"))
+        .map(title -> text(503, title.replaceFirst("/", " ") + " is not ready"))
         .orElse(text(200, "ready"));
+  }
+
+  private static Page health(Report node, Report cluster) {
+    return cluster.reports("gaps").stream()
+        .filter(gap -> gap.flag("outage") && !gap.flag("pending"))
+        .findFirst()
+        .map(gap -> text(503, gap.text("kind") + " " + gap.text("name") + " has no quorum"))
+        .orElseGet(() -> readiness(node));
   }
 
   private CompletableFuture<Page> metrics() {

@@ -7,6 +7,8 @@ import io.quorate.core.Registration;
 import io.quorate.core.Text;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.identity.ClusterId;
+import io.quorate.core.identity.Identity;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -97,16 +99,28 @@ final class Components {
     return CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new))
         .thenCombine(
             disk,
-            (all, space) ->
-                Report.of("node", environment.self())
-                    .with("state", "up")
-                    .with("address", environment.transport().advertised())
-                    .with("zone", environment.zone())
-                    .with("release", RELEASE)
-                    .with("wallMillis", environment.clock().wallMillis())
-                    .with("certificateExpiryMillis", expiryMillis())
-                    .with("disk", space)
-                    .with("components", parts.stream().map(CompletableFuture::join).toList()));
+            (all, space) -> node(space, parts.stream().map(CompletableFuture::join).toList()));
+  }
+
+  private Report node(Report disk, List<Report> parts) {
+    Identity identity = Identity.of(environment);
+    List<Report> foreign = new ArrayList<>();
+    identity
+        .foreign()
+        .forEach((peer, id) -> foreign.add(Report.of("node", peer).with("cluster", id.toString())));
+    return Report.of("node", environment.self())
+        .with("state", "up")
+        .with("address", environment.transport().advertised())
+        .with("zone", environment.zone())
+        .with("clusterName", identity.settings().name())
+        .with("cluster", identity.id().filter(ClusterId::isAgreed).map(ClusterId::text))
+        .with("foreign", foreign)
+        .with("release", RELEASE)
+        .with("wallMillis", environment.clock().wallMillis())
+        .with("certificateExpiryMillis", expiryMillis())
+        .with("disk", disk)
+        .with("unready", Health.unready(parts))
+        .with("components", parts);
   }
 
   private Optional<Long> expiryMillis() {

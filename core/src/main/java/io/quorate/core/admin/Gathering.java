@@ -49,7 +49,8 @@ final class Gathering {
     report.reports("components").forEach(part -> part.texts("members").forEach(this::visit));
     answers.put(node, report);
     if (answers.size() == asked.size()) {
-      result.complete(Report.of("nodes", answers.values()));
+      result.complete(
+          Report.of("nodes", answers.values()).with("gaps", Health.gaps(answers.values())));
     }
   }
 }

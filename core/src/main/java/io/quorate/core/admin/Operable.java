@@ -20,7 +20,9 @@ public interface Operable {
    *
    * <ul>
    *   <li>{@code members}: the nodes of the component, whose reports are gathered too;
-   *   <li>{@code ready}: false keeps the node from being ready;
+   *   <li>{@code ready}: false keeps the node from being ready. Each member is expected to report a
+   *       component that has this field;
+   *   <li>{@code spare}: the number of replicas that a quorum can do without;
    *   <li>{@code failure}: the reason why this part has stopped;
    *   <li>{@code backup}: true if {@link #backup} and {@link #restore} are supported.
    * </ul>

@@ -3,6 +3,7 @@ package io.quorate.core.admin;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Scope;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -98,7 +99,7 @@ final class Transfers {
   private Transfer open(NodeId operator) {
     if (ids == null) {
       ids = environment.random("admin");
-      environment.onClose(() -> scope.call(this::cancelAll));
+      ClosingStage.COMPONENTS.add(environment, () -> scope.call(this::cancelAll));
     }
     if (open.size() >= MAX_OPEN) {
       throw new RefusedException(MAX_OPEN + " backups or restores are in progress on this node");

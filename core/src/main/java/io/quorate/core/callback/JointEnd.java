@@ -1,7 +1,9 @@
 package io.quorate.core.callback;
 
 import io.quorate.core.Environment;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
@@ -12,6 +14,7 @@ public final class JointEnd {
   private final Environment environment;
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final AtomicInteger running = new AtomicInteger();
+  private final Queue<CompletableFuture<?>> waiting = new ConcurrentLinkedQueue<>();
   private volatile boolean closed;
 
   /** Creates the end of an open component without parts. */
@@ -38,6 +41,16 @@ public final class JointEnd {
   private void failIf(Throwable failure) {
     if (failure != null) {
       ended.completeExceptionally(Failures.cause(failure));
+      waiting.forEach(future -> future.completeExceptionally(Failures.cause(failure)));
+    }
+  }
+
+  /** Fails {@code future} if a part fails before it completes. */
+  public void failing(CompletableFuture<?> future) {
+    waiting.add(future);
+    future.whenComplete((done, failure) -> waiting.remove(future));
+    if (ended.isCompletedExceptionally()) {
+      ended.whenComplete((done, failure) -> future.completeExceptionally(failure));
     }
   }
 

@@ -1,14 +1,20 @@
 package io.quorate.core.callback;
 
+import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -20,24 +26,51 @@ import org.slf4j.LoggerFactory;
 public final class OwnedComponents {
   private static final Logger log = LoggerFactory.getLogger(OwnedComponents.class);
 
+  /** The time for the application's hooks, jobs and deliveries together, in a cluster. */
+  public static final long WORK_NANOS = 30_000_000_000L;
+
   /** Only looked up, never iterated. */
   private final Map<Class<?>, Object> shared = new ConcurrentHashMap<>();
 
+  /** The newest first. */
   private final Deque<Hook> hooks = new ArrayDeque<>();
+
+  private boolean staged;
   private boolean closed;
 
   /**
    * A component that is being closed.
    *
    * @param component the class that registered it, for messages
+   * @param work true for the application's work, which has {@link #WORK_NANOS}
    */
-  public record Ending(String component, CompletableFuture<?> ended) {}
+  public record Ending(String component, CompletableFuture<?> ended, boolean work) {}
+
+  /** Creates the empty components of one environment. */
+  public OwnedComponents() {
+    shared.put(OwnedComponents.class, this);
+  }
+
+  /** The components of {@code environment}. */
+  public static OwnedComponents of(Environment environment) {
+    return environment.shared(OwnedComponents.class, OwnedComponents::new);
+  }
+
+  /** Returns whether {@code environment} closes in the order of {@link ClosingStage}. */
+  public static boolean haveStages(Environment environment) {
+    OwnedComponents components = of(environment);
+    synchronized (components) {
+      return components.staged;
+    }
+  }
 
   private final class Hook implements Registration {
     private final Supplier<? extends CompletionStage<?>> ending;
+    private final ClosingStage stage;
 
-    private Hook(Supplier<? extends CompletionStage<?>> ending) {
-      this.ending = ending;
+    private Hook(Supplier<? extends CompletionStage<?>> given) {
+      this.ending = given instanceof ClosingStage.Staged own ? own.ending() : given;
+      this.stage = given instanceof ClosingStage.Staged own ? own.stage() : ClosingStage.HOOKS;
     }
 
     @Override
@@ -87,6 +120,7 @@ public final class OwnedComponents {
     Hook hook = new Hook(Objects.requireNonNull(ending, "ending"));
     synchronized (this) {
       if (!closed) {
+        staged |= hook.stage == ClosingStage.NOTICE;
         hooks.push(hook);
         return hook;
       }
@@ -101,24 +135,74 @@ public final class OwnedComponents {
     return hook;
   }
 
-  public synchronized boolean isEmpty() {
-    return hooks.isEmpty();
-  }
-
   /** Returns whether all components are closed. Later additions are closed at once. */
   public synchronized boolean isDone() {
     closed = hooks.isEmpty();
     return closed;
   }
 
-  /** Begins to close the newest open component; empty if none is open. */
+  /** Begins to close the next open component; empty if none is open. */
   public Optional<Ending> endNewest() {
-    Hook newest;
-    synchronized (this) {
-      newest = hooks.poll();
+    return take(ClosingStage.COMPONENTS).map(this::begin);
+  }
+
+  private Ending begin(Hook hook) {
+    boolean work = stageOf(hook).compareTo(ClosingStage.DELIVERIES) <= 0;
+    return new Ending(hook.component(), hook.run(), work);
+  }
+
+  private synchronized ClosingStage stageOf(Hook hook) {
+    return staged ? hook.stage : ClosingStage.COMPONENTS;
+  }
+
+  /** The newest hook of the first stage, unless that stage follows {@code last}. */
+  private synchronized Optional<Hook> next(ClosingStage last) {
+    Hook next = null;
+    for (Hook hook : hooks) {
+      if (next == null || stageOf(hook).compareTo(stageOf(next)) < 0) {
+        next = hook;
+      }
     }
-    return newest == null
-        ? Optional.empty()
-        : Optional.of(new Ending(newest.component(), newest.run()));
+    return Optional.ofNullable(next).filter(hook -> stageOf(hook).compareTo(last) <= 0);
+  }
+
+  private synchronized Optional<Hook> take(ClosingStage last) {
+    Optional<Hook> next = next(last);
+    next.ifPresent(hooks::remove);
+    return next;
+  }
+
+  /** Closes the components up to the stage {@code last}. Blocks for up to {@code nanos}. */
+  public void endUpTo(ClosingStage last, long nanos, Environment environment) {
+    long endNanos = environment.clock().monotonicNanos() + nanos;
+    for (Optional<Hook> hook = take(last); hook.isPresent(); hook = take(last)) {
+      Ending ending = begin(hook.get());
+      long leftNanos = endNanos - environment.clock().monotonicNanos();
+      // A component that hangs leaves time for the others. Jobs have a limit of their own.
+      boolean shares = next(last).isPresent() && stageOf(hook.get()) != ClosingStage.JOBS;
+      if (!Uninterrupted.await(
+          shares ? leftNanos / 2 : leftNanos, left -> hasEnded(ending, left, environment.self()))) {
+        log.warn(
+            "component not closed in time, closing the environment node={} component={}",
+            environment.self(),
+            ending.component());
+      }
+    }
+  }
+
+  private static boolean hasEnded(Ending ending, long nanos, NodeId self)
+      throws InterruptedException {
+    try {
+      ending.ended().get(nanos, TimeUnit.NANOSECONDS);
+    } catch (TimeoutException e) {
+      return false;
+    } catch (ExecutionException e) {
+      log.warn(
+          "component failed to close node={} component={}", self, ending.component(), e.getCause());
+    } catch (CancellationException e) {
+      log.debug(
+          "component's close was cancelled node={} component={}", self, ending.component(), e);
+    }
+    return true;
   }
 }

@@ -6,6 +6,7 @@ import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
@@ -120,7 +121,8 @@ final class SwimMembership implements Membership {
       membership.remindLater(FIRST_REMINDER_NANOS, options.seeds());
     }
     Registration closing =
-        environment.onClose(
+        ClosingStage.COMPONENTS.add(
+            environment,
             () -> {
               membership.scope.execute(() -> membership.step(new SwimCore.Close()));
               return membership.stopped;

@@ -3,6 +3,7 @@ package io.quorate.core.peers;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.storage.Storage;
@@ -148,7 +149,7 @@ public final class PeerFinder {
       Environment environment, List<Address> places, Optional<Storage> storage) {
     PeerFinder finder = new PeerFinder(environment, places, storage);
     finder.scope.execute(finder::begin);
-    environment.onClose(finder::leave);
+    ClosingStage.COMPONENTS.add(environment, finder::leave);
     return finder;
   }
 

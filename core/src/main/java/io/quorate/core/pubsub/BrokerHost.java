@@ -3,6 +3,7 @@ package io.quorate.core.pubsub;
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.pubsub.host.BrokerService;
 import java.util.concurrent.CompletableFuture;
@@ -26,7 +27,7 @@ public final class BrokerHost implements Lifecycle {
   private BrokerHost(Environment environment, BrokerService service) {
     this.environment = environment;
     this.service = service;
-    Registration ending = environment.onClose(this::end);
+    Registration ending = ClosingStage.COMPONENTS.add(environment, this::end);
     ended.whenComplete((done, never) -> ending.close());
   }
 

@@ -12,40 +12,41 @@ import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.OpenReplies;
 import io.quorate.core.callback.OwnedComponents;
-import io.quorate.core.callback.Uninterrupted;
 import io.quorate.core.callback.Waits;
 import io.quorate.core.flow.ClosingTime;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.peers.PeerFinder;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Datagrams;
 import io.quorate.core.transport.Network;
+import io.quorate.core.transport.Security;
 import io.quorate.core.transport.Transport;
+import io.quorate.core.transport.TransportOptions;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.Optional;
 import java.util.SplittableRandom;
-import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** The world as it is: this machine's clocks, threads, sockets and files. */
 public final class RealEnvironment implements Environment {
-  private static final Logger log = LoggerFactory.getLogger(RealEnvironment.class);
+  /** The time within which a member's repeated calls reach a node on the same machine. */
+  private static final long LOCAL_LISTENING_NANOS = 1_000_000_000L;
+
+  /** As above, across a network: TCP repeats a lost attempt to connect after up to two seconds. */
+  private static final long LISTENING_NANOS = 3_500_000_000L;
 
   /** The time that components may take to close before the environment does. */
   private final ClosingTime closingTime;
@@ -103,6 +104,9 @@ public final class RealEnvironment implements Environment {
     this.closingTime = ClosingTime.of(this);
     this.replies = OpenReplies.of(this);
     this.storage = options.dataDirectory().map(Storage::directory);
+    Identity identity = new Identity(options.self(), clock, identitySettings(options));
+    components.shared(Identity.class, () -> identity);
+    storage.ifPresent(identity::load);
     String threadPrefix = "quorate-" + options.self() + "-";
     this.network =
         join.apply(
@@ -112,7 +116,8 @@ public final class RealEnvironment implements Environment {
                 options.loops(),
                 clock,
                 options.metrics(),
-                seeds));
+                seeds,
+                identity));
     List<EventLoop> loops = network.eventLoops();
     this.blocking = new BlockingExecutors(threadPrefix, closed::get, loops.get(0));
     this.callbacks = new CallbackThreads(threadPrefix + "callback-", loops, options.metrics());
@@ -123,6 +128,19 @@ public final class RealEnvironment implements Environment {
     Report files = Report.of("directory", options.dataDirectory().map(RealEnvironment::absolute));
     Admin.of(this).register("node", "files", () -> CompletableFuture.completedFuture(files));
     keeper.start(threadPrefix + "open");
+  }
+
+  private static Identity.Settings identitySettings(EnvironmentOptions options) {
+    TransportOptions transport = options.transport();
+    long nanos =
+        transport.security() instanceof Security.LoopbackOnly
+            ? LOCAL_LISTENING_NANOS
+            : LISTENING_NANOS;
+    // No member can know a port that the system chooses at each start.
+    return new Identity.Settings(
+        options.cluster(),
+        transport.peers().orElse(List.of()),
+        transport.listen().port() == 0 ? 0 : nanos);
   }
 
   private static String absolute(Path directory) {
@@ -300,25 +318,25 @@ public final class RealEnvironment implements Environment {
     if (!closing.compareAndSet(false, true)) {
       // A shutdown hook that returned now would end the process in the middle of the first close.
       if (!inEventLoop() && Thread.currentThread() != closingThread) {
-        Waits.await(disconnected, 2 * closingTime.totalNanos());
+        long workNanos = OwnedComponents.haveStages(this) ? OwnedComponents.WORK_NANOS : 0;
+        Waits.await(disconnected, workNanos + 2 * closingTime.totalNanos());
       }
       return;
     }
-    long endNanos = clock.monotonicNanos() + closingTime.totalNanos();
     if (inEventLoop() && !components.isDone()) {
       // Components need this very thread to end.
-      Thread closer = new Thread(() -> close(endNanos), "quorate-" + self() + "-close");
+      Thread closer = new Thread(this::closeHere, "quorate-" + self() + "-close");
       closer.setDaemon(false);
       closer.start();
     } else {
-      close(endNanos);
+      closeHere();
     }
   }
 
-  private void close(long endNanos) {
+  private void closeHere() {
     closingThread = Thread.currentThread();
     try {
-      endComponents(endNanos);
+      endComponents();
     } finally {
       closed.set(true);
       List.<Runnable>of(
@@ -344,39 +362,11 @@ public final class RealEnvironment implements Environment {
     }
   }
 
-  private void endComponents(long endNanos) {
+  private void endComponents() {
+    components.endUpTo(ClosingStage.DELIVERIES, OwnedComponents.WORK_NANOS, this);
+    long endNanos = clock.monotonicNanos() + closingTime.totalNanos();
     while (!components.isDone()) {
-      Optional<OwnedComponents.Ending> ending = components.endNewest();
-      long leftNanos = endNanos - clock.monotonicNanos();
-      // One that hangs leaves time to those before it.
-      ending.ifPresent(one -> await(one, components.isEmpty() ? leftNanos : leftNanos / 2));
+      components.endUpTo(ClosingStage.COMPONENTS, endNanos - clock.monotonicNanos(), this);
     }
-  }
-
-  private void await(OwnedComponents.Ending ending, long nanos) {
-    if (!Uninterrupted.await(nanos, left -> hasEnded(ending, left))) {
-      log.warn(
-          "component not closed in time, closing the environment node={} component={}",
-          self(),
-          ending.component());
-    }
-  }
-
-  private boolean hasEnded(OwnedComponents.Ending ending, long nanos) throws InterruptedException {
-    try {
-      ending.ended().get(nanos, TimeUnit.NANOSECONDS);
-    } catch (TimeoutException e) {
-      return false;
-    } catch (ExecutionException e) {
-      log.warn(
-          "component failed to close node={} component={}",
-          self(),
-          ending.component(),
-          e.getCause());
-    } catch (CancellationException e) {
-      log.debug(
-          "component's close was cancelled node={} component={}", self(), ending.component(), e);
-    }
-    return true;
   }
 }

@@ -9,6 +9,7 @@ import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Transport;
 import io.quorate.core.transport.TransportLimits;
+import io.quorate.core.identity.Identity;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
@@ -114,13 +115,22 @@ final class SimTransport implements Transport {
                   && target.process().transportOrNull() != null
                   && target.cluster().equals(node().cluster())
                   && !network.isBlocked(self(), target.id())
-                  && !network.isBlocked(target.id(), self());
+                  && !network.isBlocked(target.id(), self())
+                  && refusalBy(target.process()).isEmpty();
           if (answers) {
             suggestPeer(target.id(), target.address());
           }
           met.complete(answers ? List.of(target.id()) : List.of());
         });
     return met;
+  }
+
+  /** The reason why the handshake with {@code called} fails; empty if it succeeds. */
+  private String refusalBy(SimEnvironment called) {
+    Identity own = Identity.of(owner);
+    Identity other = Identity.of(called);
+    String refusal = other.refusal(self(), own.credentials(), true);
+    return refusal.isEmpty() ? own.refusal(called.self(), other.credentials(), false) : refusal;
   }
 
   @Override
@@ -439,9 +449,12 @@ final class SimTransport implements Transport {
       SimTransport accepting = target.isRunning() ? target.process().transportOrNull() : null;
       boolean understood = target.versionWith(node()) > 0;
       refusal = understood ? "" : ", which " + target.versions();
-      boolean isWanted =
+      boolean isCalled =
           accepting != null && target.id().equals(id) && target.address().equals(address)
               && target.cluster().equals(node().cluster()) && understood;
+      String foreign = isCalled ? refusalBy(target.process()) : "";
+      refusal += foreign.isEmpty() ? "" : ": " + foreign;
+      boolean isWanted = isCalled && foreign.isEmpty();
       if (isWanted && connection.dialer.open) {
         connection.accept(accepting);
       }

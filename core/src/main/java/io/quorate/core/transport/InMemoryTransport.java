@@ -18,6 +18,7 @@ final class InMemoryTransport implements Transport, Carrier, AutoCloseable {
   private final InMemoryNetwork network;
   private final NodeId self;
   private final String cluster;
+  private final Network.Gate gate;
   private final TransportLimits limits;
   private final Clock clock;
   private final Address address;
@@ -32,6 +33,7 @@ final class InMemoryTransport implements Transport, Carrier, AutoCloseable {
     this.network = network;
     this.self = node.self();
     this.cluster = node.cluster();
+    this.gate = node.gate();
     this.limits = options.limits();
     this.clock = node.clock();
     this.address = network.listen(options.listen(), this);
@@ -208,7 +210,12 @@ final class InMemoryTransport implements Transport, Carrier, AutoCloseable {
   }
 
   private boolean accepts(InMemoryTransport from, NodeId as) {
-    return !closed && !from.closed && self.equals(as) && cluster.equals(from.cluster);
+    return !closed
+        && !from.closed
+        && self.equals(as)
+        && cluster.equals(from.cluster)
+        && gate.refusal(from.self, from.gate.credentials(), true).isEmpty()
+        && from.gate.refusal(self, gate.credentials(), false).isEmpty();
   }
 
   private void drop(NodeId peer, String reason) {

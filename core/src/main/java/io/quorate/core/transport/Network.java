@@ -36,6 +36,7 @@ public final class Network implements AutoCloseable {
    * @param clock the node's
    * @param metrics the node's
    * @param random chance for back-off and nonces
+   * @param gate admits the peers
    */
   public record Node(
       NodeId self,
@@ -43,7 +44,8 @@ public final class Network implements AutoCloseable {
       int loops,
       Clock clock,
       Metrics metrics,
-      RandomGenerator random) {
+      RandomGenerator random,
+      Gate gate) {
     public Node {
       Objects.requireNonNull(self, "self");
       Text.requireName("cluster", cluster);
@@ -53,6 +55,37 @@ public final class Network implements AutoCloseable {
       Objects.requireNonNull(clock, "clock");
       Objects.requireNonNull(metrics, "metrics");
       Objects.requireNonNull(random, "random");
+      Objects.requireNonNull(gate, "gate");
+    }
+
+    /** Creates a node that admits all peers of a cluster with its name. */
+    public Node(
+        NodeId self,
+        String cluster,
+        int loops,
+        Clock clock,
+        Metrics metrics,
+        RandomGenerator random) {
+      this(self, cluster, loops, clock, metrics, random, new Gate() {});
+    }
+  }
+
+  /** The check of a peer during each handshake. Thread-safe; its methods must not block. */
+  public interface Gate {
+    /** The bytes that this node presents to its peers; at most 512. */
+    default byte[] credentials() {
+      return new byte[0];
+    }
+
+    /**
+     * The reason to refuse {@code peer}, whose name and certificate have been checked; empty if
+     * there is none.
+     *
+     * @param credentials empty if the peer has presented none
+     * @param incoming true if the peer has made the connection
+     */
+    default String refusal(NodeId peer, byte[] credentials, boolean incoming) {
+      return "";
     }
   }
 

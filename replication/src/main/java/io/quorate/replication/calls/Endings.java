@@ -4,6 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.ClosingStage;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -56,7 +57,8 @@ public final class Endings {
       Environment environment, Supplier<CompletableFuture<T>> opening) {
     CompletableFuture<T> result = new CompletableFuture<>();
     Registration end =
-        environment.onClose(
+        ClosingStage.COMPONENTS.add(
+            environment,
             () -> {
               result.completeExceptionally(new RefusedException("the environment is closed"));
               return CompletableFuture.completedFuture(null);

@@ -12,6 +12,7 @@ import io.quorate.core.Registration;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
@@ -105,7 +106,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
         new CheckpointOperations(
             environment, loop, new StoreName(options.name()), this, copies, files);
     this.archiver = archive.map(its -> new Archiver(environment, options, scope, its, files));
-    this.environmentEnd = environment.onClose(this::stop);
+    this.environmentEnd = ClosingStage.COMPONENTS.add(environment, this::stop);
   }
 
   static CheckpointStore open(

@@ -7,6 +7,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
@@ -145,7 +146,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
     hasLeft = !first.members().contains(environment.self());
 
   table.store().onFailure(outcome::completeExceptionally);
-    this.environmentEnd = environment.onClose(this::shutdown);
+    this.environmentEnd = ClosingStage.COMPONENTS.add(environment, this::shutdown);
     calls.explainLateness(
         () -> table.store().isWritable() ? "" : ": the disk of this node is full or has failed");
     table.store().onFailure(failure -> calls.failAll("the disk has failed", failure));

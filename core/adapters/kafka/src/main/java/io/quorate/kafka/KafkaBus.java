@@ -3,6 +3,7 @@ package io.quorate.kafka;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
@@ -119,7 +120,7 @@ public final class KafkaBus implements MessageBus {
             this,
             environment.eventLoop(thread("requests")),
             String.format(Locale.ROOT, "%016x", environment.random(thread("requests")).nextLong()));
-    this.registration = environment.onClose(this::beginClose);
+    this.registration = ClosingStage.DELIVERIES.add(environment, this::beginClose);
   }
 
   /** Creates a bus that uses {@code clients}; closing the bus does not close them. */

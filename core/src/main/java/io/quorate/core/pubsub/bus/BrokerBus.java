@@ -5,7 +5,9 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.OwnedComponents;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.pubsub.Broker;
@@ -107,12 +109,14 @@ public final class BrokerBus implements MessageBus {
     this.closing = new Closing(environment, scope);
     scope.execute(session::open);
     Registration registration =
-        environment.onClose(
+        ClosingStage.DELIVERIES.add(
+            environment,
             () -> {
+              boolean patient = OwnedComponents.haveStages(environment) && !isCalledBySubscriber();
               onLoop(
                   () -> {
                     lastWordsNanos = HASTY_WORDS_NANOS;
-                    beginToClose(Math.min(timeoutNanos(), HASTE_NANOS));
+                    beginToClose(patient ? timeoutNanos() : Math.min(timeoutNanos(), HASTE_NANOS));
                   });
               return closing.over;
             });
@@ -391,9 +395,13 @@ public final class BrokerBus implements MessageBus {
   @Override
   public void close() {
     onLoop(() -> beginToClose(timeoutNanos()));
-    if (subscriptions.all().stream().noneMatch(BusSubscription::isCalledHere)) {
+    if (!isCalledBySubscriber()) {
       closing.await("bus " + options.name(), timeoutNanos() + 2 * LAST_WORDS_NANOS);
     }
+  }
+
+  private boolean isCalledBySubscriber() {
+    return subscriptions.all().stream().anyMatch(BusSubscription::isCalledHere);
   }
 
   /** Completes on the loop when the bus has closed, and no longer needs its broker. */

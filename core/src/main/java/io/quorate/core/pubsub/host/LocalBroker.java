@@ -7,6 +7,7 @@ import io.quorate.core.MemoryBudget;
 import io.quorate.core.Metrics;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.Wakeup;
 import io.quorate.core.pubsub.Broker;
@@ -147,7 +148,8 @@ public final class LocalBroker implements Broker {
           }
         });
     Registration registration =
-        environment.onClose(
+        ClosingStage.COMPONENTS.add(
+            environment,
             () -> {
               close();
               return over;

@@ -7,6 +7,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.InFlight;
 import io.quorate.core.callback.NoServiceException;
@@ -145,7 +146,8 @@ public final class RemoteBroker implements Broker {
     this.roomFreed = new Wakeup(loop, this::drain);
     this.endpoint = environment.transport().open(BrokerService.serviceOf(name), loop, Handler.NONE);
     this.registration =
-        environment.onClose(
+        ClosingStage.COMPONENTS.add(
+            environment,
             () -> {
               scope.finish(this::end);
               return null;

@@ -129,7 +129,7 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
     if (hello.node().equals(shared.self())) {
       return "node id " + hello.node() + " is this node's own";
     }
-    return certificateProblem(hello.node());
+    return identityProblem(hello);
   }
 
   private void introduce() {

@@ -8,7 +8,6 @@ import io.netty.handler.codec.DecoderException;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.netty.util.concurrent.ScheduledFuture;
-import io.quorate.core.NodeId;
 import io.quorate.core.codec.MalformedException;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
@@ -160,13 +159,19 @@ abstract class Connection extends ChannelInboundHandlerAdapter {
     return true;
   }
 
-  /** Checks that the TLS certificate names {@code node}; empty if it does, else what is wrong. */
-  final String certificateProblem(NodeId node) {
+  /**
+   * Checks that the TLS certificate names the peer, and that the peer belongs to this cluster.
+   * Returns the reason to refuse the peer; empty if there is none.
+   */
+  final String identityProblem(Hello peer) {
     SslHandler ssl = context.pipeline().get(SslHandler.class);
-    if (ssl == null) {
-      return "";
-    }
-    return CertificateIdentity.problem(ssl.engine().getSession(), shared.cluster(), node);
+    String problem =
+        ssl == null
+            ? ""
+            : CertificateIdentity.problem(ssl.engine().getSession(), shared.cluster(), peer.node());
+    return problem.isEmpty()
+        ? shared.gate().refusal(peer.node(), peer.credentials(), this instanceof AcceptedConnection)
+        : problem;
   }
 
   @Override

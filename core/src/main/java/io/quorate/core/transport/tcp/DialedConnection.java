@@ -60,7 +60,7 @@ final class DialedConnection extends Connection {
     if (problem.isEmpty() && !hello.node().equals(link.peer())) {
       return "peer is node " + hello.node();
     }
-    return problem.isEmpty() ? certificateProblem(hello.node()) : problem;
+    return problem.isEmpty() ? identityProblem(hello) : problem;
   }
 
   @Override

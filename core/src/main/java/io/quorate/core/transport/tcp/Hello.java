@@ -16,13 +16,14 @@ import io.quorate.core.transport.rpc.Carrier;
  *     1  lowest protocol version spoken
  *     1  highest protocol version spoken
  *     8  feature bits; unknown ones are ignored. 1: the dialling side only asks who is there, and
- *        goes once it knows
+ *        goes once it knows. 2: credentials follow
  *   1+n  cluster: length as a varint, UTF-8
  *   1+n  node: length as a varint, UTF-8
  *     8  incarnation: grows when the node restarts
  *     4  largest payload taken
  *     8  nonce, which the other side must send back
  *     8  the other side's nonce sent back; 0 from the dialling side
+ *   1+n  only with feature 2: the credentials of {@code Network.Gate}, with a varint length
  *     n  fields of later versions; ignored
  * </pre>
  */
@@ -35,15 +36,19 @@ record Hello(
     int maxPayloadBytes,
     long nonce,
     long echo,
-    long features) {
+    long features,
+    byte[] credentials) {
   /**
-   * The one protocol version there is. A node of a later one speaks this as well, and names both; see
-   * {@link Endpoint#level}.
+   * The one protocol version there is. A node of a later one speaks this as well, and names both;
+   * see {@link Endpoint#level}.
    */
   static final int VERSION = Carrier.NEWEST_LEVEL;
 
   /** The feature bit of who only asks who is there: no connection of that node is to end for it. */
   static final long VISIT = 1;
+
+  private static final long CREDENTIALS = 2;
+  private static final byte[] NONE = {};
 
   /** The most that a frame of the handshake may have. */
   static final int MAX_BYTES = 1_024;
@@ -54,10 +59,15 @@ record Hello(
       new Codec<>() {
         @Override
         public void write(ByteWriter out, Hello hello) {
-          out.int8(hello.minVersion).int8(hello.maxVersion).int64(hello.features);
+          boolean presents = hello.credentials.length > 0;
+          out.int8(hello.minVersion).int8(hello.maxVersion);
+          out.int64(presents ? hello.features | CREDENTIALS : hello.features);
           out.text(hello.cluster).text(hello.node.value());
           out.int64(hello.incarnation).int32(hello.maxPayloadBytes);
           out.int64(hello.nonce).int64(hello.echo);
+          if (presents) {
+            out.varint(hello.credentials.length).bytes(hello.credentials);
+          }
         }
 
         @Override
@@ -76,7 +86,8 @@ record Hello(
               in.int32(),
               in.int64(),
               in.int64(),
-              features);
+              features & ~CREDENTIALS,
+              (features & CREDENTIALS) == 0 ? NONE : in.bytes(in.varint(MAX_BYTES, "credentials")));
         }
 
         private NodeId nodeId(String value) {
@@ -87,6 +98,30 @@ record Hello(
           }
         }
       };
+
+  /** Creates the introduction of a node without credentials. */
+  Hello(
+      int minVersion,
+      int maxVersion,
+      String cluster,
+      NodeId node,
+      long incarnation,
+      int maxPayloadBytes,
+      long nonce,
+      long echo,
+      long features) {
+    this(
+        minVersion,
+        maxVersion,
+        cluster,
+        node,
+        incarnation,
+        maxPayloadBytes,
+        nonce,
+        echo,
+        features,
+        NONE);
+  }
 
   boolean isVisit() {
     return (features & VISIT) != 0;

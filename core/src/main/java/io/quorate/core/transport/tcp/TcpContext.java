@@ -2,6 +2,7 @@ package io.quorate.core.transport.tcp;
 
 import io.quorate.core.Clock;
 import io.quorate.core.NodeId;
+import io.quorate.core.transport.Network;
 import io.quorate.core.transport.TransportLimits;
 import io.quorate.core.transport.TransportOptions;
 import io.quorate.core.transport.TransportTimeouts;
@@ -27,7 +28,8 @@ record TcpContext(
     TransportMetrics metrics,
     Warnings warnings,
     SparePayloads spares,
-    FailedVisits failedVisits) {
+    FailedVisits failedVisits,
+    Network.Gate gate) {
 
   TransportLimits limits() {
     return options.limits();
@@ -52,6 +54,7 @@ record TcpContext(
         limits().maxPayloadBytes(),
         nonce,
         echo,
-        features);
+        features,
+        gate.credentials());
   }
 }

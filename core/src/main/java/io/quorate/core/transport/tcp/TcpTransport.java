@@ -115,7 +115,8 @@ public final class TcpTransport
             new TransportMetrics(node.metrics()),
             new Warnings(node.clock()),
             new SparePayloads(),
-            new FailedVisits());
+            new FailedVisits(),
+            node.gate());
     this.server = bind(new InetSocketAddress(local, options.listen().port()));
     int port = ((InetSocketAddress) server.localAddress()).getPort();
     this.address = new Address(options.listen().host(), port);

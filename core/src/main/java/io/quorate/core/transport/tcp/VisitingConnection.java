@@ -35,7 +35,7 @@ final class VisitingConnection extends Connection {
     } else if (kind == Frame.HELLO) {
       Hello hello = Hello.parse(payload);
       String problem = hello.problemAsAnswer(shared, nonce);
-      problem = problem.isEmpty() ? certificateProblem(hello.node()) : problem;
+      problem = problem.isEmpty() ? identityProblem(hello) : problem;
       if (problem.isEmpty()) {
         shared.failedVisits().found(address);
         tell(hello.node());

@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
@@ -119,7 +120,7 @@ public final class ParameterNode {
                   node.exchange.serve(host);
                   host.begin();
                 }));
-    Registration ending = environment.onClose(node::close);
+    Registration ending = ClosingStage.COMPONENTS.add(environment, node::close);
     node.ended.whenComplete((done, never) -> ending.close());
     return node;
   }

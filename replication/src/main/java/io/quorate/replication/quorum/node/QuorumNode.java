@@ -7,6 +7,7 @@ import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.Wakeup;
 import io.quorate.core.codec.MalformedException;
@@ -221,7 +222,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
     metrics.describe("quorum_hints", "Writes kept for replicas that have not answered.");
     metrics.gauge("quorum_hints", hints.log()::count, name.labels());
     table.store().onFailure(outcome::completeExceptionally);
-    this.environmentEnd = environment.onClose(this::shutdown);
+    this.environmentEnd = ClosingStage.COMPONENTS.add(environment, this::shutdown);
   }
 
   PlacementTopology topology() {

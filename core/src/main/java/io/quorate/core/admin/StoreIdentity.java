@@ -1,0 +1,156 @@
+package io.quorate.core.admin;
+
+import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
+import io.quorate.core.NodeId;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.codec.MalformedException;
+import io.quorate.core.flow.Timeouts;
+import io.quorate.core.identity.ClusterId;
+import io.quorate.core.identity.Identity;
+import io.quorate.core.transport.Endpoint;
+import io.quorate.core.transport.Handler;
+import io.quorate.core.transport.Request;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Finds the id of components that were opened without a {@code Cluster}. A node without an id takes
+ * that of the other members of its components. The member with the first name draws an id once all
+ * others have answered that they have none. Requests and answers hold the sender's {@link
+ * ClusterId}, or nothing. Owned by the scope.
+ */
+final class StoreIdentity implements Handler {
+  private static final Logger log = LoggerFactory.getLogger(Identity.class);
+  private static final String SERVICE = "quorate.identity";
+  private static final long FIRST_PAUSE_NANOS = 20_000_000L;
+  private static final long MAX_PAUSE_NANOS = 60_000_000_000L;
+
+  /** The members that a node asks if it does not draw. */
+  private static final int FEW = 3;
+
+  private final Environment environment;
+  private final Identity identity;
+  private final Scope scope;
+  private final Components components;
+  private final Timeouts timeouts;
+  private final Endpoint endpoint;
+
+  private EventLoop.Timer next = () -> {};
+  private long pauseNanos;
+  private boolean looking;
+  private boolean draws;
+
+  StoreIdentity(Environment environment, EventLoop loop, Components components) {
+    this.environment = environment;
+    this.identity = Identity.of(environment);
+    this.scope = new Scope(loop, environment.clock(), "identity");
+    this.components = components;
+    this.timeouts = new Timeouts(environment.clock(), Duration.ofSeconds(2));
+    this.endpoint = environment.transport().open(SERVICE, loop, this);
+  }
+
+  /** Any thread: asks the members soon, since they or their ids may have changed. */
+  void lookSoon() {
+    scope.execute(() -> lookAfter(FIRST_PAUSE_NANOS));
+  }
+
+  private void lookAfter(long nanos) {
+    next.cancel();
+    pauseNanos = nanos;
+    if (identity.isWanted() && !looking) {
+      next = scope.later(nanos, this::look);
+    }
+  }
+
+  private void look() {
+    looking = true;
+    scope.then(
+        components.report().thenCompose(this::ask),
+        (done, failure) -> {
+          looking = false;
+          if (failure != null) {
+            log.debug("id of the cluster not found yet reason={}", Failures.reason(failure));
+          }
+          lookAfter(Math.min(MAX_PAUSE_NANOS, 2 * pauseNanos));
+        });
+  }
+
+  private CompletableFuture<Void> ask(Report node) {
+    SortedSet<NodeId> members = new TreeSet<>();
+    for (Report part : node.reports("components")) {
+      part.texts("members").forEach(name -> members.add(NodeId.of(name)));
+    }
+    if (!members.remove(environment.self()) || members.isEmpty()) {
+      return CompletableFuture.completedFuture(null);
+    }
+    draws = environment.self().compareTo(members.first()) < 0;
+    List<NodeId> asked = members.stream().limit(draws ? members.size() : FEW).toList();
+    List<CompletableFuture<Optional<ClusterId>>> answers = asked.stream().map(this::ask).toList();
+    return CompletableFuture.allOf(answers.toArray(CompletableFuture<?>[]::new))
+        .handle((all, silent) -> choose(answers, silent == null))
+        .thenCompose(id -> id.map(it -> keep(it, asked)).orElse(CompletableFuture.allOf()));
+  }
+
+  private CompletableFuture<Optional<ClusterId>> ask(NodeId member) {
+    return timeouts
+        .ask(member, timeout -> endpoint.request(member, own(), timeout))
+        .thenApply(StoreIdentity::decode);
+  }
+
+  private Optional<ClusterId> choose(
+      List<CompletableFuture<Optional<ClusterId>>> answers, boolean complete) {
+    List<ClusterId> ids =
+        answers.stream()
+            .filter(answer -> !answer.isCompletedExceptionally())
+            .flatMap(answer -> answer.join().stream())
+            .toList();
+    if (ids.isEmpty() && complete && draws) {
+      return Optional.of(ClusterId.draw(environment, environment.self().value(), 0));
+    }
+    return ids.stream().findFirst().filter(id -> ids.stream().noneMatch(id::excludes));
+  }
+
+  /** The id is stored before any peer sees it, so that a crash cannot lead to a second one. */
+  private CompletableFuture<Void> keep(ClusterId id, List<NodeId> members) {
+    return scope
+        .blocking(
+            environment.blockingExecutor("identity"),
+            () -> {
+              if (identity.isWanted()) {
+                identity.store(id);
+                identity.adopt(id);
+              }
+              return id;
+            })
+        .thenRun(() -> members.forEach(this::ask));
+  }
+
+  private byte[] own() {
+    return identity.id().map(ClusterId.CODEC::encode).orElse(new byte[0]);
+  }
+
+  private static Optional<ClusterId> decode(byte[] bytes) {
+    return bytes.length == 0 ? Optional.empty() : Optional.of(ClusterId.CODEC.decode(bytes));
+  }
+
+  @Override
+  public void onRequest(Request request) {
+    try {
+      boolean news = decode(request.payload()).isPresent();
+      if (news || draws && environment.self().compareTo(request.from()) < 0) {
+        lookAfter(FIRST_PAUSE_NANOS);
+      }
+      request.respond(own());
+    } catch (MalformedException e) {
+      request.refuse(e.getMessage());
+    }
+  }
+}

@@ -1,0 +1,234 @@
+package io.quorate.core.identity;
+
+import io.quorate.core.Clock;
+import io.quorate.core.Environment;
+import io.quorate.core.NodeId;
+import io.quorate.core.checksum.ChecksummedFile;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.storage.CorruptionException;
+import io.quorate.core.storage.Storage;
+import io.quorate.core.transport.Address;
+import io.quorate.core.transport.Network;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The cluster to which a node belongs. Every handshake passes this gate, so a foreign node reaches
+ * no component. Nodes without an id, such as clients and nodes of earlier releases, are admitted by
+ * name. Thread-safe.
+ *
+ * <p>The file {@code cluster-id} holds the {@link ClusterId} and its CRC32C. A handshake carries
+ * the id, and then one byte: 1 if the sender's cluster has a leader.
+ */
+public final class Identity implements Network.Gate {
+  private static final Logger log = LoggerFactory.getLogger(Identity.class);
+  private static final String FILE = "cluster-id";
+  private static final int MAX_FILE_BYTES = 1_024;
+  private static final int MAX_FOREIGN = 16;
+  private static final long FOREIGN_NANOS = 15_000_000_000L;
+
+  /** Covers the calls of simulated members, with a round trip between continents. */
+  private static final long DEFAULT_LISTENING_NANOS = 1_500_000_000L;
+
+  private final NodeId self;
+  private final Clock clock;
+  private final Settings settings;
+  private final long startNanos;
+
+  /** The latest refused peers, the oldest first. Guarded by this, as are all fields below. */
+  private final Map<NodeId, Contact> foreign = new LinkedHashMap<>();
+
+  private Optional<Storage> storage = Optional.empty();
+  private Optional<ClusterId> own = Optional.empty();
+
+  /** The first contact with a {@code Cluster} since this process started. */
+  private Optional<Contact> heard = Optional.empty();
+
+  private Optional<Member> member = Optional.empty();
+
+  /**
+   * The settings of a node that concern its identity.
+   *
+   * @param name the name of the cluster
+   * @param peers the configured addresses of other nodes
+   * @param listeningNanos the time within which members that call this node are heard
+   */
+  public record Settings(String name, List<Address> peers, long listeningNanos) {}
+
+  /** The {@code Cluster} on this node. Its methods must not block. */
+  public interface Member {
+    /** Returns whether this node knows a leader. */
+    boolean hasLeader();
+
+    /** Stops this node, since its founders have begun a second cluster beside an older one. */
+    void stop(String reason);
+  }
+
+  private record Contact(NodeId peer, ClusterId id, long nanos) {}
+
+  /** Creates the identity of a node that has read no id yet. */
+  public Identity(NodeId self, Clock clock, Settings settings) {
+    this.self = self;
+    this.clock = clock;
+    this.settings = settings;
+    this.startNanos = clock.monotonicNanos();
+  }
+
+  /** The identity of a node. */
+  public static Identity of(Environment environment) {
+    return environment.shared(
+        Identity.class,
+        () ->
+            new Identity(
+                environment.self(),
+                environment.clock(),
+                new Settings("", List.of(), DEFAULT_LISTENING_NANOS)));
+  }
+
+  public Settings settings() {
+    return settings;
+  }
+
+  /**
+   * Reads the id from {@code directory}, and keeps later ids there. Blocks at the first call. The
+   * members replace a damaged id.
+   *
+   * @throws IllegalStateException if a newer release has written the file
+   */
+  public synchronized void load(Storage directory) {
+    if (storage.isEmpty()) {
+      storage = Optional.of(directory);
+      try {
+        own = ChecksummedFile.find(directory, FILE, MAX_FILE_BYTES).map(Identity::read);
+      } catch (CorruptionException e) {
+        log.warn("id of the cluster is damaged, asking the members reason={}", e.getMessage());
+      }
+    }
+  }
+
+  private static ClusterId read(ByteReader in) {
+    byte[] bytes = in.bytes(in.remaining());
+    if (bytes[0] != ClusterId.VERSION) {
+      throw new IllegalStateException(
+          "file " + FILE + " has version " + bytes[0] + ", and was written by a newer release");
+    }
+    return ClusterId.CODEC.decode(bytes);
+  }
+
+  /** Writes {@code id} to the directory, if the node has one. Blocks. */
+  public void store(ClusterId id) {
+    Optional<Storage> directory;
+    synchronized (this) {
+      directory = storage;
+    }
+    ByteWriter out = new ByteWriter();
+    ClusterId.CODEC.write(out, id);
+    directory.ifPresent(files -> ChecksummedFile.write(files, FILE, out));
+  }
+
+  /** Presents {@code id} in all later handshakes. */
+  public synchronized void adopt(ClusterId id) {
+    own = Optional.of(id);
+  }
+
+  /** The id of this node's cluster; empty until it has one. */
+  public synchronized Optional<ClusterId> id() {
+    return own;
+  }
+
+  /** Returns whether {@link #load} was called. */
+  public synchronized boolean hasDirectory() {
+    return storage.isPresent();
+  }
+
+  /** Returns whether the stores of this node have to find an id without a {@code Cluster}. */
+  public synchronized boolean isWanted() {
+    return own.isEmpty() && member.isEmpty();
+  }
+
+  /**
+   * Makes this node part of a {@code Cluster}. Until it has an id, it talks to one cluster only.
+   */
+  public synchronized void join(Member cluster) {
+    member = Optional.of(cluster);
+  }
+
+  /** Returns whether members of an existing cluster may not have reached this node yet. */
+  public boolean isListening() {
+    return clock.monotonicNanos() - startNanos < settings.listeningNanos();
+  }
+
+  /** The id of the first {@code Cluster} that this process has met. */
+  public synchronized Optional<ClusterId> heard() {
+    return heard.map(Contact::id);
+  }
+
+  /** The evidence that this node's cluster exists already; empty if there is none. */
+  public synchronized Optional<String> knownCluster() {
+    return own.filter(ClusterId::isAgreed)
+        .map(id -> "the directory of " + self + " belongs to cluster " + id)
+        .or(() -> heard.map(first -> self + " has met " + first.peer + " of cluster " + first.id));
+  }
+
+  /** The nodes of other clusters that this node has refused in the last seconds. */
+  public synchronized SortedMap<NodeId, ClusterId> foreign() {
+    foreign.values().removeIf(contact -> clock.monotonicNanos() - contact.nanos > FOREIGN_NANOS);
+    SortedMap<NodeId, ClusterId> recent = new TreeMap<>();
+    foreign.forEach((peer, contact) -> recent.put(peer, contact.id));
+    return recent;
+  }
+
+  @Override
+  public synchronized byte[] credentials() {
+    ByteWriter out = new ByteWriter();
+    if (own.isPresent()) {
+      ClusterId.CODEC.write(out, own.get());
+      out.int8(member.filter(Member::hasLeader).isPresent() ? 1 : 0);
+    }
+    return out.toByteArray();
+  }
+
+  @Override
+  public synchronized String refusal(NodeId peer, byte[] credentials, boolean incoming) {
+    foreign.remove(peer);
+    if (credentials.length == 0) {
+      return "";
+    }
+    ByteReader in = new ByteReader(credentials);
+    Contact contact = new Contact(peer, ClusterId.CODEC.read(in), clock.monotonicNanos());
+    boolean hasLeader = in.uint8() == 1;
+    if (heard.isEmpty() && contact.id.isAgreed()) {
+      heard = Optional.of(contact);
+    }
+    Optional<ClusterId> present =
+        own.filter(id -> id.isAgreed() || member.isEmpty())
+            .or(() -> member.flatMap(joining -> heard()));
+    if (present.filter(contact.id::excludes).isEmpty()) {
+      return "";
+    }
+    foreign.put(peer, contact);
+    if (foreign.size() > MAX_FOREIGN) {
+      foreign.remove(foreign.keySet().iterator().next());
+    }
+    String refusal =
+        peer + " is of cluster " + contact.id.text() + ", " + self + " of " + present.get().text();
+    if (incoming && hasLeader && own.equals(present) && repeats(own.get(), contact.id)) {
+      member.ifPresent(cluster -> cluster.stop(refusal));
+    }
+    return refusal;
+  }
+
+  /** Returns whether the founders of {@code older} have drawn {@code id} in a second founding. */
+  private static boolean repeats(ClusterId id, ClusterId older) {
+    return id.isAgreed()
+        && id.founders() == older.founders()
+        && id.drawnMillis() > older.drawnMillis();
+  }
+}

@@ -1,0 +1,2 @@
+/** The identity that tells clusters with equal names apart. */
+package io.quorate.core.identity;
