@@ -9,6 +9,7 @@ import io.quorate.consensus.replica.Ends;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.consensus.store.StoreOptions;
 import io.quorate.consensus.topic.ReplicatedTopics;
 import io.quorate.consensus.topic.TopicsOptions;
 import io.quorate.core.AgreedValue;
@@ -16,15 +17,20 @@ import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
+import io.quorate.core.Text;
 import io.quorate.core.admin.Admin;
+import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.JointEnd;
-import io.quorate.core.callback.Repetition;
+import io.quorate.core.callback.OwnedComponents;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.callback.Waits;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.TransportOptions;
 import java.time.Duration;
@@ -33,14 +39,18 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedDeque;
-import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * One node of a cluster, with stores, locks and topics that follow one list of members.
@@ -51,57 +61,137 @@ import java.util.stream.Stream;
  * cluster.store("prices", Codec.STRING, Codec.LONG).put("mug", 250L).join();
  * }</pre>
  *
- * <p>Nodes may start in any order. A new cluster begins once all founders run, so that founders
- * with new disks never form a second one. Other nodes wait until they are {@linkplain NodeList#add
- * added}. All nodes must open the same components. Thread-safe.
+ * <p>Nodes may start in any order. A new cluster begins once all founders run, and then draws an
+ * id; nodes and directories of other clusters are refused. Other nodes wait until they are
+ * {@linkplain NodeList#add added}. All nodes should open the same components. Thread-safe.
  */
 public final class Cluster implements ClusterNode, Lifecycle {
+  static final String LOOP = "cluster";
+
+  private static final Logger log = LoggerFactory.getLogger(Cluster.class);
   private static final String TOPICS = "quorate-topics";
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
+  private static final Duration LEASE = Duration.ofSeconds(10);
+  private static final int MAX_LABEL_LENGTH = 1_024;
 
   private final Raft raft;
   private final Coordination coordination;
+  private final StoreOptions stores;
   private final Scope scope;
   private final Founding founding;
+  private final NodeEntries entries;
+  private final Readiness readiness;
   private final JointEnd end;
 
-  /** The conditions of {@link #ready}; each may be tried again. */
-  private final List<Supplier<CompletableFuture<?>>> conditions = new CopyOnWriteArrayList<>();
+  /** Completes when this node has entries of the cluster's log. */
+  private final CompletableFuture<Void> begun;
 
-  /** The parts to close, the newest first. */
+  /** Completes when this node is a member, and has stored the cluster's id and its own entry. */
+  private final CompletableFuture<Void> joined;
+
+  /** The titles of the adopted components. */
+  private final Set<String> adopted = new ConcurrentSkipListSet<>();
+
+  /** The parts to close if the environment stays open, the newest first. */
   private final Deque<Registration> parts = new ConcurrentLinkedDeque<>();
 
-  /** Null until the topics are open. Guarded by this. */
+  /** Null until the topics are open. Guarded by this, as are their options. */
   private ReplicatedTopics topics;
 
+  private TopicsOptions topicsOptions;
   private volatile boolean ownsEnvironment;
 
-  private Cluster(Raft raft, Coordination coordination, Founding.Start start) {
-    SortedSet<NodeId> founders = start.founders();
+  private Cluster(Raft raft, Coordination coordination, StoreOptions stores, Founding.Start start) {
     Environment environment = raft.environment();
     this.raft = raft;
     this.coordination = coordination;
-    this.scope = new Scope(environment.eventLoop("cluster"), environment.clock(), "the cluster");
+    this.stores = stores;
+    this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), "the cluster");
     this.founding = new Founding(environment, scope, coordination);
+    this.entries = new NodeEntries(coordination, scope, founding);
     this.end = new JointEnd(environment);
     end.failWith(coordination.ended());
-    CompletableFuture<Void> begun = founding.begin(start);
-    conditions.add(() -> begun.thenCompose(done -> coordination.ready()));
-    // A cluster that has not begun has no other record of its nodes.
+    Identity.of(environment).join(new IdentityMember());
+    AgreedIdentity identity = new AgreedIdentity(coordination, scope, founding, start.checksum());
+    this.begun = raft.ready().thenCompose(opened -> founding.begin(start));
+    this.joined =
+        begun.thenCompose(member -> identity.begin()).thenCompose(agreed -> entries.begin());
+    this.readiness = new Readiness(environment, scope, founding, joined);
+    readiness.add("group/" + coordination.node().group(), coordination::ready);
+    FounderCalls calls = new FounderCalls(environment, scope, coordination.node(), start);
+    Registration report = Admin.of(environment).register("cluster", "cluster", () -> report(start));
+    closeInOrder(
+        () -> {
+          scope.close();
+          calls.close();
+          if (ownsEnvironment) {
+            coordination.close();
+          } else {
+            report.close();
+          }
+          end.closed();
+          return CompletableFuture.allOf();
+        });
     parts.push(
-        Admin.of(environment)
-            .register(
-                "cluster",
-                "cluster",
-                () ->
-                    CompletableFuture.completedFuture(
-                        Report.of("founders", founders)
-                            .with("members", founding.hasLog() ? List.of() : founders))));
+        ClosingStage.NOTICE.add(
+            environment,
+            () -> {
+              readiness.closing();
+              return CompletableFuture.allOf();
+            }));
+    parts.push(ClosingStage.JOBS.add(environment, coordination::drain));
+  }
+
+  /** A cluster that has not begun has no other record of its nodes than the founders. */
+  private CompletableFuture<Report> report(Founding.Start start) {
+    return CompletableFuture.completedFuture(
+        readiness
+            .report()
+            .with("founders", start.founders())
+            .with("members", founding.hasLog() ? List.of() : start.founders()));
+  }
+
+  /** Closes a part with the cluster or its environment. Returns a way to release the part. */
+  private Registration closeInOrder(Supplier<CompletableFuture<?>> closing) {
+    Registration hook = ClosingStage.STORES.add(environment(), closing);
+    Registration part =
+        () -> {
+          hook.close();
+          // The component's own end reports a failure.
+          scope.then(closing.get(), (done, failure) -> {});
+        };
+    parts.push(part);
+    return () -> {
+      hook.close();
+      parts.remove(part);
+    };
+  }
+
+  private final class IdentityMember implements Identity.Member {
+    @Override
+    public boolean hasLeader() {
+      return coordination.node().status().leader().isPresent();
+    }
+
+    @Override
+    public void stop(String reason) {
+      scope.execute(
+          () -> {
+            if (!scope.isClosed()) {
+              String message =
+                  "the founders have begun a second cluster beside an older one ("
+                      + reason
+                      + "). Start this node with an empty directory to rejoin the older cluster";
+              log.error("node stops reason={}", message);
+              end.failWith(CompletableFuture.failedFuture(new IllegalStateException(message)));
+              scope.close();
+              environment().close();
+            }
+          });
+    }
   }
 
   /**
-   * Starts a node. Returns at once. Sharded, quorum and eventual stores that are opened on its
-   * {@link #environment} follow the list of nodes.
+   * Starts a node. Returns at once.
    *
    * @throws IllegalArgumentException as {@link Environment#real} does
    * @throws IllegalStateException if the address is in use
@@ -122,26 +212,34 @@ public final class Cluster implements ClusterNode, Lifecycle {
    * environment.
    */
   public static Cluster open(Environment environment, ClusterOptions options) {
+    if (options.raft().durable()) {
+      Identity.of(environment).load(environment.storage());
+    }
     Raft raft = Raft.open(environment, options.raft());
-    Coordination coordination = Coordination.open(raft, List.of());
+    Coordination coordination = Coordination.open(raft, List.of(), options.stores());
     TransportOptions transport = options.environment().transport();
     List<Address> peers = transport.peers().orElse(List.of());
     int known = 1 + (int) peers.stream().distinct().filter(peer -> !isOwn(peer, transport)).count();
     SortedSet<NodeId> founders = options.founders();
+    List<Address> addresses = options.addresses().isEmpty() ? peers : options.addresses();
     Founding.Start start =
-        new Founding.Start(founders, founders.size(), known, () -> nodesAt(peers, environment));
-    Cluster cluster = new Cluster(raft, coordination, start);
-    cluster.parts.addLast(coordination::close);
-    cluster.parts.addLast(environment::close);
+        new Founding.Start(
+            founders, founders.size(), known, addresses, () -> nodesAt(peers, environment));
+    Cluster cluster = new Cluster(raft, coordination, options.stores(), start);
     cluster.ownsEnvironment = true;
-    cluster.parts.push(cluster.topics(options.topics())::close);
-    cluster.parts.push(
-        Admin.of(environment)
-            .listen((name, component) -> coordination.nodes().follow(name, component::use)));
+    cluster.topics(options.topics());
+    Admin.of(environment).listen(cluster::followUnlessAdopted);
     options
         .removalAfter()
         .ifPresent(silence -> SilentNodes.removeAfter(silence, coordination, cluster.scope));
     return cluster;
+  }
+
+  /** Stores that are opened on the environment, as in {@code 4aa5a810}, follow the list too. */
+  private void followUnlessAdopted(String title, Operable.Movable component) {
+    if (!adopted.contains(title)) {
+      nodes().follow(title, component::use);
+    }
   }
 
   private static boolean isOwn(Address address, TransportOptions transport) {
@@ -176,30 +274,41 @@ public final class Cluster implements ClusterNode, Lifecycle {
     }
     SortedSet<NodeId> first = new TreeSet<>(founders);
     CompletableFuture<List<NodeId>> others = CompletableFuture.completedFuture(List.copyOf(nodes));
+    Identity identity = Identity.of(raft.environment());
+    if (raft.options().durable()) {
+      identity.load(raft.environment().storage());
+    }
+    List<Address> peers = identity.settings().peers();
     return new Cluster(
         raft,
         coordination,
-        new Founding.Start(first, first.size() / 2 + 1, first.size(), () -> others));
+        StoreOptions.defaults(),
+        new Founding.Start(first, first.size() / 2 + 1, first.size(), peers, () -> others));
   }
 
   /**
-   * Completes when this node is a member and all components opened so far answer, however long that
-   * takes. Fails if the node's files cannot be used, the node was removed, or it is closed.
+   * Completes when this node is a member and has the data of all components opened so far, however
+   * long that takes. The next node may then be restarted. A new component that other nodes have not
+   * opened within ten seconds is not awaited, so that a rolling update can add it. Fails if the
+   * node's files cannot be used, the node was removed, or it is closed.
    */
   @Override
   public CompletableFuture<Void> ready() {
-    CompletableFuture<?> all = raft.ready();
-    for (Supplier<CompletableFuture<?>> condition : conditions) {
-      all = all.thenCompose(before -> repeat(condition));
-    }
-    return Reply.of(environment(), all.thenRun(() -> {}));
+    CompletableFuture<Void> ready = asMember(readiness.ofPresentParts());
+    end.failing(ready);
+    return Reply.of(environment(), ready);
   }
 
-  private CompletableFuture<Void> repeat(Supplier<CompletableFuture<?>> step) {
-    return scope.repeat(
-        () -> step.get().thenRun(() -> {}),
-        Repetition.pausing(50_000_000L, 1_000_000_000L)
-            .after(failure -> !Ends.isHopeless(failure)));
+  /** Runs {@code next} once this node has joined. Fails if the node was removed. */
+  private <T> CompletableFuture<T> asMember(Supplier<CompletableFuture<T>> next) {
+    return begun
+        .thenCompose(done -> repeat(coordination::ready))
+        .thenCompose(member -> joined)
+        .thenCompose(done -> next.get());
+  }
+
+  private <T> CompletableFuture<T> repeat(Supplier<CompletableFuture<T>> step) {
+    return scope.repeat(step, Readiness.RULE.after(failure -> !Ends.isHopeless(failure)));
   }
 
   /** The strongly consistent store called {@code name}; see {@link Coordination#store}. */
@@ -216,23 +325,9 @@ public final class Cluster implements ClusterNode, Lifecycle {
   public <K, V> ShardedStore<K, V> sharded(
       String name, Codec<K> keys, Codec<V> values, ShardOptions options) {
     Objects.requireNonNull(options, "options");
-    AgreedValue<byte[]> layout = coordination.item(name);
-    ShardedStore<K, V> store = ShardedStore.open(raft, name, layout, keys, values);
-    parts.push(store::close);
+    ShardedStore<K, V> store = ShardedStore.open(raft, name, agreed(name), keys, values, stores);
     end.await(store.ended());
-    nodes().follow("sharded/" + name, listed -> store.changeNodes(listed, PATIENCE));
-    CompletableFuture<Void> formed =
-        founding.insist(
-            "sharded store " + name,
-            () ->
-                layout
-                    .read()
-                    .thenCompose(
-                        found ->
-                            found.isPresent()
-                                ? CompletableFuture.completedFuture(null)
-                                : store.form(founding.members(), options, PATIENCE)));
-    conditions.add(() -> formed.thenCompose(done -> store.ready()));
+    adopt("sharded", name, new ClusterShards(store, name, options, founding));
     return store;
   }
 
@@ -242,11 +337,15 @@ public final class Cluster implements ClusterNode, Lifecycle {
   }
 
   /** The topics of the cluster. */
-  public ReplicatedTopics topics() {
-    return topics(TopicsOptions.defaults());
+  public synchronized ReplicatedTopics topics() {
+    return topics == null ? topics(TopicsOptions.defaults()) : topics;
   }
 
-  /** The topics of the cluster, which are opened with {@code options} unless they are open. */
+  /**
+   * The topics of the cluster, which are opened with {@code options} unless they are open.
+   *
+   * @throws IllegalStateException if they are open with other options
+   */
   public synchronized ReplicatedTopics topics(TopicsOptions options) {
     if (topics == null) {
       topics =
@@ -254,8 +353,15 @@ public final class Cluster implements ClusterNode, Lifecycle {
               ? ReplicatedTopics.open(raft, TOPICS, List.of())
               : ReplicatedTopics.open(
                   raft, TOPICS, List.of(), options, ReplicatedTopics.busDefaults());
-      follow(topics.node());
-      conditions.add(topics::ready);
+      topicsOptions = options;
+      follow(topics.node(), topics::ready);
+    } else if (!options.equals(topicsOptions)) {
+      throw new IllegalStateException(
+          "the topics are open with "
+              + topicsOptions
+              + "; pass "
+              + options
+              + " to ClusterOptions.withTopics");
     }
     return topics;
   }
@@ -265,9 +371,14 @@ public final class Cluster implements ClusterNode, Lifecycle {
    * group without members on {@link #raft}, on every node.
    */
   public void follow(RaftNode<?, ?, ?> group) {
-    CompletableFuture<Void> following = founding.follow(Objects.requireNonNull(group, "group"));
-    conditions.add(() -> following);
-    end.failWith(group.ended());
+    follow(Objects.requireNonNull(group, "group"), CompletableFuture::allOf);
+  }
+
+  private void follow(RaftNode<?, ?, ?> group, Supplier<CompletableFuture<Void>> answers) {
+    CompletableFuture<Void> following = founding.follow(group);
+    Registration condition =
+        readiness.add("group/" + group.group(), () -> following.thenCompose(done -> answers.get()));
+    end.failWith(group.ended().thenRun(condition::close));
   }
 
   /** The list of nodes, for adding, removing and replacing them. */
@@ -282,37 +393,70 @@ public final class Cluster implements ClusterNode, Lifecycle {
 
   @Override
   public CompletableFuture<List<ListedNode>> listedNodes() {
-    return scope
-        .repeat(
-            () -> nodes().current(),
-            Repetition.pausing(50_000_000L, 1_000_000_000L)
-                .after(failure -> !Ends.isHopeless(failure)))
-        .thenApply(ids -> ids.stream().map(ListedNode::of).toList());
+    return Reply.of(
+        environment(),
+        asMember(() -> repeat(() -> nodes().current().thenCompose(entries::describe))));
   }
 
   @Override
   public Registration watchNodes(Consumer<? super List<ListedNode>> listener) {
-    return nodes().listen(ids -> listener.accept(ids.stream().map(ListedNode::of).toList()));
+    return entries.watch(Objects.requireNonNull(listener, "listener"));
+  }
+
+  /**
+   * States a label of this node, such as its HTTP address. State it again after each start.
+   *
+   * @param value at most 1,024 characters
+   * @return completes when the list has the label
+   */
+  public CompletableFuture<Void> label(String name, String value) {
+    Text.requireName("label", name);
+    if (value.length() > MAX_LABEL_LENGTH) {
+      throw new IllegalArgumentException(
+          "value must have at most " + MAX_LABEL_LENGTH + " characters, had " + value.length());
+    }
+    return Reply.of(environment(), entries.label(name, value));
+  }
+
+  /**
+   * The values of the label {@code name} on all listed nodes, including those that are down. Asks
+   * no other node, so it suits a balancer's {@code Resolver}. Empty until this node is a member.
+   */
+  public List<String> labels(String name) {
+    Text.requireName("label", name);
+    return entries.latest().stream()
+        .flatMap(node -> Stream.ofNullable(node.labels().get(name)))
+        .toList();
   }
 
   @Override
   public LeaderElection election(String name) {
-    return coordination.election(name, Duration.ofSeconds(10));
+    return coordination.election(name, LEASE);
   }
 
   @Override
   public Registration adopt(String kind, String name, Component component) {
-    Registration closing = component::close;
-    Supplier<CompletableFuture<?>> ready = component::ready;
-    parts.push(closing);
-    conditions.add(ready);
-    end.failWith(component.ended());
-    nodes()
-        .follow(kind + "/" + name, ids -> component.use(ids.stream().map(ListedNode::of).toList()));
-    return () -> {
-      parts.remove(closing);
-      conditions.remove(ready);
-    };
+    Objects.requireNonNull(component, "component");
+    String title = Text.requireName("kind", kind) + "/" + Objects.requireNonNull(name, "name");
+    if (!adopted.add(title)) {
+      throw new IllegalStateException(kind + " " + name + " is already open on this node");
+    }
+    nodes().follow(title, ids -> entries.describe(ids).thenCompose(component::use));
+    Registration condition = readiness.add(title, component::ready);
+    Registration closing =
+        closeInOrder(() -> component.shutdown().exceptionally(reportedByEnd -> null));
+    AtomicBoolean released = new AtomicBoolean();
+    Registration release =
+        () -> {
+          if (released.compareAndSet(false, true)) {
+            closing.close();
+            condition.close();
+            nodes().unfollow(title);
+            adopted.remove(title);
+          }
+        };
+    end.failWith(component.ended().thenRun(release::close));
+    return release;
   }
 
   /** The Raft groups of this node. */
@@ -332,13 +476,30 @@ public final class Cluster implements ClusterNode, Lifecycle {
     return ownsEnvironment ? end.reply().thenCompose(done -> environment().ended()) : end.reply();
   }
 
-  /** Closes this node in order; see {@link Coordination#close}. May be called twice. */
+  /**
+   * Takes the first steps of {@link #close}, for frameworks that close the components themselves:
+   * reports that this node is not ready, runs the application's hooks, and lets daily jobs finish.
+   * Blocks for up to 30 seconds.
+   */
+  public void drain() {
+    long nanos = Waits.areAllowed(environment()) ? OwnedComponents.WORK_NANOS : 0;
+    OwnedComponents.of(environment()).endUpTo(ClosingStage.JOBS, nanos, environment());
+  }
+
+  /**
+   * Closes this node, as closing its environment does. The node reports that it is not ready, runs
+   * the application's {@linkplain Environment#onClose hooks}, and lets jobs and deliveries finish.
+   * It then closes its stores, releases its locks, and hands over leadership. May be called twice.
+   */
   @Override
   public void close() {
-    scope.close();
+    if (ownsEnvironment) {
+      environment().close();
+      return;
+    }
+    readiness.closing();
     for (Registration part = parts.poll(); part != null; part = parts.poll()) {
       part.close();
     }
-    end.closed();
   }
 }

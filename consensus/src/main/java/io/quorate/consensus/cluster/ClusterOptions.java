@@ -1,6 +1,7 @@
 package io.quorate.consensus.cluster;
 
 import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.store.StoreOptions;
 import io.quorate.consensus.time.Spans;
 import io.quorate.consensus.topic.TopicsOptions;
 import io.quorate.core.EnvironmentOptions;
@@ -13,6 +14,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -21,6 +23,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 
 /**
  * The settings of a {@link Cluster} on one node.
@@ -28,13 +31,17 @@ import java.util.function.UnaryOperator;
  * @param founders the nodes with which the cluster begins; the same on all nodes, for ever
  * @param removalAfter the time after which a silent node is removed, so that its shards and keys
  *     are rebuilt on other nodes; three nodes always stay. Empty to remove no node
+ * @param stores the settings of this node's strong and sharded stores
+ * @param addresses the addresses of the founders, which always belong to the node's peers
  */
 public record ClusterOptions(
     EnvironmentOptions environment,
     SortedSet<NodeId> founders,
     RaftOptions raft,
     TopicsOptions topics,
-    Optional<Duration> removalAfter) {
+    Optional<Duration> removalAfter,
+    StoreOptions stores,
+    List<Address> addresses) {
   public ClusterOptions {
     Objects.requireNonNull(environment, "environment");
     founders = Collections.unmodifiableSortedSet(new TreeSet<>(founders));
@@ -44,6 +51,24 @@ public record ClusterOptions(
     Objects.requireNonNull(raft, "raft");
     Objects.requireNonNull(topics, "topics");
     removalAfter.ifPresent(time -> Spans.requirePositive("removalAfter", time));
+    Objects.requireNonNull(stores, "stores");
+    addresses = List.copyOf(addresses);
+    List<Address> peers = environment.transport().peers().orElse(List.of());
+    if (!peers.containsAll(addresses)) {
+      environment =
+          environment.withPeers(
+              Stream.concat(addresses.stream(), peers.stream()).distinct().toList());
+    }
+  }
+
+  /** Creates settings with stores in the heap, and with the founders' addresses among the peers. */
+  public ClusterOptions(
+      EnvironmentOptions environment,
+      SortedSet<NodeId> founders,
+      RaftOptions raft,
+      TopicsOptions topics,
+      Optional<Duration> removalAfter) {
+    this(environment, founders, raft, topics, removalAfter, StoreOptions.defaults(), List.of());
   }
 
   /**
@@ -51,11 +76,15 @@ public record ClusterOptions(
    * quorate-data/NAME}. Addresses other than loopback need {@linkplain #withTls TLS}.
    *
    * @param node the name of a founder, or {@code NAME=HOST:PORT}
-   * @param founders {@code NAME=HOST:PORT} of each founder, separated by commas
+   * @param founders {@code NAME=HOST:PORT} of each founder, separated by commas, semicolons or
+   *     blanks
    */
   public static ClusterOptions of(String node, String founders) {
     SortedMap<NodeId, Address> first = new TreeMap<>();
-    for (String each : founders.split(",", -1)) {
+    for (String each : founders.replaceAll("\\s*=\\s*", "=").split("[,;\\s]+")) {
+      if (each.isEmpty()) {
+        continue;
+      }
       Map.Entry<NodeId, Address> founder = parse("founders", each);
       if (first.containsValue(founder.getValue())
           || first.put(founder.getKey(), founder.getValue()) != null) {
@@ -63,10 +92,14 @@ public record ClusterOptions(
             "founders must have different names and addresses, were " + Text.quote(founders));
       }
     }
+    if (first.isEmpty()) {
+      throw new IllegalArgumentException(
+          "founders must have the form NAME=HOST:PORT, was " + Text.quote(founders));
+    }
     Map.Entry<NodeId, Address> self = node.contains("=") ? parse("node", node) : find(node, first);
     Address address = self.getValue();
-    boolean loopback =
-        address.host().startsWith("127.") || List.of("localhost", "::1").contains(address.host());
+    String host = address.host().toLowerCase(Locale.ROOT);
+    boolean loopback = host.startsWith("127.") || List.of("localhost", "::1").contains(host);
     // The name of a container may not resolve yet when it starts.
     TransportOptions transport =
         TransportOptions.defaults()
@@ -80,7 +113,9 @@ public record ClusterOptions(
         new TreeSet<>(first.keySet()),
         RaftOptions.defaults(),
         TopicsOptions.defaults(),
-        Optional.empty());
+        Optional.empty(),
+        StoreOptions.defaults(),
+        List.copyOf(first.values()));
   }
 
   private static Map.Entry<NodeId, Address> find(String node, Map<NodeId, Address> founders) {
@@ -105,6 +140,27 @@ public record ClusterOptions(
     }
   }
 
+  /** Names the cluster. Nodes and certificates of a cluster with another name are refused. */
+  public ClusterOptions withName(String name) {
+    return withEnvironment(
+        old ->
+            new EnvironmentOptions(
+                old.self(),
+                name,
+                old.dataDirectory(),
+                old.transport(),
+                old.loops(),
+                old.metrics(),
+                old.zone()));
+  }
+
+  /**
+   * Changes the settings of this node's strong and sharded stores, such as keeping them on disk.
+   */
+  public ClusterOptions withStores(StoreOptions stores) {
+    return new ClusterOptions(environment, founders, raft, topics, removalAfter, stores, addresses);
+  }
+
   /** Keeps the files of this node in {@code directory}. */
   public ClusterOptions withDirectory(Path directory) {
     return withEnvironment(options -> options.withDataDirectory(directory));
@@ -115,23 +171,25 @@ public record ClusterOptions(
     return withEnvironment(options -> options.withTls(tls));
   }
 
-  /** Changes other settings of the node, such as its zone, its metrics or its peers. */
+  /** Changes other settings of the node, such as its zone, its metrics or further peers. */
   public ClusterOptions withEnvironment(UnaryOperator<EnvironmentOptions> change) {
-    return new ClusterOptions(change.apply(environment), founders, raft, topics, removalAfter);
+    return new ClusterOptions(
+        change.apply(environment), founders, raft, topics, removalAfter, stores, addresses);
   }
 
   /** Changes the settings of all Raft groups. */
   public ClusterOptions withRaft(RaftOptions raft) {
-    return new ClusterOptions(environment, founders, raft, topics, removalAfter);
+    return new ClusterOptions(environment, founders, raft, topics, removalAfter, stores, addresses);
   }
 
   /** Changes the settings of the topics. */
   public ClusterOptions withTopics(TopicsOptions topics) {
-    return new ClusterOptions(environment, founders, raft, topics, removalAfter);
+    return new ClusterOptions(environment, founders, raft, topics, removalAfter, stores, addresses);
   }
 
   /** Sets {@link #removalAfter}. */
   public ClusterOptions withRemovalAfter(Duration silence) {
-    return new ClusterOptions(environment, founders, raft, topics, Optional.of(silence));
+    return new ClusterOptions(
+        environment, founders, raft, topics, Optional.of(silence), stores, addresses);
   }
 }

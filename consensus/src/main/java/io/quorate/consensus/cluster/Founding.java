@@ -4,6 +4,11 @@ import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.raft.admin.GroupOperations;
+import io.quorate.consensus.raft.admin.GroupOwners;
+import io.quorate.consensus.raft.client.ClientService;
+import io.quorate.consensus.raft.client.NodeQueries;
+import io.quorate.consensus.raft.client.ReplicaState;
 import io.quorate.consensus.replica.Ends;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.Environment;
@@ -17,12 +22,14 @@ import io.quorate.core.callback.NotListeningException;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.flow.Timeouts;
+import io.quorate.core.identity.Identity;
+import io.quorate.core.transport.Address;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -40,15 +47,16 @@ import org.slf4j.LoggerFactory;
  * receives the log if the group exists. A node founds a group only after enough other nodes have
  * reported that they have no log either, and no node has reported one. Silence proves nothing,
  * however long it lasts: while any known node is silent, a majority of the known nodes must report
- * an empty log.
+ * an empty log. The founders also listen for calls of existing members first, and a founder that
+ * has met a cluster never founds one.
  *
  * <p>The first voters of a later group are agreed in the coordination, under {@code first/GROUP},
  * as names separated by commas. The key {@code begun/GROUP} exists once the group has committed an
- * entry; from then on, only all members together can found it again. Thread-safe.
+ * entry; from then on, only all members together can found it again. Other components have the key
+ * {@code begun/KIND/NAME} once they have been ready. Thread-safe.
  */
 final class Founding {
   private static final Logger log = LoggerFactory.getLogger(Cluster.class);
-  private static final Duration MIN_TIMEOUT = Duration.ofSeconds(3);
   private static final Duration PATIENCE = Duration.ofMinutes(1);
   private static final long WARNING_NANOS = 15_000_000_000L;
 
@@ -57,17 +65,49 @@ final class Founding {
   private final Coordination coordination;
   private final ConsistentStore<String, String> firstVoters;
   private final ConsistentStore<String, String> begunGroups;
-  private final Timeouts timeouts;
+  private final NodeQueries queries;
 
   Founding(Environment environment, Scope scope, Coordination coordination) {
     this.environment = environment;
     this.scope = scope;
-    this.timeouts = new Timeouts(environment.clock(), MIN_TIMEOUT);
+    this.queries = new NodeQueries(environment);
     this.coordination = coordination;
     this.firstVoters =
         coordination.all().view(Codec.STRING.encode("first/"), Codec.STRING, Codec.STRING);
     this.begunGroups =
         coordination.all().view(Codec.STRING.encode("begun/"), Codec.STRING, Codec.STRING);
+  }
+
+  Coordination coordination() {
+    return coordination;
+  }
+
+  /** Returns whether the component with {@code title} has ever been ready on any node. */
+  CompletableFuture<Boolean> hasBegun(String title) {
+    return begunGroups.get(title.replaceFirst("^group/", "")).thenApply(Optional::isPresent);
+  }
+
+  /** Records that the component with {@code title} is ready. */
+  CompletableFuture<Void> markBegun(String title) {
+    String key = title.replaceFirst("^group/", "");
+    return insist(
+        title,
+        () ->
+            hasBegun(title)
+                .thenCompose(
+                    begun -> begun ? CompletableFuture.allOf() : create(begunGroups, key, "")));
+  }
+
+  /** The records of founding are small, and nodes with full disks need them too. */
+  private static CompletableFuture<Void> create(
+      ConsistentStore<String, String> store, String key, String value) {
+    return store
+        .transaction()
+        .evenIfFull()
+        .ifAbsent(key)
+        .put(key, value)
+        .commit()
+        .thenRun(() -> {});
   }
 
   /** Returns whether the cluster has begun, and this node has heard of it. */
@@ -88,24 +128,25 @@ final class Founding {
    *
    * @param expected the number of founders that must run
    * @param known the number of nodes that the settings name at least, this one included
+   * @param addresses the configured addresses, at which founders may return
    * @param witnesses finds further nodes that may have the data of an existing cluster
    */
   record Start(
       SortedSet<NodeId> founders,
       int expected,
       int known,
-      Supplier<CompletableFuture<List<NodeId>>> witnesses) {}
+      List<Address> addresses,
+      Supplier<CompletableFuture<List<NodeId>>> witnesses) {
+    /** Equal for clusters whose founders have the same names and addresses. */
+    int checksum() {
+      return (founders + " " + addresses).hashCode();
+    }
+  }
 
   /** Completes when this node is in the cluster. */
   CompletableFuture<Void> begin(Start start) {
     RaftNode<?, ?, ?> group = coordination.node();
-    CompletableFuture<Void> begun =
-        insist("the cluster", () -> group.ready().thenCompose(started -> enter(group, start)));
-    // The leader repairs the voters only once there is a list.
-    scope.then(
-        begun.thenCompose(done -> insist("the list of nodes", coordination.nodes()::current)),
-        (listed, closed) -> {});
-    return begun;
+    return insist("the cluster", () -> group.ready().thenCompose(started -> enter(group, start)));
   }
 
   private CompletableFuture<Void> enter(RaftNode<?, ?, ?> group, Start start) {
@@ -113,6 +154,13 @@ final class Founding {
       return CompletableFuture.completedFuture(null);
     } else if (!start.founders().contains(environment.self())) {
       throw new RefusedException("this node waits until it is added");
+    }
+    Optional<String> existing = Identity.of(environment).knownCluster();
+    if (existing.isPresent()) {
+      throw new RefusedException(
+          existing.get()
+              + ", and waits for its data. To begin a new cluster, stop the nodes of that one or"
+              + " choose another name, and start with empty directories");
     }
     return start
         .witnesses()
@@ -123,27 +171,36 @@ final class Founding {
 
   /** Completes when {@code group} has its first members, and follows the list. */
   CompletableFuture<Void> follow(RaftNode<?, ?, ?> group) {
-    AtomicBoolean following = new AtomicBoolean();
     return group
         .ready()
-        .thenCompose(started -> insist("group " + group.group(), () -> join(group, following)));
+        .thenCompose(started -> insist("group " + group.group(), () -> join(group)));
   }
 
-  private CompletableFuture<Void> join(RaftNode<?, ?, ?> group, AtomicBoolean following) {
+  /** A group follows the list only once it has begun, so that it blocks no change until then. */
+  private CompletableFuture<Void> join(RaftNode<?, ?, ?> group) {
     if (group.failure().isPresent()) {
       throw group.failure().get();
     }
     return voters(group)
         .thenCompose(
-            voters -> {
-              if (following.compareAndSet(false, true)) {
-                int odd = voters.size() - 1 + voters.size() % 2;
-                coordination.nodes().followGrowing(group.group(), odd, group);
-              }
-              return begunGroups
-                  .get(group.group())
-                  .thenCompose(begun -> advance(group, voters, begun.isPresent()));
-            });
+            voters ->
+                begunGroups
+                    .get(group.group())
+                    .thenCompose(
+                        begun -> {
+                          Runnable following = () -> followList(group, voters);
+                          if (begun.isPresent()) {
+                            following.run();
+                          }
+                          return advance(group, voters, begun.isPresent()).thenRun(following);
+                        }));
+  }
+
+  private void followList(RaftNode<?, ?, ?> group, List<NodeId> voters) {
+    if (GroupOwners.of(environment).ownerOf(group).isEmpty()) {
+      int odd = voters.size() - 1 + voters.size() % 2;
+      coordination.nodes().followGrowing(group.group(), odd, group);
+    }
   }
 
   /** Takes the next step towards a group that has begun; fails unless that is the last one. */
@@ -153,7 +210,7 @@ final class Founding {
     if (begun && (hasLog(group) || !voters.contains(environment.self()))) {
       return CompletableFuture.completedFuture(null);
     } else if (status.commitIndex() > 0) {
-      return begunGroups.put(group.group(), "").thenRun(() -> {});
+      return create(begunGroups, group.group(), "");
     } else if (!status.configuration().voters().isEmpty() || !voters.contains(environment.self())) {
       throw new RefusedException("it has no leader yet");
     }
@@ -188,7 +245,8 @@ final class Founding {
             : requireNew(group).thenApply(fresh -> coordination.node());
     return model.thenCompose(
         like ->
-            firstVoters.putIfAbsent(
+            create(
+                firstVoters,
                 group.group(),
                 like.status().configuration().voters().stream()
                     .map(NodeId::value)
@@ -224,19 +282,22 @@ final class Founding {
     NOT_OPEN,
     /** The node is slow to answer, is still reading its files, or cannot read them. */
     UNKNOWN,
+    /** The founder has an empty log, but members of an existing cluster may still call it. */
+    LISTENING,
     EMPTY,
     HAS_LOG
   }
 
   private CompletableFuture<Void> requireNew(
       RaftNode<?, ?, ?> group, SortedSet<NodeId> nodes, int expected) {
-    return replicas(group, nodes.stream())
+    return replicas(group, nodes.stream(), List.of())
         .thenAccept(answers -> requireEmpty(group, nodes, expected, answers));
   }
 
   private CompletableFuture<Void> requireNew(
       RaftNode<?, ?, ?> group, Start start, List<NodeId> others) {
-    return replicas(group, Stream.concat(start.founders().stream(), others.stream()))
+    return replicas(
+            group, Stream.concat(start.founders().stream(), others.stream()), start.founders())
         .thenAccept(
             answers -> {
               requireEmpty(group, start.founders(), start.expected(), answers);
@@ -256,14 +317,14 @@ final class Founding {
   }
 
   private CompletableFuture<SortedMap<NodeId, Replica>> replicas(
-      RaftNode<?, ?, ?> group, Stream<NodeId> nodes) {
+      RaftNode<?, ?, ?> group, Stream<NodeId> nodes, Collection<NodeId> founders) {
     SortedMap<NodeId, Replica> answers = new ConcurrentSkipListMap<>();
     return CompletableFuture.allOf(
             nodes
                 .distinct()
                 .map(
                     node ->
-                        replicaOn(node, group.group())
+                        replicaOn(node, group.group(), founders.contains(node))
                             .thenAccept(state -> answers.put(node, state)))
                 .toArray(CompletableFuture<?>[]::new))
         .thenApply(all -> answers);
@@ -289,6 +350,8 @@ final class Founding {
     }
     if (!holders.isEmpty()) {
       throw new RefusedException("this node waits for the data that " + holders + " has");
+    } else if (!having(Replica.LISTENING, answers).isEmpty()) {
+      throw new RefusedException("its founders listen for members of an existing cluster");
     } else if (!enough || !unknown.isEmpty()) {
       throw new RefusedException(
           "it begins once " + (enough ? unknown : missing) + " have opened it");
@@ -299,28 +362,52 @@ final class Founding {
     return answers.keySet().stream().filter(node -> answers.get(node) == state).toList();
   }
 
-  private CompletableFuture<Replica> replicaOn(NodeId node, String group) {
+  private CompletableFuture<Replica> replicaOn(NodeId node, String group, boolean founder) {
     long askedNanos = scope.nowNanos();
-    long timeoutNanos = timeouts.timeoutNanos(node);
-    return timeouts
-        .ask(node, timeout -> Admin.of(environment).ask(node, "report", Report.EMPTY, timeout))
-        .handle(
-            (report, failure) -> {
-              if (failure == null) {
-                return stateOf(group, report);
-              }
-              Throwable cause = Failures.cause(failure);
-              if (cause instanceof NotListeningException) {
-                return Replica.ABSENT;
-              }
-              boolean slow =
-                  cause instanceof IndeterminateException
-                      || scope.nowNanos() - askedNanos >= timeoutNanos;
-              return slow ? Replica.UNKNOWN : Replica.SILENT;
+    long timeoutNanos = queries.timeoutNanos(node);
+    return queries
+        .state(ClientService.idOf(group), node)
+        .thenApply(state -> stateOf(state, founder))
+        .exceptionallyCompose(
+            failure -> {
+              Replica state = stateAfter(failure, askedNanos, timeoutNanos);
+              // Nodes of 4aa5a810 refuse the query, and describe their groups in reports.
+              return state != Replica.SILENT
+                  ? CompletableFuture.completedFuture(state)
+                  : Admin.of(environment)
+                      .ask(node, "report", Report.EMPTY, Duration.ofNanos(timeoutNanos))
+                      .thenApply(report -> stateOf(group, report))
+                      .exceptionally(again -> stateAfter(again, askedNanos, timeoutNanos));
             });
   }
 
+  private Replica stateAfter(Throwable failure, long askedNanos, long timeoutNanos) {
+    Throwable cause = Failures.cause(failure);
+    if (cause instanceof NotListeningException) {
+      return Replica.ABSENT;
+    }
+    boolean slow =
+        cause instanceof IndeterminateException || scope.nowNanos() - askedNanos >= timeoutNanos;
+    return slow ? Replica.UNKNOWN : Replica.SILENT;
+  }
+
+  private static Replica stateOf(ReplicaState state, boolean founder) {
+    if (founder && state.knowsCluster()) {
+      return Replica.HAS_LOG;
+    }
+    return switch (state.log()) {
+      case NOT_OPEN -> Replica.NOT_OPEN;
+      case UNKNOWN -> Replica.UNKNOWN;
+      case EMPTY -> founder && state.listening() ? Replica.LISTENING : Replica.EMPTY;
+      case PRESENT -> Replica.HAS_LOG;
+    };
+  }
+
   private static Replica stateOf(String group, Report node) {
+    if (node.has("unready")) {
+      // The node is of a later release, and has become reachable since the query.
+      return Replica.UNKNOWN;
+    }
     for (Report part : node.reports("components")) {
       if (part.text("kind").equals("group") && part.text("name").equals(group)) {
         if (part.number("lastIndex") > 0) {
@@ -333,13 +420,7 @@ final class Founding {
   }
 
   private CompletableFuture<Void> found(RaftNode<?, ?, ?> group, Collection<NodeId> voters) {
-    Report arguments =
-        Report.of("kind", "group")
-            .with("name", group.group())
-            .with("voters", new TreeSet<>(voters));
-    return Admin.of(environment)
-        .ask(environment.self(), "found", arguments, PATIENCE)
-        .thenRun(() -> {});
+    return GroupOperations.found(environment, group.group(), voters).thenRun(() -> {});
   }
 
   /** Repeats {@code step} until it succeeds or a group stops; logs a long delay once. */
@@ -348,7 +429,7 @@ final class Founding {
     AtomicBoolean logged = new AtomicBoolean();
     return scope.repeat(
         () -> step.get().thenRun(() -> {}),
-        Repetition.pausing(20_000_000L, 500_000_000L)
+        Repetition.pausing(20_000_000L, 250_000_000L)
             .after(
                 failure -> {
                   if (scope.nowNanos() - beganNanos > WARNING_NANOS && !logged.getAndSet(true)) {

@@ -8,6 +8,7 @@ import io.quorate.consensus.replica.OwnKeys;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.SharedCounter;
 import io.quorate.consensus.store.SharedSemaphore;
+import io.quorate.consensus.store.StoreOptions;
 import io.quorate.consensus.store.lease.Handover;
 import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
@@ -15,6 +16,8 @@ import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
+import io.quorate.core.callback.ClosingStage;
+import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Waits;
 import io.quorate.core.codec.Codec;
 import java.nio.charset.StandardCharsets;
@@ -89,7 +92,8 @@ public final class Coordination implements Lifecycle {
     this.jobs = new OpenJobs(all.environment());
     this.operations = node.map(member -> new CoordinationOperations(all, jobs).register());
     this.environmentEnd =
-        all.environment().onClose(() -> CompletableFuture.allOf(jobs.stopBriefly(), limits.end()));
+        ClosingStage.COMPONENTS.add(
+            all.environment(), () -> CompletableFuture.allOf(jobs.stopBriefly(), limits.end()));
   }
 
   /**
@@ -99,7 +103,13 @@ public final class Coordination implements Lifecycle {
    *     will be added later
    */
   public static Coordination open(Raft raft, Collection<NodeId> members) {
-    return OpenCoordination.of(raft.environment()).take(() -> start(raft, members));
+    return open(raft, members, StoreOptions.defaults());
+  }
+
+  /** As {@link #open(Raft, Collection)}, with this node's settings for the stores. */
+  public static Coordination open(Raft raft, Collection<NodeId> members, StoreOptions options) {
+    Objects.requireNonNull(options, "options");
+    return OpenCoordination.of(raft.environment()).take(() -> start(raft, members, options));
   }
 
   /**
@@ -107,12 +117,13 @@ public final class Coordination implements Lifecycle {
    * voters, which the next call of {@link #open} returns instead of failing.
    */
   public static Coordination openOrShare(Raft raft) {
-    return OpenCoordination.of(raft.environment()).share(() -> start(raft, List.of()));
+    return OpenCoordination.of(raft.environment())
+        .share(() -> start(raft, List.of(), StoreOptions.defaults()));
   }
 
-  private static Coordination start(Raft raft, Collection<NodeId> members) {
+  private static Coordination start(Raft raft, Collection<NodeId> members, StoreOptions options) {
     ConsistentStore<byte[], byte[]> all =
-        ConsistentStore.open(raft, GROUP, members, KEYS, Codec.BYTES);
+        ConsistentStore.open(raft, GROUP, members, KEYS, Codec.BYTES, options);
     return new Coordination(all, Optional.of(all.node()));
   }
 
@@ -245,6 +256,14 @@ public final class Coordination implements Lifecycle {
             Objects.requireNonNull(time, "time"),
             Objects.requireNonNull(zone, "zone"),
             Objects.requireNonNull(job, "job")));
+  }
+
+  /**
+   * Starts no further runs of daily jobs on this process. Completes when the runs in progress have
+   * ended, apart from that of the caller, or after 30 seconds.
+   */
+  public CompletableFuture<Void> drain() {
+    return Reply.of(all.environment(), jobs.drain());
   }
 
   /** The store with all data of the group, for backups: {@link ConsistentStore#backup}. */

@@ -126,7 +126,11 @@ final class DailyJob implements Registration {
 
   /** Any thread: returns whether the caller may block until a run has ended. */
   boolean mayWait() {
-    return !insideRun.get() && Waits.areAllowed(environment);
+    return !isCalledByRun() && Waits.areAllowed(environment);
+  }
+
+  boolean isCalledByRun() {
+    return insideRun.get();
   }
 
   /**

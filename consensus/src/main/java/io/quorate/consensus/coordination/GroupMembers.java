@@ -142,7 +142,7 @@ final class GroupMembers implements NodeList.Component {
     List<NodeId> kept = nodes.stream().filter(present::contains).toList();
     List<NodeId> others = nodes.stream().filter(node -> !present.contains(node)).toList();
     return running
-        .first(count, kept)
+        .first(count, kept.stream().filter(node -> !absent.contains(node)).toList())
         .thenCompose(
             up -> {
               List<NodeId> down =
@@ -155,7 +155,6 @@ final class GroupMembers implements NodeList.Component {
                   .thenCompose(
                       added -> {
                         absent.stream()
-                            .filter(node -> !up.contains(node))
                             .limit(count - up.size() - down.size() - added.size())
                             .forEach(down::add);
                         return set(withMajority(up, added, down), nodes);

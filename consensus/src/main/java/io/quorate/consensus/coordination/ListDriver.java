@@ -5,6 +5,7 @@ import static io.quorate.consensus.coordination.Listing.FOUNDERS;
 import static io.quorate.consensus.coordination.Listing.LIST;
 import static io.quorate.consensus.coordination.Listing.PROBLEM;
 import static io.quorate.consensus.coordination.Listing.REQUEST;
+import static io.quorate.consensus.coordination.Listing.SUCCESSORS;
 
 import io.quorate.consensus.coordination.NodeList.Component;
 import io.quorate.consensus.raft.Configuration;
@@ -12,6 +13,7 @@ import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
+import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.Transaction;
@@ -22,6 +24,7 @@ import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -43,7 +46,7 @@ import org.slf4j.LoggerFactory;
  * group may rest. Before it changes a component, it confirms both by a linearizable read: a former
  * leader must not bring back an older list. Owned by one loop, unless stated otherwise.
  */
-final class ListDriver {
+final class ListDriver implements RemoteComponents.Local {
   private static final Logger log = LoggerFactory.getLogger(NodeList.class);
 
   /** The name of the group of the list as a component; users cannot choose it. */
@@ -64,6 +67,8 @@ final class ListDriver {
   private final Environment environment;
   private final Scope scope;
   private final RunningNodes running;
+  private final RemoteComponents remote;
+  private final ClientService clients;
 
   /** The least number of voters, given the number of listed nodes. */
   private final IntUnaryOperator minVoters;
@@ -92,6 +97,8 @@ final class ListDriver {
     this.environment = store.environment();
     this.scope = scope;
     this.running = new RunningNodes(environment, group.group());
+    this.remote = new RemoteComponents(environment, group.group(), scope, this);
+    this.clients = ClientService.of(environment);
     this.minVoters = minVoters;
     components.put(OWN, new GroupMembers(group, listed -> voters, running));
     roundLater();
@@ -102,6 +109,43 @@ final class ListDriver {
     synchronized (components) {
       components.put(name, component);
     }
+  }
+
+  /** Any thread: removes the component called {@code name}. */
+  void unfollow(String name) {
+    synchronized (components) {
+      components.remove(name);
+    }
+  }
+
+  @Override
+  public Collection<String> names() {
+    return components().keySet();
+  }
+
+  @Override
+  public CompletableFuture<?> useIfListed(String name, SortedSet<NodeId> nodes) {
+    return read(Read.LINEARIZABLE)
+        .thenComposeAsync(
+            now -> {
+              SortedSet<NodeId> allowed = new TreeSet<>(now.get(FOLLOWED).nodes());
+              allowed.addAll(now.get(LIST).nodes());
+              Component component = components().get(name);
+              if (component == null
+                  || name.equals(OWN)
+                  || !nodes.containsAll(now.get(LIST).nodes())
+                  || !allowed.containsAll(nodes)) {
+                throw new RefusedException("the list or the components have changed");
+              }
+              return component.use(nodes);
+            },
+            environment.callbackExecutor());
+  }
+
+  /** Any thread: stops answering the leader. */
+  void close() {
+    remote.close();
+    clients.leaving(false);
   }
 
   /** Any thread: the registered components, in their order. */
@@ -132,13 +176,16 @@ final class ListDriver {
       return;
     }
     roundLater();
-    if (!reading && leads()) {
+    if (!reading && (leads() || clients.isLeaving())) {
       reading = true;
       read(Read.LOCAL)
           .whenCompleteAsync(
               (stored, failure) -> {
                 reading = false;
-                if (failure == null && stored.has(REQUEST)) {
+                if (failure == null && stored.get(LIST).nodes().contains(environment.self())) {
+                  clients.leaving(false);
+                }
+                if (failure == null && stored.has(REQUEST) && leads()) {
                   look(stored);
                 }
               },
@@ -178,7 +225,7 @@ final class ListDriver {
 
   /** A transaction that fails if the list or the progress is no longer as in {@code stored}. */
   private Transaction<String, Listing> ifUnchanged(Stored stored) {
-    Transaction<String, Listing> transaction = store.transaction();
+    Transaction<String, Listing> transaction = store.transaction().evenIfFull();
     for (String key : List.of(LIST, FOLLOWED)) {
       if (stored.has(key)) {
         transaction.ifVersion(key, stored.version(key));
@@ -317,15 +364,39 @@ final class ListDriver {
       long number = now.get(LIST).number();
       if (name != null && name.equals(previous) && !last.covers(number, List.of(name))) {
         store
+            .transaction()
+            .evenIfFull()
             .put(PROBLEM, problem(number, name, "has not finished"))
+            .commit()
             .whenComplete((version, failure) -> logRetry(failure));
       }
       previous = name;
     }
 
     CompletableFuture<?> run() {
-      List<NodeId> leaving = new ArrayList<>(before.nodes());
-      leaving.removeAll(wanted.nodes());
+      if (before.number() == wanted.number()) {
+        return chooseNodes();
+      }
+      // A node that stays is asked first, since it can finish the change.
+      List<NodeId> all = new ArrayList<>(before.nodes());
+      all.retainAll(wanted.nodes());
+      all.addAll(leaving());
+      return remote
+          .find(all)
+          .thenComposeAsync(
+              found -> {
+                found.forEach(chosen::putIfAbsent);
+                return chooseNodes();
+              },
+              scope);
+    }
+
+    private List<NodeId> leaving() {
+      return before.nodes().stream().filter(node -> !wanted.nodes().contains(node)).toList();
+    }
+
+    private CompletableFuture<Void> chooseNodes() {
+      List<NodeId> leaving = leaving();
       if (leaving.isEmpty() || !hasNewNodes()) {
         return changeOrHandOver();
       }
@@ -350,6 +421,8 @@ final class ListDriver {
       if (nodes.contains(environment.self()) && !isUnable()) {
         return changeAll();
       }
+      // Otherwise a preferred zone would bring the leadership back.
+      clients.leaving(!nodes.contains(environment.self()));
       List<NodeId> heirs = new ArrayList<>(group.status().configuration().voters());
       heirs.retainAll(nodes);
       heirs.remove(environment.self());
@@ -406,8 +479,8 @@ final class ListDriver {
 
     private CompletableFuture<Void> use(String name) {
       current = name;
-      return CompletableFuture.supplyAsync(
-              () -> chosen.get(name).use(nodes), environment.callbackExecutor())
+      return requireSuccessors()
+          .thenApplyAsync(ready -> chosen.get(name).use(nodes), environment.callbackExecutor())
           .thenCompose(used -> Objects.requireNonNull(used, "use returned null"))
           .handle(
               (done, failure) -> {
@@ -417,6 +490,33 @@ final class ListDriver {
                     : failed(name, Failures.cause(failure));
               })
           .thenCompose(next -> next);
+    }
+
+    /** A running node that is being replaced keeps its place while its successor is down. */
+    private CompletableFuture<Void> requireSuccessors() {
+      List<NodeId> successors = new ArrayList<>(stored.get(SUCCESSORS).nodes());
+      successors.retainAll(wanted.nodes());
+      List<NodeId> leaving = leaving().stream().filter(node -> !nodes.contains(node)).toList();
+      if (successors.isEmpty() || leaving.isEmpty()) {
+        return CompletableFuture.completedFuture(null);
+      }
+      return running
+          .first(1, leaving)
+          .thenCompose(
+              old ->
+                  running
+                      .first(old.isEmpty() ? 0 : successors.size(), successors)
+                      .thenAccept(
+                          up -> {
+                            successors.removeAll(up);
+                            if (!old.isEmpty() && !successors.isEmpty()) {
+                              throw new RefusedException(
+                                  old.get(0)
+                                      + " stays until "
+                                      + successors
+                                      + " runs or is removed");
+                            }
+                          }));
     }
 
     /** Stores and logs the reason if it is new, and fails. */
@@ -442,9 +542,19 @@ final class ListDriver {
           nodes.equals(wanted.nodes())
               ? wanted.withComponents(names)
               : Listing.of(before.number(), nodes);
-      return progress.equals(before)
-          ? CompletableFuture.completedFuture(null)
-          : ifUnchanged(stored).put(FOLLOWED, progress).delete(PROBLEM).commit().thenRun(() -> {});
+      if (progress.equals(before)) {
+        return CompletableFuture.completedFuture(null);
+      }
+      Transaction<String, Listing> done =
+          ifUnchanged(stored).put(FOLLOWED, progress).delete(PROBLEM);
+      if (nodes.equals(wanted.nodes())) {
+        done.delete(SUCCESSORS);
+      } else {
+        SortedSet<NodeId> successors = new TreeSet<>(wanted.nodes());
+        successors.removeAll(before.nodes());
+        done.put(SUCCESSORS, Listing.of(wanted.number(), successors));
+      }
+      return done.commit().thenRun(() -> {});
     }
   }
 

@@ -5,11 +5,13 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.transport.Address;
+import io.quorate.core.transport.Transport;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
 /** The report and the actions of a list of nodes. */
-record ListOperations(NodeList list) implements Operable {
+record ListOperations(NodeList list, Transport transport) implements Operable {
   @Override
   public CompletableFuture<Report> report() {
     return list.report();
@@ -19,6 +21,10 @@ record ListOperations(NodeList list) implements Operable {
   public CompletableFuture<Report> act(String action, Report arguments) {
     NodeId node = NodeId.of(arguments.text("node"));
     Duration patience = Duration.ofMillis(arguments.number("millis"));
+    if (arguments.has("address")) {
+      NodeId joining = NodeId.of(arguments.text("successor"));
+      transport.suggestPeer(joining, Address.parse(arguments.text("address")));
+    }
     CompletableFuture<Void> changed =
         switch (action) {
           case "add" -> list.add(node, patience);

@@ -30,6 +30,9 @@ record Listing(long number, SortedSet<NodeId> nodes, SortedSet<String> component
   /** The key of the group's voters when the list began: as many vote from then on. */
   static final String FOUNDERS = "founders";
 
+  /** The key of the successors in a replacement, while the old nodes still take part. */
+  static final String SUCCESSORS = "successors";
+
   /** The key of a request to the leader for the first list. */
   static final String REQUEST = "request";
 

@@ -6,9 +6,11 @@ import static io.quorate.consensus.coordination.Listing.PROBLEM;
 import static io.quorate.consensus.coordination.Listing.REQUEST;
 
 import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.admin.GroupOwners;
 import io.quorate.consensus.replica.Ends;
 import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.consensus.store.Transaction;
 import io.quorate.consensus.store.Versioned;
 import io.quorate.consensus.time.Spans;
 import io.quorate.core.IndeterminateException;
@@ -18,6 +20,7 @@ import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.LateRegistration;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
@@ -34,6 +37,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.IntUnaryOperator;
 import java.util.function.Supplier;
@@ -54,15 +58,16 @@ import org.slf4j.LoggerFactory;
  * <p>The list begins with the members of the group of {@link Coordination}, and takes over later
  * changes of these members. The group has three voters, or five once five nodes are listed, spread
  * over zones; a group that began with more keeps them. The leader of the group changes the
- * components, one after another, and repeats steps that fail. So all processes in the group must
- * register the same components. New nodes come first to the components that were registered first,
- * and leave them last, unless they are dead and being replaced. Thread-safe.
+ * components, one after another, and repeats steps that fail. If the leader has not registered a
+ * component, another node changes it. New nodes come first to the components that were registered
+ * first, and leave them last, unless they are dead and being replaced. Thread-safe.
  */
 public final class NodeList implements AutoCloseable {
   /** The number of voters for a group in which every node votes. */
   public static final int ALL = Integer.MAX_VALUE;
 
   static final String PREFIX = "nodes/";
+  static final String LOOP = "node-list";
 
   private static final Logger log = LoggerFactory.getLogger(NodeList.class);
   private static final long POLL_NANOS = 200_000_000L;
@@ -104,14 +109,15 @@ public final class NodeList implements AutoCloseable {
     this.group = group;
     this.scope =
         new Scope(
-            store.environment().eventLoop("node-list"),
-            store.environment().clock(),
-            "the list of nodes");
+            store.environment().eventLoop(LOOP), store.environment().clock(), "the list of nodes");
     this.running = new RunningNodes(store.environment(), groupName);
     this.driver = group.map(own -> new ListDriver(store, own, scope, minVoters));
     if (group.isPresent()) {
+      owned.add(GroupOwners.of(store.environment()).own(group.get(), this::changeOwnGroup));
       owned.add(
-          Admin.of(store.environment()).register("list", groupName, new ListOperations(this)));
+          Admin.of(store.environment())
+              .register(
+                  "list", groupName, new ListOperations(this, store.environment().transport())));
     }
   }
 
@@ -159,6 +165,36 @@ public final class NodeList implements AutoCloseable {
     driver.ifPresent(own -> own.follow(name, component));
   }
 
+  /** Stops changing the component called {@code name} on this process. */
+  public void unfollow(String name) {
+    if (!name.isEmpty()) {
+      driver.ifPresent(own -> own.unfollow(name));
+    }
+  }
+
+  /**
+   * Makes all components use the present nodes again, for example after a node's zone has changed.
+   * Completes once the request is stored.
+   */
+  public CompletableFuture<Void> reapply() {
+    return Reply.of(
+        store.environment(),
+        listing(scope.nowNanos() + FIRST_LIST.toNanos())
+            .thenCompose(found -> replace(found, found.value().nodes()))
+            .thenCompose(replaced -> replaced ? CompletableFuture.allOf() : reapply()));
+  }
+
+  /** Writes the next list. Changes of the nodes relieve full disks, so they may use the reserve. */
+  private CompletableFuture<Boolean> replace(Versioned<Listing> found, SortedSet<NodeId> nodes) {
+    return store
+        .transaction()
+        .evenIfFull()
+        .ifVersion(LIST, found.version())
+        .put(LIST, Listing.of(found.value().number() + 1, nodes))
+        .commit()
+        .thenApply(Transaction.Outcome::held);
+  }
+
   /**
    * Changes the members of {@code member}'s group with the list from now on. All nodes become
    * members, so they must open the group; those that are added later open it without members.
@@ -184,10 +220,28 @@ public final class NodeList implements AutoCloseable {
   }
 
   private void follow(String name, RaftNode<?, ?, ?> member, IntUnaryOperator voters) {
-    follow(name, new GroupMembers(Objects.requireNonNull(member, "member"), voters, running));
+    String own = Objects.requireNonNull(member, "member").group();
+    follow(
+        name,
+        new GroupMembers(member, voters, new RunningNodes(store.environment(), groupName, own)));
     if (group.isPresent()) {
-      owned.add(GroupOwners.of(store.environment()).own(member, this::changeFor));
+      owned.add(
+          GroupOwners.of(store.environment())
+              .own(member, (in, out, patience, direct) -> changeFor(in, out, patience)));
     }
+  }
+
+  /** A change beside the list could be undone by a change of the list that is in progress. */
+  private CompletableFuture<Void> changeOwnGroup(
+      SortedSet<NodeId> joining,
+      SortedSet<NodeId> leaving,
+      Duration patience,
+      Supplier<CompletableFuture<Void>> direct) {
+    Spans.requirePositive("patience", patience);
+    return store
+        .get(LIST, Read.LOCAL)
+        .thenCompose(
+            list -> list.isPresent() ? changeFor(joining, leaving, patience) : direct.get());
   }
 
   /** Carries out a change of members that was asked of a group which follows this list. */
@@ -215,8 +269,20 @@ public final class NodeList implements AutoCloseable {
    */
   public Registration listen(Consumer<? super SortedSet<NodeId>> listener) {
     Objects.requireNonNull(listener, "listener");
-    requestList();
-    return store.item(LIST).watch(listing -> listener.accept(listing.nodes()));
+    AtomicReference<SortedSet<NodeId>> last = new AtomicReference<>();
+    Consumer<Listing> distinct =
+        listing -> {
+          if (!listing.nodes().equals(last.getAndSet(listing.nodes()))) {
+            listener.accept(listing.nodes());
+          }
+        };
+    // A node that has not applied its log yet would begin with lists of the past.
+    return LateRegistration.after(
+        scope.repeat(
+            this::current,
+            Repetition.pausing(POLL_NANOS, POLL_NANOS).after(failure -> !Ends.isFinal(failure))),
+        present -> store.item(LIST).watch(distinct),
+        closed -> log.debug("list of nodes not watched", closed));
   }
 
   /**
@@ -375,7 +441,8 @@ public final class NodeList implements AutoCloseable {
                         + " has not opened its coordination within "
                         + patience
                         + ", so the nodes have not changed: "
-                        + Failures.cause(failure).getMessage(),
+                        + Failures.cause(failure).getMessage()
+                        + ". If it runs, name a member among its peers, or give its address",
                     failure);
               });
     }
@@ -391,22 +458,48 @@ public final class NodeList implements AutoCloseable {
                   return CompletableFuture.completedFuture(Optional.empty());
                 }
                 written = true;
-                return next.equals(now.nodes())
-                    ? CompletableFuture.completedFuture(Optional.of(now.number()))
-                    : store
-                        .compareAndSet(LIST, found.version(), Listing.of(now.number() + 1, next))
-                        .thenCompose(
-                            version ->
-                                version.isPresent()
-                                    ? CompletableFuture.completedFuture(
-                                        Optional.of(now.number() + 1))
-                                    : write());
+                return needsNewList(now, next)
+                    .thenCompose(
+                        needed ->
+                            needed
+                                ? write(found, next)
+                                : CompletableFuture.completedFuture(Optional.of(now.number())));
               });
+    }
+
+    private CompletableFuture<Optional<Long>> write(
+        Versioned<Listing> found, SortedSet<NodeId> next) {
+      return replace(found, next)
+          .thenCompose(
+              replaced ->
+                  replaced
+                      ? CompletableFuture.completedFuture(Optional.of(found.value().number() + 1))
+                      : write());
+    }
+
+    /** Only a new list makes the leader look for components that it has not registered. */
+    private CompletableFuture<Boolean> needsNewList(Listing now, SortedSet<NodeId> next) {
+      if (!next.equals(now.nodes())) {
+        return CompletableFuture.completedFuture(true);
+      }
+      return store
+          .get(FOLLOWED)
+          .thenApply(
+              found ->
+                  found
+                      .map(Versioned::value)
+                      .filter(followed -> followed.number() == now.number())
+                      .filter(followed -> !followed.covers(now.number(), names()))
+                      .isPresent());
+    }
+
+    private Set<String> names() {
+      return driver.map(own -> own.components().keySet()).orElse(Set.of());
     }
 
     /** Fails with the reason unless all components use the list with {@code number}. */
     private CompletableFuture<Void> requireFollowed(long number) {
-      Set<String> names = driver.map(own -> own.components().keySet()).orElse(Set.of());
+      Set<String> names = names();
       return store
           .get(FOLLOWED)
           .thenCompose(
@@ -466,17 +559,6 @@ public final class NodeList implements AutoCloseable {
         : "the leader has not registered " + missing;
   }
 
-  /** Makes the leader write the first list, if there is none yet. */
-  private void requestList() {
-    current()
-        .whenComplete(
-            (found, failure) -> {
-              if (failure != null && !scope.isClosed() && !Ends.isFinal(failure)) {
-                scope.later(POLL_NANOS, this::requestList);
-              }
-            });
-  }
-
   /** Completes with the list. The leader writes the first one, since it knows the members. */
   private CompletableFuture<Versioned<Listing>> listing(long deadlineNanos) {
     return store
@@ -490,7 +572,11 @@ public final class NodeList implements AutoCloseable {
                 throw new RefusedException("the leader did not create the node list in time");
               }
               return store
-                  .putIfAbsent(REQUEST, Listing.of(0, List.of()))
+                  .transaction()
+                  .evenIfFull()
+                  .ifAbsent(REQUEST)
+                  .put(REQUEST, Listing.of(0, List.of()))
+                  .commit()
                   .thenCompose(done -> pause())
                   .thenCompose(done -> listing(deadlineNanos));
             });
@@ -506,6 +592,7 @@ public final class NodeList implements AutoCloseable {
   @Override
   public void close() {
     owned.forEach(Registration::close);
+    driver.ifPresent(ListDriver::close);
     scope.close();
   }
 }

@@ -3,6 +3,7 @@ package io.quorate.consensus.coordination;
 import io.quorate.consensus.store.lease.Handover;
 import io.quorate.core.Environment;
 import io.quorate.core.admin.Report;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -43,6 +44,18 @@ final class OpenJobs {
   CompletableFuture<Void> stop() {
     return CompletableFuture.allOf(
         present().stream().map(DailyJob::stop).toArray(CompletableFuture<?>[]::new));
+  }
+
+  /** As {@link #stop}, without waiting for a run that makes this call. */
+  CompletableFuture<Void> drain() {
+    List<CompletableFuture<Void>> others = new ArrayList<>();
+    for (DailyJob job : present()) {
+      CompletableFuture<Void> stopped = job.stop();
+      if (!job.isCalledByRun()) {
+        others.add(stopped);
+      }
+    }
+    return CompletableFuture.allOf(others.toArray(CompletableFuture<?>[]::new));
   }
 
   /** As {@link #stop}, within the short time that a closing environment can spare. */

@@ -4,6 +4,7 @@ import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.client.NodeQueries;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Iterator;
@@ -12,21 +13,39 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
-/** Finds the nodes that run and have opened the group of a list. Thread-safe. */
+/** Finds the nodes that run and can do their part in the group of a list. Thread-safe. */
 final class RunningNodes {
   private final NodeQueries queries;
-  private final long groupId;
+  private final List<String> groups;
   private final boolean hasZone;
 
-  RunningNodes(Environment environment, String group) {
+  /** A node counts if all {@code groups} work on it. */
+  RunningNodes(Environment environment, String... groups) {
     this.queries = new NodeQueries(environment);
     this.hasZone = environment.zone().isPresent();
-    this.groupId = ClientService.idOf(group);
+    this.groups = List.of(groups);
   }
 
-  /** Fails with the reason if {@code node} does not run. */
+  /** Fails with the reason if {@code node} does not run, or its disk is broken. */
   CompletableFuture<?> ask(NodeId node) {
-    return queries.roster(groupId, node);
+    return CompletableFuture.allOf(
+        groups.stream().map(group -> ask(node, group)).toArray(CompletableFuture<?>[]::new));
+  }
+
+  private CompletableFuture<Void> ask(NodeId node, String group) {
+    long id = ClientService.idOf(group);
+    return queries
+        .roster(id, node)
+        // Nodes of 4aa5a810 and earlier refuse this query, and count as working.
+        .thenCompose(
+            runs -> queries.state(id, node).handle((state, old) -> old != null || state.works()))
+        .thenAccept(
+            works -> {
+              if (!works) {
+                throw new RefusedException(
+                    "group " + group + " has not started on " + node + ", or its disk is broken");
+              }
+            });
   }
 
   /** The zones of those of {@code nodes} that answer; none if this node has no zone. */

@@ -11,6 +11,7 @@ import io.quorate.consensus.store.lease.Handover;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Listeners;
 import io.quorate.core.callback.Scope;
 import java.time.Duration;
@@ -64,7 +65,7 @@ final class StoreCandidacy implements Candidacy {
     watch = store.watch(WatchOptions.key(key), this::seen);
     watch.begun().whenComplete((from, error) -> watching(error));
     watch.failure().whenComplete((reason, error) -> leads(Optional.empty()));
-    environmentEnd = store.environment().onClose(this::end);
+    environmentEnd = ClosingStage.COMPONENTS.add(store.environment(), this::end);
     campaign();
     return this;
   }

@@ -254,10 +254,14 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
       throw new IllegalArgumentException(
           "a node cannot join and leave in one change, was " + in + " and " + out);
     }
-    Optional<GroupOwners.Owner> owner = GroupOwners.of(host.environment()).ownerOf(this);
-    if (owner.isPresent()) {
-      return owner.get().change(in, out, patience);
-    }
+    return GroupOwners.of(host.environment())
+        .ownerOf(this)
+        .map(owner -> owner.change(in, out, patience, () -> changeDirectly(in, out, patience)))
+        .orElseGet(() -> changeDirectly(in, out, patience));
+  }
+
+  private CompletableFuture<Void> changeDirectly(
+      SortedSet<NodeId> in, SortedSet<NodeId> out, Duration patience) {
     return change(
         now -> {
           SortedSet<NodeId> voters = new TreeSet<>(now.voters());

@@ -354,6 +354,11 @@ final class ShardHost implements AgreedLayout.Follower {
     replica.committedBefore = follows ? status.commitIndex() : Long.MAX_VALUE;
   }
 
+  /** Returns whether this node has all its shards. Thread-safe. */
+  boolean isCaughtUp() {
+    return backlog.isEmpty();
+  }
+
   /** Succeeds if this node has all its shards; otherwise is refused with why not. Thread-safe. */
   CompletableFuture<Void> caughtUp() {
     String reason = backlog;

@@ -21,18 +21,26 @@ final class ShardOperations<K, V> extends KeyActions<K, V> implements Operable.M
 
   private final ShardedStore<K, V> store;
   private final ShardBackup backup;
+  private final ShardHost host;
 
-  ShardOperations(ShardedStore<K, V> store, Codec<K> keys, Codec<V> values, ShardBackup backup) {
+  ShardOperations(
+      ShardedStore<K, V> store,
+      Codec<K> keys,
+      Codec<V> values,
+      ShardBackup backup,
+      ShardHost host) {
     super(keys, values);
     this.store = store;
     this.backup = backup;
+    this.host = host;
   }
 
   @Override
   public CompletableFuture<Report> report() {
     Optional<ShardLayout> layout = store.layout();
     return CompletableFuture.completedFuture(
-        Report.of("ready", layout.filter(known -> !known.forming()).isPresent())
+        Report.of(
+                "ready", layout.filter(known -> !known.forming()).isPresent() && host.isCaughtUp())
             .with("backup", true)
             .with("members", store.members())
             .with("shards", layout.map(ShardLayout::shards))

@@ -112,7 +112,8 @@ public final class ShardedStore<K, V> implements Lifecycle {
         host.isEmpty()
             ? () -> {}
             : Admin.of(environment)
-                .register("sharded", name, new ShardOperations<>(this, keys, values, backup));
+                .register(
+                    "sharded", name, new ShardOperations<>(this, keys, values, backup, host.get()));
   }
 
   /**

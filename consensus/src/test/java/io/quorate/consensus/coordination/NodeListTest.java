@@ -495,7 +495,7 @@ class NodeListTest {
   }
 
   @Test
-  void a_component_that_is_registered_after_a_change_catches_up() {
+  void a_component_that_is_registered_after_a_change_and_not_on_the_leader_catches_up() {
     followsEvents = false;
     start(4);
     await(list(0).add(ids.get(3), LIMIT));
@@ -503,9 +503,6 @@ class NodeListTest {
     int other = (leader + 1) % 3;
 
     list(other).follow("events", 3, nodes.get(other).service().events().node());
-    assertThatThrownBy(() -> await(list(other).add(ids.get(3), Duration.ofSeconds(3))))
-        .hasMessageContaining("the leader has not registered [events]");
-    list(leader).follow("events", 3, nodes.get(leader).service().events().node());
 
     await(list(other).add(ids.get(3), LIMIT));
     await(nodes.get(3).service().events().put("key", "value"));
@@ -672,6 +669,7 @@ class NodeListTest {
         };
 
     assertThatThrownBy(() -> await(list(0).replace(ids.get(2), ids.get(3), Duration.ofSeconds(20))))
-        .hasMessageContaining("node n3 is listed, but does not answer");
+        .hasMessageContaining("n2 stays until [n3] runs or is removed");
+    assertThat(voters(0)).contains(ids.get(2));
   }
 }

@@ -13,9 +13,12 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -43,13 +46,35 @@ public final class GroupOperations implements Operable {
       RaftNode<?, ?, ?> node, GroupInspection inspection, Environment environment) {
     GroupOperations operations = new GroupOperations(node, inspection, environment);
     Registration registration = Admin.of(environment).register("group", node.group(), operations);
+    Map<String, GroupInspection> open = Open.of(environment).groups;
+    open.put(node.group(), inspection);
     MemberGauges gauges = new MemberGauges(node, inspection, environment);
     inspection.whenClosed(
         () -> {
           registration.close();
+          open.remove(node.group(), inspection);
           gauges.close();
         });
     inspection.recoverIfOrdered(operations::recover).whenComplete(operations::recovered);
+  }
+
+  /** The open groups of a node, by name. */
+  private static final class Open {
+    final Map<String, GroupInspection> groups = new ConcurrentSkipListMap<>();
+
+    static Open of(Environment environment) {
+      return environment.shared(Open.class, Open::new);
+    }
+  }
+
+  /** Gives an empty group its first voters; see {@link GroupInspection#found}. */
+  public static CompletableFuture<?> found(
+      Environment environment, String group, Collection<NodeId> voters) {
+    GroupInspection inspection = Open.of(environment).groups.get(group);
+    if (inspection == null) {
+      throw new RefusedException("group " + group + " is not open");
+    }
+    return inspection.found(voters);
   }
 
   /** The other members stay as learners, so that they follow this node when they return. */
@@ -69,7 +94,7 @@ public final class GroupOperations implements Operable {
   public CompletableFuture<Report> report() {
     return inspection
         .details()
-        .thenApply(details -> describe(node.status()).with(withoutData(details)));
+        .thenApply(details -> describe(node.status(), details).with(withoutData(details)));
   }
 
   private Report withoutData(Report details) {
@@ -87,9 +112,11 @@ public final class GroupOperations implements Operable {
         .orElse(text);
   }
 
-  private Report describe(RaftStatus status) {
+  private Report describe(RaftStatus status, Report details) {
     Configuration members = status.configuration();
-    return Report.of("ready", status.leader().isPresent())
+    // A voter with a new disk gets its vote back once it has caught up.
+    boolean counts = details.flag("votes") || !members.voters().contains(environment.self());
+    return Report.of("ready", status.leader().isPresent() && counts)
         .with("failure", node.failure().map(Throwable::getMessage).map(this::withoutData))
         .with("role", status.role())
         .with("leader", status.leader())

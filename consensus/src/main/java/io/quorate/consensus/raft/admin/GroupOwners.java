@@ -10,6 +10,7 @@ import java.util.Optional;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.Supplier;
 
 /** The groups of a node whose members follow a list of nodes. Thread-safe. */
 public final class GroupOwners {
@@ -17,8 +18,12 @@ public final class GroupOwners {
 
   /** Changes the list that a group follows. */
   public interface Owner {
+    /** Calls {@code direct} instead if the list has not begun. */
     CompletableFuture<Void> change(
-        SortedSet<NodeId> joining, SortedSet<NodeId> leaving, Duration patience);
+        SortedSet<NodeId> joining,
+        SortedSet<NodeId> leaving,
+        Duration patience,
+        Supplier<CompletableFuture<Void>> direct);
   }
 
   private record Owned(RaftNode<?, ?, ?> group, Owner owner) {}

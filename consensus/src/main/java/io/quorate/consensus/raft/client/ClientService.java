@@ -12,6 +12,7 @@ import io.quorate.core.callback.Failures;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
@@ -29,13 +30,15 @@ import java.util.function.Consumer;
  * bytes  field
  * 1      version, 1 or 2
  * 1      kind of request: 1 commands, 2 a question, 3 members, 4 nodes to ask, 5 a part of a file,
- *        6 a full disk, 7 as 4, but refused by a member that cannot lead, 8 the zone of the node
+ *        6 a full disk, 7 as 4, but refused by a member that cannot lead, 8 the zone of the node,
+ *        9 the state of the group
  * 8      id of the group
  * 4      only in version 2: the digest of the client's {@link Roster}
  * rest   1: as in {@link Forwarding}; 2: see {@link Questions}; 3: see {@link MemberRequest};
  *        4: nothing, answered with a {@link Roster}; 5: see {@code SnapshotDownload};
  *        6: nothing, see {@code FullDisks}; 7: as 4; 8: nothing, answered with the
- *        zone as a text, which is empty if the node has none
+ *        zone as a text, which is empty if the node has none; 9: nothing, answered with a
+ *        {@link ReplicaState}
  * </pre>
  *
  * <p>An answer has the same kind as its request. Released nodes have no such service.
@@ -56,6 +59,7 @@ public final class ClientService {
   public static final int FULL = 6;
   public static final int SUCCESSOR = 7;
   static final int ZONE = 8;
+  static final int STATE = 9;
   private static final int VERSION = 1;
   private static final int VERSION_WITH_DIGEST = 2;
   private static final long SILENT_NANOS = 30_000_000_000L;
@@ -64,6 +68,7 @@ public final class ClientService {
 
   private final NodeId self;
   private final String zone;
+  private final Identity identity;
   private final Clock clock;
   private final Endpoint endpoint;
   private final Map<NodeId, Long> silentSinceNanos = new ConcurrentSkipListMap<>();
@@ -72,9 +77,12 @@ public final class ClientService {
   /** Null while this node is in no group. */
   private volatile Server server;
 
+  private volatile boolean leaving;
+
   private ClientService(Environment environment, EventLoop loop) {
     this.self = environment.self();
     this.zone = environment.zone().orElse("");
+    this.identity = Identity.of(environment);
     this.clock = environment.clock();
     this.endpoint =
         LoopbackEndpoint.open(
@@ -173,6 +181,12 @@ public final class ClientService {
   public interface Server {
     boolean hasGroup(long group);
 
+    /** The state of the log of any group. */
+    ReplicaState.Log logOf(long group);
+
+    /** Returns whether the group runs on this node, and its disk answers. */
+    boolean works(long group);
+
     /** The digest of the roster of a group that this node has opened. */
     int rosterDigest(long group);
 
@@ -190,6 +204,24 @@ public final class ClientService {
     if (server == groups) {
       server = null;
     }
+  }
+
+  /** Returns whether this node declines to take over a leadership, since it is being removed. */
+  public boolean isLeaving() {
+    return leaving;
+  }
+
+  /** Sets {@link #isLeaving}. */
+  public void leaving(boolean leaving) {
+    this.leaving = leaving;
+  }
+
+  private ReplicaState stateOf(Server groups, long group) {
+    return new ReplicaState(
+        groups == null ? ReplicaState.Log.NOT_OPEN : groups.logOf(group),
+        groups != null && groups.works(group),
+        identity.isListening(),
+        identity.knownCluster().isPresent());
   }
 
   private void announce(NodeId client, long group) {
@@ -219,6 +251,14 @@ public final class ClientService {
       long group = in.int64();
       if (kind == ZONE) {
         request.respond(new ByteWriter().text(zone).toByteArray());
+        return;
+      }
+      if (kind == STATE) {
+        request.respond(stateOf(groups, group).encode());
+        return;
+      }
+      if (kind == SUCCESSOR && leaving) {
+        request.refuse(self + " is leaving the cluster");
         return;
       }
       if (groups == null || !groups.hasGroup(group)) {

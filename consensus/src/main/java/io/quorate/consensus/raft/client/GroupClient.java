@@ -13,6 +13,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.InFlight;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteWriter;
@@ -81,7 +82,8 @@ public final class GroupClient<C, R> {
         new InFlight<Query>(loop, arrived -> arrived.forEach(Query::send), this::failPending)
             .expiring(scope::nowNanos, Query::expire);
     this.ending =
-        environment.onClose(
+        ClosingStage.COMPONENTS.add(
+            environment,
             () -> {
               end();
               return CompletableFuture.completedFuture(null);

@@ -33,6 +33,16 @@ public final class NodeQueries {
     return request(node, ClientService.HOSTS, group).thenApply(Roster::read);
   }
 
+  /** The state of the group on {@code node}; nodes of {@code 4aa5a810} and earlier refuse this. */
+  public CompletableFuture<ReplicaState> state(long group, NodeId node) {
+    return request(node, ClientService.STATE, group).thenApply(ReplicaState::read);
+  }
+
+  /** The present time-out of a query to {@code node}. */
+  public long timeoutNanos(NodeId node) {
+    return timeouts.timeoutNanos(node);
+  }
+
   /** The voters, if {@code node} leads and no change is in progress; fails if it does not lead. */
   public CompletableFuture<Optional<SortedSet<NodeId>>> committedVoters(long group, NodeId node) {
     return request(node, MemberRequest.query(group)).thenApply(MemberRequest::readCommitted);

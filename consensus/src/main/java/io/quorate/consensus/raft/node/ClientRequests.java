@@ -6,6 +6,7 @@ import io.quorate.consensus.raft.apply.Reader;
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.client.MemberRequest;
 import io.quorate.consensus.raft.client.Questions;
+import io.quorate.consensus.raft.client.ReplicaState;
 import io.quorate.consensus.raft.client.Roster;
 import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.core.codec.ByteReader;
@@ -15,6 +16,9 @@ import java.util.function.LongFunction;
 
 /** Passes the requests of the {@link ClientService} to the groups of a node. Owned by the loop. */
 final class ClientRequests implements ClientService.Server {
+  /** Far longer than a sync of a busy disk. */
+  private static final long MAX_DISK_WAIT_NANOS = 10_000_000_000L;
+
   private final LongFunction<RaftDriver<?, ?>> drivers;
 
   /** {@code drivers} returns the driver of a group, or null. */
@@ -25,6 +29,25 @@ final class ClientRequests implements ClientService.Server {
   @Override
   public boolean hasGroup(long group) {
     return drivers.apply(group) != null;
+  }
+
+  @Override
+  public ReplicaState.Log logOf(long group) {
+    RaftDriver<?, ?> driver = drivers.apply(group);
+    if (driver == null) {
+      return ReplicaState.Log.NOT_OPEN;
+    } else if (driver.board().status().lastIndex() > 0) {
+      return ReplicaState.Log.PRESENT;
+    }
+    return driver.state().isRunning() ? ReplicaState.Log.EMPTY : ReplicaState.Log.UNKNOWN;
+  }
+
+  @Override
+  public boolean works(long group) {
+    RaftDriver<?, ?> driver = drivers.apply(group);
+    return driver != null
+        && driver.state().isRunning()
+        && driver.state().core().diskWaitNanos(driver.state().nowNanos()) < MAX_DISK_WAIT_NANOS;
   }
 
   @Override

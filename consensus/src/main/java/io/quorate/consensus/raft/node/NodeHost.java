@@ -15,6 +15,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
@@ -117,7 +118,7 @@ public final class NodeHost {
       }
       NodeHost raft = new NodeHost(environment, options.orElseGet(RaftOptions::defaults));
       holder.current = raft;
-      Registration ending = environment.onClose(raft::end);
+      Registration ending = ClosingStage.COMPONENTS.add(environment, raft::end);
       raft.ended.whenComplete((done, error) -> ending.close());
       if (open == null || open.ended.isDone()) {
         raft.join();

@@ -1,6 +1,7 @@
 package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.Role;
+import io.quorate.consensus.raft.core.Electorate;
 import io.quorate.consensus.raft.core.Input;
 import io.quorate.consensus.raft.core.RaftCore;
 import io.quorate.core.EventLoop;
@@ -75,13 +76,16 @@ final class Quiescence implements Pulse.RestingGroup {
   }
 
   /**
-   * A member asks for the voters while it has no leader. With a new directory it does not campaign,
-   * so a group that rests without it would not notice it otherwise.
+   * A member asks for the voters while it has no leader. A learner does not campaign, and neither
+   * does a voter with a new directory, so a resting group would not notice them otherwise.
    */
   void askedForMembers(NodeId from) {
-    if (state.leads()
-        && state.log().configuration().votes(from)
-        && !state.core().restingMembers().contains(from)) {
+    if (!state.leads()) {
+      return;
+    }
+    Electorate members = state.log().configuration();
+    if (members.learners().contains(from)
+        || members.votes(from) && !state.core().restingMembers().contains(from)) {
       endRest();
     }
   }

@@ -3,6 +3,7 @@ package io.quorate.consensus.store.lease;
 import io.quorate.consensus.store.state.Change;
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.ClosingStage;
 import java.util.Collections;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -30,7 +31,7 @@ public final class KeptValues {
   public KeptValues(Environment environment, int maxCommandBytes) {
     this.maxCommandBytes = maxCommandBytes;
     this.environment = environment;
-    this.environmentEnd = environment.onClose(this::end);
+    this.environmentEnd = ClosingStage.COMPONENTS.add(environment, this::end);
   }
 
   /** Rejects a value that is too large: it is written later, when the call has returned. */

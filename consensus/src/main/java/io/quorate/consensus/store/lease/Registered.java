@@ -5,6 +5,7 @@ import io.quorate.consensus.store.Kept;
 import io.quorate.consensus.store.access.StoreService;
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Scope;
 import java.time.Duration;
 import java.util.Optional;
@@ -53,7 +54,7 @@ public final class Registered implements Registration {
             environment.clock(),
             "registration",
             () -> closed = true);
-    this.environmentEnd = environment.onClose(this::end);
+    this.environmentEnd = ClosingStage.COMPONENTS.add(environment, this::end);
   }
 
   public Registered begin() {

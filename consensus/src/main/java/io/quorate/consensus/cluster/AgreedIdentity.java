@@ -1,0 +1,105 @@
+package io.quorate.consensus.cluster;
+
+import io.quorate.consensus.coordination.Coordination;
+import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.consensus.store.Transaction;
+import io.quorate.consensus.store.Versioned;
+import io.quorate.core.Environment;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.codec.Codec;
+import io.quorate.core.identity.ClusterId;
+import io.quorate.core.identity.Identity;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Agrees on the id of the cluster, under the key {@code cluster/id} of the coordination. The first
+ * member that finds no id draws one, so a cluster of an earlier release gets its id with its first
+ * upgraded node. Members that have the id write it back if a restore has replaced it. Thread-safe.
+ */
+final class AgreedIdentity {
+  private static final Logger log = LoggerFactory.getLogger(Cluster.class);
+  private static final String KEY = "id";
+
+  private final Environment environment;
+  private final Identity identity;
+  private final Scope scope;
+  private final Founding founding;
+  private final ConsistentStore<String, ClusterId> store;
+
+  /** See {@link ClusterId#founders}. */
+  private final int founders;
+
+  AgreedIdentity(Coordination coordination, Scope scope, Founding founding, int founders) {
+    this.environment = coordination.all().environment();
+    this.identity = Identity.of(environment);
+    this.scope = scope;
+    this.founding = founding;
+    this.store =
+        coordination.all().view(Codec.STRING.encode("cluster/"), Codec.STRING, ClusterId.CODEC);
+    this.founders = founders;
+  }
+
+  /** Completes when this node has the id. Call this once the node is a member. */
+  CompletableFuture<Void> begin() {
+    return agree().thenRun(() -> store.item(KEY).watch(this::changed));
+  }
+
+  private void changed(ClusterId stored) {
+    if (!identity.id().equals(Optional.of(stored))) {
+      scope.then(agree(), (done, closed) -> {});
+    }
+  }
+
+  private CompletableFuture<Void> agree() {
+    return founding.insist(
+        "the id of the cluster", () -> store.get(KEY).thenCompose(this::compare));
+  }
+
+  private CompletableFuture<Void> compare(Optional<Versioned<ClusterId>> found) {
+    Optional<ClusterId> own = identity.id().filter(ClusterId::isAgreed);
+    Optional<ClusterId> stored = found.map(Versioned::value);
+    if (stored.isPresent() && own.isEmpty()) {
+      return keep(stored.get());
+    } else if (stored.isPresent() && stored.equals(own)) {
+      return CompletableFuture.completedFuture(null);
+    }
+    Transaction<String, ClusterId> write = store.transaction().evenIfFull();
+    return found
+        .map(other -> write.ifVersion(KEY, other.version()))
+        .orElseGet(() -> write.ifAbsent(KEY))
+        .put(KEY, own.orElseGet(() -> ClusterId.draw(environment, "", founders)))
+        .commit()
+        .thenCompose(outcome -> store.get(KEY))
+        .thenCompose(this::compare);
+  }
+
+  /** A full disk delays only the file; the next start would read the id from the log again. */
+  private CompletableFuture<Void> keep(ClusterId id) {
+    if (identity.heard().filter(id::excludes).isPresent()) {
+      throw new RefusedException(
+          identity.knownCluster().orElseThrow() + ", but its log names " + id + "; restart it");
+    }
+    identity.adopt(id);
+    log.info("node belongs to the cluster node={} cluster={}", environment.self(), id.text());
+    return write(id)
+        .exceptionally(
+            failure -> {
+              scope.then(
+                  founding.insist("the file with the id", () -> write(id)), (done, closed) -> {});
+              return null;
+            });
+  }
+
+  private CompletableFuture<Void> write(ClusterId id) {
+    return scope.blocking(
+        environment.blockingExecutor("identity"),
+        () -> {
+          identity.store(id);
+          return null;
+        });
+  }
+}
