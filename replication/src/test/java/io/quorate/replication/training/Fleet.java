@@ -1,6 +1,7 @@
 package io.quorate.replication.training;
 
 import io.quorate.core.Environment;
+import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
@@ -42,6 +43,12 @@ final class Fleet implements AutoCloseable, TrainingListener {
   Function<StepContext, Duration> computing = context -> Duration.ZERO;
   float magnitude = 1;
   int lanes = 1;
+  long budgetBytes = Long.MAX_VALUE;
+  int computations;
+
+  /** The distance between the entries of a gradient that are not 0. */
+  int stride = 1;
+
   CheckpointStore store;
   private Environment environment;
   private int term;
@@ -64,6 +71,7 @@ final class Fleet implements AutoCloseable, TrainingListener {
         sim.node(
             NodeId.of("w" + workers.size()),
             environment -> {
+              MemoryBudget.limit(environment, budgetBytes);
               environment.transport().setPeer(MASTER, SimNode.addressOf(MASTER));
               return TrainingWorker.builder(environment, options, this::gradient, SHARDS)
                   .parameters(parameters)
@@ -76,12 +84,13 @@ final class Fleet implements AutoCloseable, TrainingListener {
   }
 
   private Loss gradient(float[] model, Integer shard, float[] sum, StepContext context) {
+    computations++;
     Duration duration = computing.apply(context);
     if (!duration.isZero()) {
       sim.takeTime(duration);
     }
     int mixed = context.random().nextInt() | 1;
-    for (int i = 0; i < sum.length; i++) {
+    for (int i = 0; i < sum.length; i += stride) {
       sum[i] += magnitude * (model[i] * 1e-3f + (i + 1) * mixed * 0x1p-31f / (1 + i / 100_000));
     }
     return new Loss(1.0 / (shard + 3) + model[0], shard + 1);

@@ -2,12 +2,11 @@ package io.quorate.replication.training;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.sim.NetworkOptions;
 import io.quorate.core.sim.SimNode;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.List;
 import java.util.SplittableRandom;
-import java.util.stream.IntStream;
 
 /**
  * Jobs that reduce among their workers under seeded faults, compared with a master that adds all.
@@ -15,6 +14,9 @@ import java.util.stream.IntStream;
 public final class ReductionCampaign {
   /** Just large enough, and no multiple of a block. */
   static final int PARAMETERS = (1 << 18) + 77;
+
+  static final NetworkOptions SHORT_LINKS =
+      NetworkOptions.lan().withLatency(Duration.ofNanos(10_000), Duration.ofNanos(10_000));
 
   private static final int STEPS = 10;
 
@@ -35,6 +37,8 @@ public final class ReductionCampaign {
     }
     try (Fleet fleet = fleet(seed, options, 4 + random.nextInt(4), magnitude)) {
       fleet.sim.network().bandwidth(1_000_000_000);
+      // The rare late message of a longer link would already make the master take over.
+      fleet.sim.network().options(SHORT_LINKS);
       fleet.computing = context -> Duration.ofMillis(random.nextInt(20) == 0 ? 200 : 5);
       TrainingMaster master = fleet.master(STEPS).open();
       fleet.runSteps(3);
@@ -59,7 +63,6 @@ public final class ReductionCampaign {
       assertThat(report.digest()).as("seed %d", seed).isEqualTo(expected);
       assertThat(fleet.steps.stream().map(StepStats::loss)).as("seed %d", seed).isEqualTo(losses);
       if (!parted
-          && !hadTwoSlowSteps(fleet.steps)
           && fleet.workers.stream().filter(SimNode::isRunning).count() == fleet.workers.size()
           && !fleet.events.contains("gone")) {
         assertThat(fleet.steps.get(STEPS - 1).bytesUp())
@@ -69,14 +72,6 @@ public final class ReductionCampaign {
     }
   }
 
-  /** After two slow steps in a row, the master may rightly take over the reduction. */
-  private static boolean hadTwoSlowSteps(List<StepStats> steps) {
-    long[] nanos = steps.stream().mapToLong(StepStats::durationNanos).toArray();
-    long shortest = Arrays.stream(nanos).min().orElseThrow();
-    return IntStream.range(1, nanos.length)
-        .anyMatch(i -> Math.min(nanos[i - 1], nanos[i]) > 2 * shortest);
-  }
-
   private static Fleet fleet(long seed, TrainingOptions options, int workers, float magnitude) {
     Fleet fleet = new Fleet(seed, options, PARAMETERS, workers);
     fleet.magnitude = magnitude;
@@ -84,7 +79,7 @@ public final class ReductionCampaign {
     return fleet;
   }
 
-  /** Returns true if two workers no longer reach each other. */
+  /** Returns true if the fault stalls or slows the sum, so that the master rightly takes over. */
   private static boolean strike(Fleet fleet, SplittableRandom random) {
     int index = random.nextInt(fleet.workers.size());
     SimNode<TrainingWorker> worker = fleet.workers.get(index);
@@ -95,10 +90,16 @@ public final class ReductionCampaign {
     switch (random.nextInt(7)) {
       case 0 -> worker.kill();
       case 1 -> worker.crash();
-      case 2 -> worker.pause(Duration.ofMillis(random.nextInt(1, 4_000)));
+      case 2 -> {
+        worker.pause(Duration.ofMillis(random.nextInt(1, 4_000)));
+        return true;
+      }
       case 3 -> worker.service().close();
       case 4 -> fleet.addWorker();
-      case 5 -> fleet.sim.network().bandwidth(worker.id(), 20_000_000);
+      case 5 -> {
+        fleet.sim.network().bandwidth(worker.id(), 20_000_000);
+        return true;
+      }
       default -> {
         fleet
             .sim

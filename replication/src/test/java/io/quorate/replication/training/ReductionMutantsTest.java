@@ -37,8 +37,8 @@ class ReductionMutantsTest {
         bug(
             "a held result shares the array of the next",
             "node.WorkerLane",
-            "computed.bytes()::toByteArray",
-            "computed.bytes()::array"),
+            "result::copy",
+            "() -> result"),
         bug(
             "the results of a lost worker still count",
             "core.LockStep",
@@ -55,10 +55,15 @@ class ReductionMutantsTest {
             "2 * entries + from / BLOCK",
             "2 * entries"),
         bug(
+            "the segments of a failed gathering stay in the sum",
+            "core.LockStep",
+            "reduction++; board.recall(nowNanos);",
+            "board.recall(nowNanos);"),
+        bug(
             "the master does not take over from workers that are parted",
-            "core.Peers",
-            "failures == 0 ||",
-            "true ||"));
+            "core.LockStep",
+            "stopGather(); phase = Phase.SENDING;",
+            "if (phase == Phase.GATHERING) { return; } phase = Phase.SENDING;"));
   }
 
   private static Mutant bug(String name, String type, String original, String replacement) {

@@ -3,10 +3,12 @@ package io.quorate.replication.training;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.quorate.core.MemoryBudget;
 import io.quorate.core.sim.NetworkOptions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.UnaryOperator;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
@@ -17,6 +19,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** The workers add the gradients, and pass the parameters on. */
 class ReductionTest {
   private static final int SEEDS = Integer.getInteger("training.reduction.seeds", 40);
+  private static final long MODEL_BYTES = 4L * ReductionCampaign.PARAMETERS;
   private static final long GIGABIT = 1_000_000_000;
 
   /** The bytes that the master moves in a step, in models; and its time, in ideal rings. */
@@ -108,6 +111,81 @@ class ReductionTest {
       fleet.runSteps(2);
 
       assertThat(fleet.steps).allMatch(step -> step.durationNanos() < 1_000_000_000);
+    }
+  }
+
+  /** Three workers with three shards each, whose steps are mostly transfers. */
+  private static Fleet holding(long budgetBytes) {
+    Fleet fleet = new Fleet(1, Fleet.job(9), ReductionCampaign.PARAMETERS, 0);
+    fleet.budgetBytes = budgetBytes;
+    fleet.stride = 61;
+    fleet.sim.network().bandwidth(100_000_000);
+    fleet.computing = context -> Duration.ofMillis(100);
+    for (int i = 0; i < 3; i++) {
+      fleet.addWorker();
+    }
+    fleet.master(100).open();
+    fleet.runSteps(2);
+    return fleet;
+  }
+
+  private static void runUntilAllAreBegun(Fleet fleet) {
+    assertThat(fleet.steps.get(1).bytesUp()).as("the sum alone").isEqualTo(MODEL_BYTES);
+    fleet.computations = 0;
+    fleet.sim.runUntil(() -> fleet.computations == 9, Fleet.PATIENCE);
+  }
+
+  @Test
+  void a_firewall_makes_the_workers_deliver_their_held_results() {
+    try (Fleet fleet = holding(Long.MAX_VALUE)) {
+      runUntilAllAreBegun(fleet);
+      fleet.sim.network().block(fleet.workers.get(0).id(), fleet.workers.get(1).id());
+      fleet.runSteps(1);
+
+      assertThat(fleet.steps.get(2).bytesUp()).isGreaterThanOrEqualTo(9 * MODEL_BYTES);
+      assertThat(fleet.computations).isEqualTo(9);
+    }
+  }
+
+  @Test
+  void a_leaving_worker_delivers_its_held_results() {
+    try (Fleet fleet = holding(Long.MAX_VALUE)) {
+      runUntilAllAreBegun(fleet);
+      fleet.sim.run(Duration.ofMillis(150));
+      CompletableFuture<Void> left = fleet.workers.get(0).service().shutdown();
+      fleet.runSteps(1);
+
+      assertThat(fleet.computations).isEqualTo(9);
+      fleet.await(left);
+      assertThat(fleet.events).containsExactly("gone");
+    }
+  }
+
+  @Test
+  void held_results_stay_within_the_budget_and_are_not_computed_again() {
+    // Three vectors for computing, and room for one of three results.
+    try (Fleet fleet = holding(9 * MODEL_BYTES / 2)) {
+      MemoryBudget budget = MemoryBudget.of(fleet.workers.get(0).environment());
+      long[] most = {0};
+      fleet.sim.every(Duration.ofMillis(20), () -> most[0] = Math.max(most[0], budget.usedBytes()));
+      fleet.runSteps(10);
+
+      assertThat(most[0]).isBetween(MODEL_BYTES, 3 * MODEL_BYTES / 2);
+      assertThat(fleet.computations)
+          .isEqualTo(9 * 12 + fleet.steps.stream().mapToInt(StepStats::copiesStarted).sum());
+    }
+  }
+
+  @Test
+  void a_worker_whose_cancelled_gradient_keeps_running_is_not_lost() {
+    try (Fleet fleet = new Fleet(1, Fleet.job(4), 1_000, 4)) {
+      fleet.computing =
+          context -> Duration.ofSeconds(context.shard() == 0 && context.attempt() == 0 ? 9 : 1);
+      fleet.master(100).open();
+      fleet.runSteps(4);
+
+      assertThat(fleet.steps.get(0).copiesStarted()).isPositive();
+      assertThat(fleet.events).isEmpty();
     }
   }
 

@@ -5,7 +5,6 @@ import io.quorate.replication.training.GradientCodec;
 import io.quorate.replication.training.SyncPolicy;
 import io.quorate.replication.training.core.TrainingMessage.Task;
 import io.quorate.replication.training.core.TrainingMessage.Work;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -18,13 +17,15 @@ import java.util.TreeMap;
  * <p>The gradients of a step are added in the order of their shards, in one of two places. On the
  * master, each result goes to the reducer as soon as those before it are there. Among the workers,
  * the results stay where they were computed, and the master gathers their sum once all are ready.
+ * Whenever that does not go well, the master recalls the held results and adds them itself.
  */
 final class LockStep extends Progress {
   /** Results of this size in all may always wait, however few lanes there are. */
   private static final long MIN_WAITING_BYTES = 64 << 20;
 
-  private static final String SLOWER =
-      "steps are faster on the master; check the links between workers, and for workers that pause";
+  private static final String SLOW =
+      "the sum is slower than the results would be; check the links between workers, and for"
+          + " workers that pause";
 
   private enum Phase {
     /** No work of this step has been assigned. */
@@ -56,8 +57,8 @@ final class LockStep extends Progress {
 
   private int dropped;
 
-  /** True if the sum of the step that is being reduced has come from the workers. */
-  private boolean wasGathered;
+  /** True if a worker was lost with held results of this step. */
+  private boolean lostHolder;
 
   /** The job is to end early. */
   private boolean finishing;
@@ -89,7 +90,8 @@ final class LockStep extends Progress {
       return Optional.empty();
     }
     if (phase == Phase.NEW) {
-      phase = peers.begin(workers, nowNanos) ? Phase.HOLDING : Phase.SENDING;
+      boolean holds = choice.begin(workers, lanes) && peers.suffice() && peers.areAll(workers);
+      phase = holds ? Phase.HOLDING : Phase.SENDING;
     }
     boolean exact = isResidualExact();
     if ((phase == Phase.HOLDING || exact) && !peers.contains(worker)) {
@@ -103,6 +105,7 @@ final class LockStep extends Progress {
         .map(
             given -> {
               given.slow().ifPresent(tally::copyStarted);
+              choice.times().assigned(new Place(worker, lane), nowNanos);
               int roster = phase == Phase.HOLDING ? peers.roster().number() : 0;
               return new Task(given.work(), state.step(), checkpoint, exact, roster);
             });
@@ -173,13 +176,55 @@ final class LockStep extends Progress {
     }
   }
 
-  /** Records a result that stays at its worker; returns false if it is obsolete. */
+  /** Records a result that stays at its worker; returns false if it must not stay there. */
   boolean hold(Work work, ShardResult result, long nowNanos) {
-    boolean known = phase == Phase.HOLDING && isNow(work) && board.isKnown(work);
-    if (known && counts(work, result, nowNanos)) {
-      gatherIfReady();
+    if (!isNow(work) || !board.isKnown(work)) {
+      return false;
     }
-    return known;
+    choice.times().computed(new Place(result.worker(), work.lane()), nowNanos);
+    if (phase == Phase.SENDING && board.isWanted(result.worker(), work)) {
+      board.recall(result.worker(), work, nowNanos);
+    }
+    if (phase != Phase.HOLDING) {
+      return false;
+    }
+    if (counts(work, result, nowNanos)) {
+      if (!choice.pays(workers, lanes) && board.done() < options.shards()) {
+        recall(nowNanos);
+      } else {
+        gatherIfReady(nowNanos);
+      }
+    }
+    return true;
+  }
+
+  /** A worker begins to send the result of {@code work}, even if it was asked to hold it. */
+  void beginDelivery(NodeId worker, Work work, long nowNanos) {
+    if (isWanted(worker, work)) {
+      choice.times().computed(new Place(worker, work.lane()), nowNanos);
+      if (phase == Phase.HOLDING) {
+        fallBack("worker " + worker + " has no memory for its results; raise its heap", nowNanos);
+      }
+    }
+  }
+
+  /** Continues the step on the master, to which the workers deliver their held results. */
+  private void recall(long nowNanos) {
+    stopGather();
+    phase = Phase.SENDING;
+    // The segments that have arrived must not stay in the sum.
+    reduction++;
+    board.recall(nowNanos);
+  }
+
+  /** Recalls the results, and leaves the next steps to the master too. */
+  private void fallBack(String reason, long nowNanos) {
+    recall(nowNanos);
+    effects.add(new MasterCore.Centralized(reason, choice.failed(nowNanos - tally.beganNanos())));
+  }
+
+  private boolean isHeld() {
+    return phase == Phase.HOLDING || phase == Phase.GATHERING;
   }
 
   private boolean counts(Work work, ShardResult result, long nowNanos) {
@@ -195,8 +240,9 @@ final class LockStep extends Progress {
     return false;
   }
 
-  private void gatherIfReady() {
+  private void gatherIfReady(long nowNanos) {
     if (board.done() == options.shards()) {
+      choice.beginGathering(nowNanos);
       phase = Phase.GATHERING;
       PeerMessage.Roster roster = peers.roster();
       Map<NodeId, Integer> indexes = new TreeMap<>();
@@ -206,9 +252,15 @@ final class LockStep extends Progress {
     }
   }
 
+  void transferred(MasterCore.Transferred segment) {
+    if (segment.number() == reduction) {
+      choice.gathered(segment.bytes());
+    }
+  }
+
   void gathered(MasterCore.Gathered sum) {
     if (phase == Phase.GATHERING && sum.number() == reduction && !isOver()) {
-      peers.transfers().gathered(sum.durationNanos());
+      choice.succeeded();
       board.inOrder(true).forEach(held -> tally.counted(held.loss(), 0));
       tally.gathered((long) Float.BYTES * parameters());
       reduce();
@@ -217,13 +269,11 @@ final class LockStep extends Progress {
 
   void gatherFailed(MasterCore.GatherFailed failed) {
     if (phase == Phase.GATHERING && failed.number() == reduction && !isOver()) {
-      effects.add(new MasterCore.Centralized(failed.reason(), peers.failed(failed.nowNanos())));
-      rollBack(failed.reason(), failed.nowNanos());
+      fallBack(failed.reason(), failed.nowNanos());
     }
   }
 
   private void reduce() {
-    wasGathered = phase == Phase.GATHERING;
     phase = Phase.REDUCING;
     dropped = options.shards() - board.done();
     double weight = tally.loss().weight();
@@ -242,9 +292,6 @@ final class LockStep extends Progress {
       return;
     }
     stepped(tally.stats(state.step(), dropped, 0, workers, reduced.nowNanos()));
-    peers
-        .stepped(wasGathered, reduced.nowNanos() - tally.beganNanos(), reduced.nowNanos())
-        .ifPresent(pause -> effects.add(new MasterCore.Centralized(SLOWER, pause)));
     state = reduced.state();
     repetition = "";
     boolean anchor = isAnchor(state.step());
@@ -340,6 +387,7 @@ final class LockStep extends Progress {
   private void beginStep(long nowNanos) {
     stopGather();
     phase = Phase.NEW;
+    lostHolder = false;
     reduction++;
     tally = new StepTally(nowNanos);
   }
@@ -389,10 +437,14 @@ final class LockStep extends Progress {
         new MasterCore.FailedWork(worker, state.step(), shard, reason), ++counts[shard], nowNanos);
   }
 
-  /** Ends the work of a leaving worker, and returns the residuals that only this worker has. */
-  List<Work> leave(NodeId worker) {
+  /** Ends the work of a leaving worker, and returns the results or residuals that only it has. */
+  List<Work> leave(NodeId worker, long nowNanos) {
     board.interrupt(worker);
-    List<Work> wanted = new ArrayList<>();
+    if (isHeld() && board.isHolder(worker)) {
+      recall(nowNanos);
+    }
+    board.limit(roomForResults());
+    List<Work> wanted = board.deliveries(worker, term, state.step(), nowNanos);
     for (int shard : board.shardsOf(worker)) {
       long step = nextStepOf(shard);
       if (anchors.filter(known -> known.residual(shard, step).isEmpty()).isPresent()) {
@@ -431,16 +483,23 @@ final class LockStep extends Progress {
   @Override
   void lose(NodeId worker, long nowNanos) {
     boolean owned = board.abandon(worker);
-    boolean held = phase == Phase.HOLDING || phase == Phase.GATHERING;
     if (isOver()) {
       return;
     }
-    if ((owned && stateful) || (held && !peers.suffice())) {
+    if (owned && stateful) {
       rollBack("worker " + worker + " was lost", nowNanos);
-    } else if (held) {
+    } else if (isHeld()) {
+      boolean holder = board.isHolder(worker);
       stopGather();
       board.reopen(worker);
-      gatherIfReady();
+      if (holder && lostHolder) {
+        fallBack("workers keep getting lost with their results, last " + worker, nowNanos);
+      } else if (peers.suffice()) {
+        gatherIfReady(nowNanos);
+      } else {
+        recall(nowNanos);
+      }
+      lostHolder |= holder;
     }
   }
 
@@ -457,6 +516,9 @@ final class LockStep extends Progress {
     } else if (nowNanos - tally.beganNanos() > options.limits().stepTimeout().toNanos()) {
       String limit = " took more than " + options.limits().stepTimeout();
       abort("step " + state.step() + limit + ", still " + delay() + timeOutAdvice());
+    } else if (phase == Phase.GATHERING
+        && choice.isGatheringLate(nowNanos, options.limits().workerTimeout().toNanos())) {
+      fallBack(SLOW, nowNanos);
     } else {
       noticeStall(tally.beganNanos(), nowNanos, () -> "step " + state.step() + " is " + delay());
     }

@@ -129,6 +129,9 @@ public final class MasterCore implements MasterInputs, MasterEffects {
       }
     } else if (input instanceof Transferred piece) {
       silence.piece(piece.nowNanos());
+      if (progress instanceof LockStep steps) {
+        steps.transferred(piece);
+      }
     } else if (input instanceof Checkpoint checkpoint) {
       progress.request(checkpoint.factor());
     } else if (input instanceof Disconnected gone) {
@@ -236,7 +239,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
       return roster.orElseGet(TrainingMessage.Stale::new);
     } else if (message instanceof PeerMessage.Leaving && progress instanceof LockStep steps) {
       leaving.add(worker);
-      return new PeerMessage.Handover(term, steps.leave(worker));
+      return new PeerMessage.Handover(term, steps.leave(worker, asked.nowNanos()));
     } else if (message instanceof PeerMessage.Held held
         && progress instanceof LockStep steps
         && progress.peers.contains(worker)
@@ -369,7 +372,7 @@ public final class MasterCore implements MasterInputs, MasterEffects {
       if (fetch.count() < progress.parameters()) {
         silence.piece(asked.nowNanos());
       }
-      progress.peers.transfers().fetched(asked.from(), asked.nowNanos());
+      progress.choice.times().fetched(asked.from(), 4L * fetch.count(), asked.nowNanos());
       progress.sent(Float.BYTES * fetch.count());
       effects.add(
           new AnswerFloats(asked.id(), vector.get(), fetch.from(), fetch.count(), fetch.order()));
@@ -382,7 +385,14 @@ public final class MasterCore implements MasterInputs, MasterEffects {
     if (piece) {
       silence.piece(asked.nowNanos());
     }
-    if (leaving.contains(asked.from()) ? !work.isHandover() : !progress.isKnown(work)) {
+    if (part.from() == 0 && progress instanceof LockStep steps) {
+      steps.beginDelivery(asked.from(), work, asked.nowNanos());
+    }
+    boolean expected =
+        leaving.contains(asked.from())
+            ? work.isHandover() || progress.isWanted(asked.from(), work)
+            : progress.isKnown(work);
+    if (!expected) {
       answer(asked, new TrainingMessage.Stale());
       return;
     }

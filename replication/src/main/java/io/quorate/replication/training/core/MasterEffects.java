@@ -91,8 +91,8 @@ public sealed interface MasterEffects permits MasterCore {
   /** The last {@link Gather} is obsolete. */
   record StopGather() implements Effect {}
 
-  /** Gradients pass through the master for {@code pause}, since the workers could not add them. */
-  record Centralized(String reason, Duration pause) implements Effect {}
+  /** Gradients pass through the master for {@code steps} steps, since holding has failed. */
+  record Centralized(String reason, int steps) implements Effect {}
 
   /** The {@link Save} that follows satisfies all {@link MasterInputs.Checkpoint} inputs so far. */
   record Requested(long step) implements Effect {}

@@ -39,12 +39,12 @@ public sealed interface MasterInputs permits MasterCore {
   /** The connection to a worker has closed. The worker may come back. */
   record Disconnected(NodeId worker, long nowNanos) implements Input {}
 
-  /** A segment of a sum has arrived, so the links are busy. */
-  record Transferred(long nowNanos) implements Input {}
+  /** A segment of a {@link MasterEffects.Gather} has arrived. */
+  record Transferred(long number, int bytes, long nowNanos) implements Input {}
 
   /** All segments of a {@link MasterEffects.Gather} are in the sum. */
-  record Gathered(long number, long durationNanos) implements Input {}
+  record Gathered(long number) implements Input {}
 
-  /** The workers keep failing to add their gradients. */
+  /** The workers cannot add their gradients. */
   record GatherFailed(long number, String reason, long nowNanos) implements Input {}
 }

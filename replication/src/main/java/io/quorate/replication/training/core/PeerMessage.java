@@ -29,6 +29,10 @@ public sealed interface PeerMessage extends TrainingMessage {
 
   /** Worker to master: the result of {@code work} is ready, and stays at the worker. */
   record Held(Work work, double lossSum, double weight, int crc) implements PeerMessage {
+    public static Held of(Work work, ShardComputer.Computed result) {
+      return new Held(work, result.loss().sum(), result.loss().weight(), result.crc());
+    }
+
     @Override
     public long term() {
       return work.term();
@@ -54,6 +58,11 @@ public sealed interface PeerMessage extends TrainingMessage {
 
   /** The workers that own segments. Within a term, a number always means the same members. */
   record Roster(long term, int number, List<Member> members) implements PeerMessage {
+    /** The index of {@code worker} among the members, or -1. */
+    public int indexOf(NodeId worker) {
+      return members.stream().map(Member::id).toList().indexOf(worker);
+    }
+
     @Override
     public void write(ByteWriter out) {
       out.int8(21).int64(term).varint(number).varint(members.size());
@@ -101,7 +110,7 @@ public sealed interface PeerMessage extends TrainingMessage {
     }
   }
 
-  /** Worker to master: the worker stops, and asks for the residuals that it must hand over. */
+  /** Worker to master: the worker stops, and asks which results or residuals to hand over. */
   record Leaving(long term) implements PeerMessage {
     @Override
     public void write(ByteWriter out) {
@@ -109,7 +118,10 @@ public sealed interface PeerMessage extends TrainingMessage {
     }
   }
 
-  /** The answer to {@link Leaving}: one {@linkplain Work#handover upload} for each residual. */
+  /**
+   * The answer to {@link Leaving}: one {@linkplain Work#handover upload} for each residual, or the
+   * work under which each held result is to be delivered.
+   */
   record Handover(long term, List<Work> residuals) implements PeerMessage {
     @Override
     public void write(ByteWriter out) {

@@ -5,14 +5,13 @@ import io.quorate.replication.training.SyncPolicy;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.codec.DenseCodec;
 import io.quorate.replication.training.codec.HalfCodec;
-import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/** The workers that can reduce among themselves, and the decision whether they do. */
+/** The workers that can reduce among themselves. */
 final class Peers {
   /** Smaller models and fewer workers gain less than the additional round trips cost. */
   private static final int MIN_PARAMETERS = 1 << 18;
@@ -22,14 +21,8 @@ final class Peers {
   /** A worker holds the gradients of its shards until the step ends. */
   private static final int MAX_SHARDS_OF_A_WORKER = 8;
 
-  private static final Duration FIRST_PAUSE = Duration.ofMinutes(1);
-  private static final int MAX_DOUBLINGS = 6;
-
   private final MasterSettings settings;
   private final boolean possible;
-  private final StepTimes times = new StepTimes();
-
-  private TransferTimes transfers = new TransferTimes(0);
 
   /** The workers that have sent an offer. */
   private final TreeMap<NodeId, String> addresses = new TreeMap<>();
@@ -41,11 +34,6 @@ final class Peers {
   private PeerMessage.Roster roster;
 
   private boolean changed = true;
-
-  /** Failed reductions since the last good one, and the end of the pause after the last. */
-  private int failures;
-
-  private long resumeNanos;
 
   Peers(MasterSettings settings, int parameters) {
     TrainingOptions options = settings.options();
@@ -86,16 +74,7 @@ final class Peers {
     return addresses.size() >= workers;
   }
 
-  /** Returns whether a step that begins now is reduced among the workers. */
-  boolean begin(int workers, long nowNanos) {
-    transfers = new TransferTimes(nowNanos);
-    return suffice()
-        && areAll(workers)
-        && !times.isTrialDue()
-        && (failures == 0 || nowNanos - resumeNanos >= 0);
-  }
-
-  /** Returns whether enough workers are left for a step that has begun. */
+  /** Returns whether the job and the number of workers allow a reduction among them. */
   boolean suffice() {
     int members = addresses.size() - disconnected.size();
     return possible
@@ -118,29 +97,5 @@ final class Peers {
 
   Optional<PeerMessage.Roster> find(int number) {
     return Optional.of(roster).filter(newest -> newest.number() == number);
-  }
-
-  /** The transfers of the step that has begun last. */
-  TransferTimes transfers() {
-    return transfers;
-  }
-
-  /** Records a step; returns the pause of reductions among workers if these have proved slower. */
-  Optional<Duration> stepped(boolean amongWorkers, long nanos, long nowNanos) {
-    if (!amongWorkers) {
-      boolean faster = times.isTrialDue() && times.tried(nanos);
-      return faster ? Optional.of(failed(nowNanos)) : Optional.empty();
-    }
-    if (!times.amongWorkers(nanos, transfers.favourMaster(settings.options().shards()))) {
-      failures = 0;
-    }
-    return Optional.empty();
-  }
-
-  /** Returns the pause before the next attempt. */
-  Duration failed(long nowNanos) {
-    Duration pause = FIRST_PAUSE.multipliedBy(1L << Math.min(failures++, MAX_DOUBLINGS));
-    resumeNanos = nowNanos + pause.toNanos();
-    return pause;
   }
 }

@@ -40,6 +40,7 @@ abstract sealed class Progress permits LockStep, FreeRun {
   boolean shown;
 
   final Peers peers;
+  final ReductionChoice choice;
 
   /** The workers that take part, and their lanes; at least 0. */
   int workers;
@@ -72,6 +73,7 @@ abstract sealed class Progress permits LockStep, FreeRun {
     this.state = state;
     this.lastStep = settings.lastStep();
     this.peers = new Peers(settings, state.parameters().length);
+    this.choice = new ReductionChoice(options.shards(), state.parameters().length);
     this.noticeNanos = nowNanos;
     this.effects = effects;
     this.failing = new FailingWorkers(options.limits().stepTimeout());

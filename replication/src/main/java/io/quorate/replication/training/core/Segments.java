@@ -8,12 +8,8 @@ package io.quorate.replication.training.core;
  * @param length the entries of each segment but the last; a multiple of the codecs' blocks
  */
 public record Segments(int parameters, int owners, int length) {
-  private static final int MIN_DEPTH = 3;
-
-  /** The bytes in flight fill a link of 1 Gbit/s, up to a limit that slower links can drain. */
-  private static final int NANOS_A_BYTE = 8;
-
-  private static final long MAX_FLYING_BYTES = 8 << 20;
+  /** The links that a segment crosses in turn. As many rounds in flight keep all of them busy. */
+  public static final int HOPS = 3;
 
   /** The alignment of segments. */
   public static final int BLOCK = 256;
@@ -26,21 +22,16 @@ public record Segments(int parameters, int owners, int length) {
 
   private static final int MAX_ROUND_LENGTH = 1 << 19;
 
-  public static Segments of(int parameters, int owners) {
-    int round = Math.min(parameters / ROUNDS, MAX_ROUND_LENGTH);
+  /** Divides a vector of which each member sends {@code copies} versions. */
+  public static Segments of(int parameters, int owners, int copies) {
+    int round = Math.min(parameters / ROUNDS, MAX_ROUND_LENGTH / copies);
     int length = Math.max(MIN_LENGTH, Math.min(MAX_LENGTH, round / owners));
     return new Segments(parameters, owners, length / BLOCK * BLOCK);
   }
 
-  /**
-   * The requests to keep in flight to an owner.
-   *
-   * @param roundTripNanos the time that a request takes without queues
-   * @param copies the number of times that the owner receives a segment from each member
-   */
-  public int depth(long roundTripNanos, int copies) {
-    long bytes = Math.min(roundTripNanos / NANOS_A_BYTE, MAX_FLYING_BYTES / copies);
-    return (int) Math.max(MIN_DEPTH, bytes / ((long) Float.BYTES * length * owners));
+  /** The size of one segment of each owner. */
+  public int roundBytes() {
+    return Float.BYTES * length * owners;
   }
 
   public int count() {
@@ -48,7 +39,12 @@ public record Segments(int parameters, int owners, int length) {
   }
 
   public PeerMessage.Segment get(long step, int index) {
-    int from = index * length;
-    return new PeerMessage.Segment(step, from, Math.min(length, parameters - from));
+    return range(step, index, index + 1);
+  }
+
+  /** The segments from {@code first} to just before {@code end}, as one. */
+  public PeerMessage.Segment range(long step, int first, int end) {
+    int to = (int) Math.min(parameters, (long) end * length);
+    return new PeerMessage.Segment(step, first * length, to - first * length);
   }
 }

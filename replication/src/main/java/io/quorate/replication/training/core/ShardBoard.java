@@ -35,6 +35,12 @@ final class ShardBoard {
 
     /** Until it can go to the reducer. */
     ShardResult early;
+
+    /** True if {@link #owner} has the result, and delivers it when it is given this shard. */
+    boolean recalled;
+
+    /** The duration of the last result, which the quick delivery after a recall must not hide. */
+    long nanos;
   }
 
   /** The board's decision about a result. */
@@ -59,6 +65,9 @@ final class ShardBoard {
   /** Only shards before this one get work, since their results must wait in memory. */
   private int limit = Integer.MAX_VALUE;
 
+  /** The time from which other workers may compute recalled shards, since none has come. */
+  private long reservedNanos;
+
   ShardBoard(TrainingOptions options) {
     this.options = options;
     this.sticky = options.codec().isStateful();
@@ -74,6 +83,7 @@ final class ShardBoard {
       shard.done = false;
       shard.early = null;
       shard.begun = 0;
+      shard.recalled = false;
     }
     done = 0;
     reduced = 0;
@@ -113,15 +123,61 @@ final class ShardBoard {
     return Arrays.stream(shards).map(shard -> shard.early.worker()).toList();
   }
 
+  /** Returns whether {@code worker} has one of the waiting results. */
+  boolean isHolder(NodeId worker) {
+    return Arrays.stream(shards).anyMatch(shard -> isHolder(worker, shard));
+  }
+
+  private static boolean isHolder(NodeId worker, Shard shard) {
+    return shard.early != null && shard.early.worker().equals(worker);
+  }
+
   /** Discards the waiting results of {@code worker}, so that their shards are computed again. */
   void reopen(NodeId worker) {
     for (Shard shard : shards) {
-      if (shard.early != null && shard.early.worker().equals(worker)) {
+      if (isHolder(worker, shard)) {
         shard.early = null;
         shard.done = false;
         done--;
       }
     }
+  }
+
+  /** Reopens all held shards for their holders. Others may take those that are left for long. */
+  void recall(long nowNanos) {
+    reservedNanos = nowNanos + Arrays.stream(durations, 0, done).max().orElse(0);
+    for (Shard shard : shards) {
+      if (shard.early != null) {
+        shard.owner = Optional.of(shard.early.worker());
+        shard.recalled = true;
+        shard.early = null;
+        shard.done = false;
+      }
+    }
+    done = 0;
+  }
+
+  /** Recalls the result of {@code work}, which was assigned before {@link #recall(long)}. */
+  void recall(NodeId worker, Work work, long nowNanos) {
+    shards[work.shard()].nanos = nanosOf(work, nowNanos);
+    fail(worker, work);
+    shards[work.shard()].owner = Optional.of(worker);
+    shards[work.shard()].recalled = true;
+  }
+
+  /** Assigns to a leaving worker the delivery of its recalled results, as far as they have room. */
+  List<Work> deliveries(NodeId worker, long term, long step, long nowNanos) {
+    List<Work> works = new ArrayList<>();
+    for (int index : shardsOf(worker)) {
+      Shard shard = shards[index];
+      if (shard.recalled && !shard.done && index < limit) {
+        // A lane that no poll names, since a poll ends the earlier work of its lane.
+        Work work = new Work(term, step, index, shard.begun++, Integer.MAX_VALUE);
+        shard.attempts.add(new Attempt(worker, work, nowNanos));
+        works.add(work);
+      }
+    }
+    return works;
   }
 
   /** Ends the attempts of {@code worker}, which keeps its shards. */
@@ -161,6 +217,7 @@ final class ShardBoard {
           Shard shard = shards[index];
           Optional<NodeId> slow = shard.attempts.stream().map(Attempt::worker).findFirst();
           Work work = new Work(term, step, index, shard.begun++, lane);
+          shard.recalled &= shard.owner.filter(worker::equals).isPresent();
           shard.owner = Optional.of(worker);
           shard.attempts.add(new Attempt(worker, work, nowNanos));
           return new Assigned(work, slow);
@@ -180,7 +237,8 @@ final class ShardBoard {
       if (mine) {
         return Optional.of(i);
       }
-      if (free.isEmpty() && (!sticky || shard.owner.isEmpty())) {
+      boolean reserved = sticky || isReserved(shard, nowNanos);
+      if (free.isEmpty() && (!reserved || shard.owner.isEmpty())) {
         free = Optional.of(i);
       }
     }
@@ -189,6 +247,10 @@ final class ShardBoard {
       return owned < fairShare ? free : Optional.empty();
     }
     return free.isPresent() ? free : suspiciouslySlow(worker, nowNanos);
+  }
+
+  private boolean isReserved(Shard shard, long nowNanos) {
+    return shard.recalled && nowNanos - reservedNanos < 0;
   }
 
   private Optional<Integer> suspiciouslySlow(NodeId worker, long nowNanos) {
@@ -200,7 +262,7 @@ final class ShardBoard {
     }
     return Stragglers.find(
         blocked ? Math.min(reduced + 1, limit) : shards.length,
-        i -> shards[i].attempts,
+        i -> isReserved(shards[i], nowNanos) ? List.of() : shards[i].attempts,
         worker,
         options.speculation().multiple(),
         durations,
@@ -229,16 +291,24 @@ final class ShardBoard {
     shard.done = true;
     shard.crc = result.crc();
     shard.early = result;
-    // A worker that was given up may answer after all: then nobody knows how long it took.
-    durations[done++] =
-        shard.attempts.stream()
-            .filter(attempt -> attempt.work().equals(work))
-            .findFirst()
-            .map(attempt -> nowNanos - attempt.beganNanos())
-            .orElse(0L);
+    long nanos = nanosOf(work, nowNanos);
+    shard.nanos = shard.recalled ? shard.nanos + nanos : nanos;
+    durations[done++] = shard.nanos;
+    if (shard.recalled) {
+      reservedNanos = nowNanos + Stragglers.median(durations, done);
+    }
     measured = Math.max(measured, done);
     shard.attempts.clear();
     return Verdict.COUNTS;
+  }
+
+  /** The time since {@code work} was assigned; 0 if its worker was lost in between. */
+  private long nanosOf(Work work, long nowNanos) {
+    return shards[work.shard()].attempts.stream()
+        .filter(attempt -> attempt.work().equals(work))
+        .findFirst()
+        .map(attempt -> nowNanos - attempt.beganNanos())
+        .orElse(0L);
   }
 
   /** {@code worker} cannot do {@code work}. */

@@ -32,7 +32,17 @@ public final class ShardComputer<B> {
    * @param crc of these bytes
    * @param residual what the codec has kept back; of a stateless codec, empty
    */
-  public record Computed(Loss loss, ByteWriter bytes, int crc, float[] residual) {}
+  public record Computed(Loss loss, Slice bytes, int crc, float[] residual) {
+    private Computed(Loss loss, ByteWriter out, int crc, float[] residual) {
+      this(loss, new Slice(out.array(), 0, out.size()), crc, residual);
+    }
+
+    /** This result in an array that the next computation does not overwrite. */
+    public Computed copy() {
+      return new Computed(
+          loss, Slice.of(Arrays.copyOf(bytes.array(), bytes.length())), crc, residual);
+    }
+  }
 
   private static final float[] NONE = {};
 

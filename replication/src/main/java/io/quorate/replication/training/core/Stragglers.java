@@ -51,7 +51,7 @@ final class Stragglers {
     return Optional.empty();
   }
 
-  private static long median(long[] durations, int count) {
+  static long median(long[] durations, int count) {
     long[] sorted = Arrays.copyOf(durations, count);
     Arrays.sort(sorted);
     return sorted[sorted.length / 2];

@@ -1,42 +1,65 @@
 package io.quorate.replication.training.core;
 
 import io.quorate.core.NodeId;
-import java.util.List;
+import java.util.Arrays;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.stream.LongStream;
 
 /**
- * Detects a slow link within one step among the workers, without an earlier step to compare.
- *
- * <p>Each worker fetches its own segments straight from the master, so the median worker shows the
- * time in which the master moves one model. Gathering the sum needs the links of all workers.
+ * Measures how one step divides into transfers and computation. Medians keep a single slow worker
+ * from deciding.
  */
 final class TransferTimes {
-  private final long beganNanos;
+  /** The requests of one worker for parameters, and their bytes before the last request. */
+  private record Fetches(long firstNanos, long lastNanos, long earlierBytes, long lastBytes) {}
 
-  /**
-   * For each worker, the time from the beginning of the step to its last request for parameters.
-   */
-  private final Map<NodeId, Long> fetchNanos = new TreeMap<>();
+  private final Map<NodeId, Fetches> fetches = new TreeMap<>();
 
-  private long gatherNanos;
+  /** For each lane that has no result yet, the time at which it could begin to compute. */
+  private final Map<Place, Long> begun = new TreeMap<>();
 
-  TransferTimes(long nowNanos) {
-    this.beganNanos = nowNanos;
+  /** The first computation of each worker. Later results may have been held. */
+  private final Map<NodeId, Long> computed = new TreeMap<>();
+
+  void fetched(NodeId worker, long bytes, long nowNanos) {
+    Fetches last = fetches.getOrDefault(worker, new Fetches(nowNanos, nowNanos, 0, 0));
+    fetches.put(
+        worker, new Fetches(last.firstNanos, nowNanos, last.earlierBytes + last.lastBytes, bytes));
   }
 
-  void fetched(NodeId worker, long nowNanos) {
-    fetchNanos.put(worker, nowNanos - beganNanos);
+  void assigned(Place place, long nowNanos) {
+    begun.put(place, nowNanos);
   }
 
-  void gathered(long nanos) {
-    gatherNanos = nanos;
+  /** Records the first message about a result. */
+  void computed(Place place, long nowNanos) {
+    Long beganNanos = begun.remove(place);
+    Fetches fetched = fetches.get(place.worker());
+    if (beganNanos != null && fetched != null) {
+      long nanos = Math.min(nowNanos - beganNanos, nowNanos - fetched.lastNanos);
+      computed.putIfAbsent(place.worker(), nanos);
+    }
   }
 
-  /** Returns whether the master could probably have received all shards sooner than their sum. */
-  boolean favourMaster(int shards) {
-    List<Long> sorted = fetchNanos.values().stream().sorted().toList();
-    return !sorted.isEmpty()
-        && gatherNanos / Math.max(shards, sorted.size()) > sorted.get(sorted.size() / 2);
+  /** The time in which the master's link, shared by all workers, carries {@code bytes}. */
+  OptionalLong linkNanos(long bytes) {
+    return median(
+        fetches.values().stream()
+            .filter(of -> of.earlierBytes > 0)
+            .mapToDouble(of -> (double) (of.lastNanos - of.firstNanos) / of.earlierBytes)
+            .mapToLong(nanosOfAByte -> (long) (nanosOfAByte * bytes / fetches.size())));
+  }
+
+  /** The time in which a lane computes a shard. */
+  OptionalLong shardNanos() {
+    return median(computed.values().stream().mapToLong(Long::longValue));
+  }
+
+  private static OptionalLong median(LongStream values) {
+    long[] all = values.toArray();
+    Arrays.sort(all);
+    return all.length == 0 ? OptionalLong.empty() : OptionalLong.of(all[(all.length - 1) / 2]);
   }
 }

@@ -111,9 +111,9 @@ final class Announcer {
       listeners.tell(listener -> listener.onStalled(stalled.duration(), stalled.reason()));
     } else if (effect instanceof MasterCore.Centralized central) {
       log.warn(
-          "the master adds gradients instead of the workers job={} for={} reason={}",
+          "the master adds gradients instead of the workers job={} steps={} reason={}",
           options.job(),
-          central.pause(),
+          central.steps(),
           central.reason());
     } else if (effect instanceof MasterCore.Joined joined) {
       log.info("worker joined job={} worker={}", options.job(), joined.worker());

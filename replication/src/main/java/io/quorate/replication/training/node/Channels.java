@@ -31,6 +31,7 @@ final class Channels {
   private final Endpoint endpoint;
   private final Transport transport;
   private final Requests requests;
+  private final Duration stepTimeout;
 
   /** The other members of the newest roster. */
   private Set<NodeId> suggested = new TreeSet<>();
@@ -38,6 +39,7 @@ final class Channels {
   Channels(Environment environment, Endpoint endpoint, TrainingOptions options) {
     this.transport = environment.transport();
     this.endpoint = endpoint;
+    this.stepTimeout = options.limits().stepTimeout();
     Duration maxTimeout = Collections.max(List.of(MAX_TIMEOUT, options.limits().workerTimeout()));
     this.requests = new Requests(endpoint, environment.clock(), MIN_TIMEOUT, maxTimeout);
   }
@@ -74,8 +76,9 @@ final class Channels {
     suggested = members;
   }
 
-  CompletableFuture<TrainingMessage> ask(NodeId to, TrainingMessage message) {
-    return ask(to, message.encode());
+  /** Sends a request for a segment, whose caller judges the progress of the whole transfer. */
+  CompletableFuture<TrainingMessage> askPatiently(NodeId to, PeerMessage message) {
+    return endpoint.request(to, message.encode(), stepTimeout).thenApply(TrainingMessage::decode);
   }
 
   CompletableFuture<TrainingMessage> ask(NodeId to, byte[] message) {

@@ -62,6 +62,7 @@ final class MasterLink {
 
   private Transfers uploads;
   private Transfers downloads;
+  private Window relayWindow;
 
   /** True if the master understands {@link PeerMessage}. */
   private boolean offered;
@@ -118,6 +119,25 @@ final class MasterLink {
             () -> joinedTo.filter(channels.endpoint()::isCrowded).isPresent());
     // Downloaded pieces wait in the master's queue, which a worker cannot see.
     this.downloads = new Transfers(scope, Window.of(environment), () -> false);
+    this.relayWindow = Window.of(environment);
+  }
+
+  Scope scope() {
+    return scope;
+  }
+
+  Channels channels() {
+    return channels;
+  }
+
+  /** The window for parameters that arrive by a roster. */
+  Window relayWindow() {
+    return relayWindow;
+  }
+
+  /** The number of times that this worker has joined a master. */
+  long joins() {
+    return joins;
   }
 
   /** Warns from time to time while no master answers; {@code cause} is the last failure. */
@@ -238,26 +258,32 @@ final class MasterLink {
             });
   }
 
-  /** Hands over the residuals, and tells the master, if there is one, that this worker stops. */
-  CompletableFuture<TrainingMessage> sayGoodBye() {
+  /**
+   * Hands over held results and residuals, and tells the master, if there is one, that this worker
+   * stops.
+   */
+  CompletableFuture<TrainingMessage> sayGoodBye(HeldResults held) {
     CompletableFuture<?> handed =
-        offered && options.codec().isStateful()
-            ? ask(new PeerMessage.Leaving(term)).thenCompose(this::handOver)
+        offered && (options.codec().isStateful() || !held.isEmpty())
+            ? ask(new PeerMessage.Leaving(term)).thenCompose(answer -> handOver(answer, held))
             : CompletableFuture.completedFuture(null);
     // Without the residuals, the master returns to its last anchor and reports that.
     return handed.handle((done, failure) -> new TrainingMessage.Leave(term)).thenCompose(this::ask);
   }
 
-  private CompletableFuture<?> handOver(TrainingMessage answer) {
+  private CompletableFuture<?> handOver(TrainingMessage answer, HeldResults held) {
     CompletableFuture<?> all = CompletableFuture.completedFuture(null);
     if (answer instanceof PeerMessage.Handover wanted) {
       for (TrainingMessage.Work work : wanted.residuals()) {
-        Optional<float[]> residual = residuals.find(work.step(), work.shard());
-        if (residual.isPresent()) {
-          all =
-              all.thenCompose(
-                  done -> deliver(work, ShardComputer.dense(residual.get()), () -> true, () -> {}));
-        }
+        all =
+            all.thenCompose(
+                done ->
+                    held.find(work.term(), work.step(), work.shard())
+                        .or(
+                            () ->
+                                residuals.find(work.step(), work.shard()).map(ShardComputer::dense))
+                        .map(result -> deliver(work, result, () -> true, () -> {}))
+                        .orElseGet(() -> CompletableFuture.completedFuture(false)));
       }
     }
     return all;
@@ -377,10 +403,12 @@ final class MasterLink {
     }
     return roster(roster)
         .<CompletableFuture<?>>handle(
-            (members, failure) ->
-                failure == null
-                    ? new ModelFetch(this, channels, members, version, into).run()
-                    : fetch(version, 0, into.values()))
+            (members, failure) -> {
+              int self = failure == null ? members.indexOf(channels.self()) : -1;
+              return self >= 0
+                  ? new ModelFetch(this, members, self, version, into).run()
+                  : fetch(version, 0, into.values());
+            })
         .thenCompose(fetching -> fetching.thenRun(() -> {}));
   }
 
@@ -442,7 +470,7 @@ final class MasterLink {
       ShardComputer.Computed result,
       BooleanSupplier wanted,
       Runnable onSent) {
-    int total = result.bytes().size();
+    int total = result.bytes().length();
     Loss loss = result.loss();
     Transfers.Mover mover =
         (from, count) -> {

@@ -1,115 +1,174 @@
 package io.quorate.replication.training.node;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.flow.Window;
 import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.Segments;
 import io.quorate.replication.training.core.TrainingMessage;
 import java.nio.ByteOrder;
-import java.util.ArrayList;
 import java.util.BitSet;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
 /**
  * Fetches one version of the parameters by a roster: this worker's own segments from the master,
- * and all others from their owners. The master replaces an owner that fails. Owned by the event
- * loop.
+ * and all others from their owners. The master replaces an owner that fails, or that takes twice as
+ * long as the master. Owned by the event loop.
  */
 final class ModelFetch {
+  private final Scope scope;
   private final MasterLink link;
   private final Channels channels;
   private final PeerMessage.Roster roster;
   private final long version;
   private final SharedModel model;
   private final Segments segments;
+  private final int self;
+  private final long beganNanos;
 
-  /** For each owner, the index of its next segment. */
+  /** For each owner, the index of its next segment, and the number of its open requests. */
   private final int[] next;
 
-  private final BitSet failed = new BitSet();
+  private final int[] flying;
 
+  /** The owners that the master replaces. Their late answers are ignored. */
+  private final BitSet replaced = new BitSet();
+
+  private final BitSet arrived = new BitSet();
+
+  /** The transfers from the master that replace owners. */
+  private int replacements;
+
+  /** The first failure of a transfer from the master; null if there is none. */
+  private Throwable failure;
+
+  private final CompletableFuture<Void> done = new CompletableFuture<>();
+
+  /** Prepares the transfer; {@code self} is this worker's index in the roster. */
   ModelFetch(
-      MasterLink link,
-      Channels channels,
-      PeerMessage.Roster roster,
-      long version,
-      SharedModel model) {
+      MasterLink link, PeerMessage.Roster roster, int self, long version, SharedModel model) {
+    this.scope = link.scope();
     this.link = link;
-    this.channels = channels;
+    this.channels = link.channels();
     this.roster = roster;
+    this.self = self;
     this.version = version;
     this.model = model;
-    this.segments = Segments.of(model.values().length, roster.members().size());
+    this.segments = Segments.of(model.values().length, roster.members().size(), 1);
     this.next = IntStream.range(0, segments.owners()).toArray();
+    this.flying = new int[next.length];
+    this.beganNanos = scope.nowNanos();
   }
 
   /** Completes when nothing more is written to the model. */
   CompletableFuture<Void> run() {
-    int self =
-        Math.max(
-            0,
-            roster.members().stream()
-                .map(PeerMessage.Member::id)
-                .toList()
-                .indexOf(channels.self()));
-    List<CompletableFuture<Void>> chains = new ArrayList<>();
-    // A relayed segment takes two round trips.
-    long nanos =
-        roster.members().stream()
-            .mapToLong(member -> channels.shortestNanos(member.id()))
-            .max()
-            .orElseThrow();
-    int depth = segments.depth(link.shortestNanos() + Math.max(nanos, link.shortestNanos()), 1);
-    for (int i = 0;
-        i < Math.min(segments.count() + segments.owners(), depth * segments.owners());
-        i++) {
-      CompletableFuture<Void> chain = new CompletableFuture<>();
-      chains.add(chain);
-      fetchNext((self + i) % segments.owners(), chain);
+    for (int round = 0; round < depth(); round++) {
+      for (int i = 0; i < segments.owners(); i++) {
+        askNext((self + i) % segments.owners());
+      }
     }
-    return CompletableFuture.allOf(chains.toArray(CompletableFuture<?>[]::new));
+    if (self >= segments.count()) {
+      replace(IntStream.range(0, segments.owners()));
+    }
+    return done;
   }
 
-  private void fetchNext(int owner, CompletableFuture<Void> chain) {
-    if (next[owner] >= segments.count()) {
-      chain.complete(null);
-      return;
+  /** The requests that each owner may have open. */
+  private int depth() {
+    return (int) Math.max(Segments.HOPS, link.relayWindow().limitBytes() / segments.roundBytes());
+  }
+
+  private boolean askNext(int owner) {
+    int index = next[owner];
+    if (index >= segments.count() || replaced.get(owner) || flying[owner] >= depth()) {
+      return false;
     }
-    PeerMessage.Segment segment = segments.get(version, next[owner]);
     next[owner] += segments.owners();
-    fetch(owner, segment)
+    flying[owner]++;
+    PeerMessage.Segment segment = segments.get(version, index);
+    ask(owner, segment)
+        .thenAccept(
+            floats -> {
+              if (!replaced.get(owner)) {
+                link.put(
+                    floats, segment.from(), segment.count(), ByteOrder.BIG_ENDIAN, model.values());
+                arrived(index);
+              }
+            })
+        .whenComplete((put, problem) -> landed(owner, problem));
+    return true;
+  }
+
+  private CompletableFuture<TrainingMessage> ask(int owner, PeerMessage.Segment segment) {
+    if (owner != self) {
+      NodeId id = roster.members().get(owner).id();
+      return channels.askPatiently(
+          id, new PeerMessage.Relay(roster.term(), segment, roster.number()));
+    }
+    // The own segment stands for its round: the others wait for their owners, not only for links.
+    Window.Piece piece = link.relayWindow().sent(segments.roundBytes(), scope.nowNanos());
+    return link.ask(
+            new TrainingMessage.Fetch(roster.term(), version, 0, segment.from(), segment.count()))
         .whenComplete(
-            (done, failure) -> {
-              if (failure == null) {
-                model.relayed(segment.from()).complete(null);
-                fetchNext(owner, chain);
+            (answer, problem) -> {
+              if (problem == null) {
+                link.relayWindow().answered(piece, scope.nowNanos());
               } else {
-                chain.completeExceptionally(failure);
+                link.relayWindow().lost(piece);
               }
             });
   }
 
-  private CompletableFuture<Void> fetch(int owner, PeerMessage.Segment segment) {
-    NodeId id = roster.members().get(owner).id();
-    if (failed.get(owner)) {
-      return link.fetch(segment, 0, model.values());
+  private void landed(int owner, Throwable problem) {
+    flying[owner]--;
+    if (problem != null) {
+      // The master ends the whole transfer if the version is obsolete.
+      replace(owner == self ? IntStream.range(0, segments.owners()) : IntStream.of(owner));
+    } else if (askNext(owner)) {
+      // A second request lets the depth grow with the window.
+      askNext(owner);
+    } else if (owner == self && flying[self] == 0) {
+      long nanos = scope.nowNanos() - beganNanos + Segments.HOPS * link.shortestNanos();
+      scope.later(nanos, () -> replace(IntStream.range(0, segments.owners())));
     }
-    CompletableFuture<TrainingMessage> answer =
-        id.equals(channels.self())
-            ? link.ask(
-                new TrainingMessage.Fetch(
-                    roster.term(), version, 0, segment.from(), segment.count()))
-            : channels.ask(id, new PeerMessage.Relay(roster.term(), segment, roster.number()));
-    return answer
-        .thenAccept(
-            floats ->
-                link.put(
-                    floats, segment.from(), segment.count(), ByteOrder.BIG_ENDIAN, model.values()))
-        .exceptionallyCompose(
-            failure -> {
-              failed.set(owner);
-              return fetch(owner, segment);
-            });
+  }
+
+  /** Fetches the missing segments of {@code owners} from the master. */
+  private void replace(IntStream owners) {
+    BitSet wanted = new BitSet();
+    for (int owner : owners.filter(any -> !replaced.get(any)).toArray()) {
+      replaced.set(owner);
+      for (int index = owner; index < segments.count(); index += segments.owners()) {
+        wanted.set(index, !arrived.get(index));
+      }
+    }
+    replacements++;
+    for (int from = wanted.nextSetBit(0); from >= 0; from = wanted.nextSetBit(from)) {
+      int first = from;
+      int end = wanted.nextClearBit(from);
+      replacements++;
+      link.fetch(segments.range(version, first, end), 0, model.values())
+          .thenRun(() -> IntStream.range(first, end).forEach(this::arrived))
+          .whenComplete((fetched, problem) -> replacementEnded(problem));
+      from = end;
+    }
+    replacementEnded(null);
+  }
+
+  private void replacementEnded(Throwable problem) {
+    failure = failure == null ? problem : failure;
+    if (--replacements == 0 && failure != null) {
+      replaced.set(0, segments.owners());
+      done.completeExceptionally(failure);
+    }
+  }
+
+  private void arrived(int index) {
+    arrived.set(index);
+    model.relayed(segments.get(version, index).from()).complete(null);
+    if (arrived.nextClearBit(0) == segments.count()) {
+      done.complete(null);
+    }
   }
 }

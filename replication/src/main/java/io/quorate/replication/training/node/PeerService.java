@@ -11,56 +11,33 @@ import io.quorate.replication.training.codec.HalfCodec;
 import io.quorate.replication.training.codec.Vectors;
 import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.Segments;
+import io.quorate.replication.training.core.ShardComputer;
 import io.quorate.replication.training.core.Slice;
 import io.quorate.replication.training.core.TrainingMessage;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A worker's part in the reduction among workers. It holds the results of its shards, adds segments
- * for the master, and relays segments of the parameters. All data is named by term and step, and
- * requests only read, so they may be repeated or sent to another member. Owned by the event loop.
+ * A worker's part in the reduction among workers. It serves its held results, adds segments for the
+ * master, and relays segments of the parameters. All data is named by term and step, and requests
+ * only read, so they may be repeated or sent to another member. Owned by the event loop.
  */
 final class PeerService {
   private final TrainingOptions options;
   private final int parameters;
   private final MasterLink link;
   private final Channels channels;
+  private final HeldResults held;
 
-  /** The encoded gradients of {@link #term} and {@link #step}, by shard. */
-  private final Map<Integer, Slice> held = new TreeMap<>();
-
-  private long term = -1;
-  private long step = -1;
-
-  PeerService(MasterLink link, Channels channels, int parameters) {
+  PeerService(MasterLink link, HeldResults held, int parameters) {
     this.options = link.options();
     this.parameters = parameters;
     this.link = link;
-    this.channels = channels;
-  }
-
-  /** Drops the results of other steps, since the master has assigned {@code work}. */
-  void begin(TrainingMessage.Work work) {
-    if (work.term() != term || work.step() != step) {
-      held.clear();
-      term = work.term();
-      step = work.step();
-    }
-  }
-
-  /** Keeps a result, unless its step is over. */
-  boolean hold(TrainingMessage.Work work, byte[] result) {
-    boolean current = work.term() == term && work.step() == step;
-    if (current) {
-      held.put(work.shard(), new Slice(result, Integer.BYTES, result.length - Integer.BYTES));
-    }
-    return current;
+    this.channels = link.channels();
+    this.held = held;
   }
 
   void serve(Request request) {
@@ -107,8 +84,9 @@ final class PeerService {
 
   private Slice contribution(PeerMessage.Contribution wanted) {
     PeerMessage.Segment segment = wanted.segment();
-    Slice all = held.get(wanted.shard());
-    if (all == null || wanted.term() != term || segment.step() != step) {
+    Optional<ShardComputer.Computed> result =
+        held.find(wanted.term(), segment.step(), wanted.shard());
+    if (result.isEmpty()) {
       throw new RefusedException(
           "worker "
               + channels.self()
@@ -117,6 +95,8 @@ final class PeerService {
               + " of step "
               + segment.step());
     }
+    Slice bytes = result.get().bytes();
+    Slice all = new Slice(bytes.array(), Integer.BYTES, bytes.length() - Integer.BYTES);
     if (options.codec() instanceof HalfCodec) {
       ByteWriter out = new ByteWriter();
       HalfCodec.cut(all.reader(), parameters, segment.from(), segment.count(), out);
@@ -135,7 +115,7 @@ final class PeerService {
       parts.add(
           holder.equals(channels.self())
               ? CompletableFuture.completedFuture(contribution(wanted))
-              : channels.ask(holder, wanted).thenApply(Channels::content));
+              : channels.askPatiently(holder, wanted).thenApply(Channels::content));
     }
     return CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new))
         .thenApply(all -> add(parts, sum.segment().count()));

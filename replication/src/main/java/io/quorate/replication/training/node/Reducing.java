@@ -3,6 +3,7 @@ package io.quorate.replication.training.node;
 import io.quorate.core.Environment;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.flow.Window;
 import io.quorate.replication.training.TrainingReport;
 import io.quorate.replication.training.core.MasterCore;
 import io.quorate.replication.training.core.Segments;
@@ -35,7 +36,7 @@ final class Reducing {
   private final Consumer<MasterCore.Input> core;
   private final int parameters;
   private final long bufferBytes;
-  private final long patienceNanos;
+  private final Window window;
 
   /** A step that waits until its state is saved, because a copy would be too large. */
   private Optional<MasterCore.Reduce> deferred = Optional.empty();
@@ -65,8 +66,7 @@ final class Reducing {
     this.core = core;
     this.parameters = plan.initial().length;
     this.bufferBytes = plan.bufferBytes();
-    // A lost worker must be detected first, since that costs only its own shards.
-    this.patienceNanos = 2 * plan.options().limits().workerTimeout().toNanos();
+    this.window = Window.of(environment);
   }
 
   /** Performs {@code effect} if it belongs to a reduction, and returns whether it does. */
@@ -123,12 +123,11 @@ final class Reducing {
 
   private void gather(MasterCore.Gather gather, Channels channels) {
     long number = gather.number();
-    long beganNanos = clock.getAsLong();
     Gathering.Sink sink =
         new Gathering.Sink() {
           @Override
           public void segment(int from, Slice floats) {
-            core.accept(new MasterCore.Transferred(clock.getAsLong()));
+            core.accept(new MasterCore.Transferred(number, floats.length(), clock.getAsLong()));
             run(
                 number,
                 List.of(),
@@ -141,7 +140,7 @@ final class Reducing {
 
           @Override
           public void complete() {
-            core.accept(new MasterCore.Gathered(number, clock.getAsLong() - beganNanos));
+            core.accept(new MasterCore.Gathered(number));
           }
 
           @Override
@@ -149,8 +148,9 @@ final class Reducing {
             core.accept(new MasterCore.GatherFailed(number, reason, clock.getAsLong()));
           }
         };
-    Segments segments = Segments.of(parameters, gather.roster().members().size());
-    gathering = Optional.of(new Gathering(scope, channels, gather, segments, patienceNanos, sink));
+    int owners = gather.roster().members().size();
+    Segments segments = Segments.of(parameters, owners, (gather.holders().size() - 1) / owners + 1);
+    gathering = Optional.of(new Gathering(scope, channels, gather, segments, window, sink));
     gathering.get().begin();
   }
 

@@ -1,7 +1,6 @@
 package io.quorate.replication.training.node;
 
 import io.quorate.core.OperationException;
-import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.Window;
@@ -20,11 +19,7 @@ final class Transfers {
   /** Half of a transport's default queue, which a whole window of a long link would overflow. */
   private static final int MAX_BURST_BYTES = 4 << 20;
 
-  /** A piece may always occupy the link for this time: smaller ones would only cost CPU time. */
-  private static final long PIECE_NANOS = 500_000;
-
-  /** The bytes of {@link #PIECE_NANOS} at 2 Gbit/s. */
-  private static final long FAST_BYTES = 128 << 10;
+  private static final long MIN_BURST_NANOS = 500_000;
 
   private static final int MAX_ATTEMPTS = 5;
   private static final long PAUSE_NANOS = 50_000_000;
@@ -44,14 +39,8 @@ final class Transfers {
   /** The transfers that have a piece to send, oldest first. */
   private final Deque<Transfer> ready = new ArrayDeque<>();
 
-  /** The bytes that the fastest recent piece has moved in {@link #PIECE_NANOS}. */
-  private long quickBytes;
-
   private boolean sending;
   private boolean sendScheduled;
-
-  /** True once a piece beyond the window was refused. From then on, the window always applies. */
-  private boolean overflowed;
 
   /** The round trip of the last answered piece. */
   private long roundTripNanos;
@@ -74,18 +63,6 @@ final class Transfers {
     return transfer.done;
   }
 
-  /**
-   * Returns whether the link is so fast and short that delays come from threads that wait for a
-   * core. A smaller window would then only leave cores idle.
-   */
-  private boolean isFast() {
-    return quickBytes >= FAST_BYTES && !overflowed;
-  }
-
-  private boolean hasRoom() {
-    return window.hasRoom() || (isFast() && window.flyingBytes() < window.maxQueueBytes());
-  }
-
   private void send() {
     // A piece may fail before its call returns.
     if (sending) {
@@ -94,7 +71,7 @@ final class Transfers {
     sending = true;
     try {
       long beforeBytes = window.flyingBytes();
-      while (hasRoom() && !ready.isEmpty()) {
+      while (window.hasRoom() && !ready.isEmpty()) {
         if (window.flyingBytes() - beforeBytes >= MAX_BURST_BYTES
             || (window.flyingBytes() > 0 && crowded.getAsBoolean())) {
           sendLater();
@@ -113,7 +90,7 @@ final class Transfers {
       sendScheduled = true;
       long burstNanos = roundTripNanos / Math.max(1, window.limitBytes() / MAX_BURST_BYTES);
       scope.later(
-          Math.max(PIECE_NANOS, burstNanos),
+          Math.max(MIN_BURST_NANOS, burstNanos),
           () -> {
             sendScheduled = false;
             send();
@@ -156,10 +133,7 @@ final class Transfers {
       long size =
           Math.max(
               window.pieceBytes(),
-              Long.highestOneBit(
-                  Math.max(
-                      isFast() ? 2 * quickBytes : quickBytes,
-                      (window.limitBytes() - Window.MIN_BYTES) / 2)));
+              Long.highestOneBit((window.limitBytes() - Window.MIN_BYTES) / 2));
       int count = (int) Math.min(Math.min(size, MAX_PIECE_BYTES), bytes - next);
       long from = next;
       next += count;
@@ -167,7 +141,6 @@ final class Transfers {
       if (next == bytes) {
         ready.remove(this);
       }
-      boolean beyond = !window.hasRoom();
       Window.Piece piece = window.sent(count, scope.nowNanos());
       mover
           .move(from, count)
@@ -176,16 +149,9 @@ final class Transfers {
                 if (problem == null) {
                   window.answered(piece, scope.nowNanos());
                   roundTripNanos = scope.nowNanos() - piece.sentNanos();
-                  quickBytes =
-                      Math.max(
-                          quickBytes - quickBytes / 64,
-                          Math.min(
-                              MAX_PIECE_BYTES, count * PIECE_NANOS / Math.max(1, roundTripNanos)));
                   stopped |= !goesOn;
                 } else {
                   window.lost(piece);
-                  quickBytes = 0;
-                  overflowed |= beyond && Failures.cause(problem) instanceof RefusedException;
                   if (failure == null || from < failedFrom) {
                     failure = problem;
                     failedFrom = from;

@@ -2,6 +2,7 @@ package io.quorate.replication.training.node;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
@@ -31,6 +32,7 @@ public final class WorkerDriver {
 
   private final Scope loop;
   private final MasterLink link;
+  private final HeldResults held;
   private final int parameters;
   private final List<WorkerLane<?>> lanes = new ArrayList<>();
   private final Environment environment;
@@ -44,16 +46,18 @@ public final class WorkerDriver {
       Environment environment,
       TrainingOptions options,
       int parameters,
+      int parallelism,
       String data,
       Supplier<Optional<NodeId>> master) {
     this.environment = environment;
     this.parameters = parameters;
     EventLoop events = environment.eventLoop("training");
     String name = "worker of job " + options.job();
-    this.loop = new Scope(events, environment.clock(), name, () -> finished.complete(null));
+    this.loop = new Scope(events, environment.clock(), name, this::abandon);
     Executor lookups = environment.blockingExecutor("training-leader-" + options.job());
     LeaderLookup leader = new LeaderLookup(loop, lookups, master);
     this.link = new MasterLink(loop, options, data, parameters, leader);
+    this.held = new HeldResults(MemoryBudget.of(environment), options, parameters, parallelism);
     Handler handler =
         new Handler() {
           @Override
@@ -96,7 +100,8 @@ public final class WorkerDriver {
     }
     List<Lane<?>> own = Stream.<Lane<?>>generate(lanes).limit(parallelism).toList();
     String data = dataOf(own.get(0).batches());
-    WorkerDriver worker = new WorkerDriver(environment, options, parameters, data, master);
+    WorkerDriver worker =
+        new WorkerDriver(environment, options, parameters, parallelism, data, master);
     for (int number = 0; number < parallelism; number++) {
       worker.add(own.get(number), parameters, number);
     }
@@ -130,9 +135,14 @@ public final class WorkerDriver {
     }
     Channels channels = new Channels(environment, opened, link.options());
     link.open(environment, channels);
-    PeerService service = new PeerService(link, channels, parameters);
-    peers = Optional.of(service);
-    lanes.forEach(lane -> lane.open(service));
+    peers = Optional.of(new PeerService(link, held, parameters));
+    lanes.forEach(lane -> lane.open(held));
+  }
+
+  /** The environment has closed, and so has this worker. */
+  private void abandon() {
+    held.close();
+    finished.complete(null);
   }
 
   /** Completes when the job is over, or after {@link #close}. */
@@ -143,6 +153,7 @@ public final class WorkerDriver {
   /** The job is over for this worker. */
   private void end(Optional<Throwable> failure) {
     lanes.forEach(WorkerLane::stop);
+    held.close();
     // Another worker of the job may start as soon as this one has finished.
     endpoint.whenComplete(
         (opened, problem) -> {
@@ -172,7 +183,7 @@ public final class WorkerDriver {
     loop.execute(
         () -> {
           lanes.forEach(WorkerLane::stop);
-          if (!link.options().codec().isStateful()) {
+          if (!link.options().codec().isStateful() && held.isEmpty()) {
             finished.complete(null);
           }
           free.whenComplete((left, failure) -> finished.complete(null));
@@ -188,9 +199,10 @@ public final class WorkerDriver {
       return;
     }
     // Closes even if the master has not received the message: it detects the departure anyway.
-    link.sayGoodBye()
+    link.sayGoodBye(held)
         .whenComplete(
             (answer, failure) -> {
+              held.close();
               opened.close();
               free.complete(null);
             });

@@ -5,7 +5,6 @@ import io.quorate.core.Text;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
 import io.quorate.replication.training.GradientCodec;
-import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.ShardComputer;
@@ -40,10 +39,13 @@ final class WorkerLane<B> {
   private final Consumer<Optional<Throwable>> ending;
   private final Stages stages;
   private final Executor threads;
-  private PeerService peers;
+  private HeldResults held;
 
   /** The request for the next task, if it has left with the last result. */
   private Optional<MasterLink.EarlyPoll> early = Optional.empty();
+
+  /** Counts the ended turns. A turn outlasts its work if a cancelled gradient keeps running. */
+  private long turns;
 
   private volatile boolean stopped;
   private volatile Optional<Work> current = Optional.empty();
@@ -70,8 +72,8 @@ final class WorkerLane<B> {
     this.threads = environment.blockingExecutor("training-" + link.options().job() + "-" + lane);
   }
 
-  void open(PeerService peers) {
-    this.peers = peers;
+  void open(HeldResults held) {
+    this.held = held;
     begin();
   }
 
@@ -96,6 +98,7 @@ final class WorkerLane<B> {
   }
 
   private void next(Throwable failure) {
+    turns++;
     current = Optional.empty();
     if (stopped) {
       return;
@@ -114,7 +117,11 @@ final class WorkerLane<B> {
       begin();
       return;
     }
-    log.debug("retrying node={} lane={}", environment.self(), lane, cause);
+    if (cause instanceof Error) {
+      log.error("work failed, retrying node={} lane={}", environment.self(), lane, cause);
+    } else {
+      log.debug("retrying node={} lane={}", environment.self(), lane, cause);
+    }
     // A late answer is no reason to join again: the master says so if it has lost this worker.
     link.warnIfAlone(cause);
     loop.schedule(PAUSE_NANOS, this::begin);
@@ -141,8 +148,15 @@ final class WorkerLane<B> {
   private CompletableFuture<Void> work(TrainingMessage.Task task, Optional<Slice> parameters) {
     Work work = task.work();
     current = Optional.of(work);
-    keepAlive(work);
-    peers.begin(work);
+    keepAlive(work, turns);
+    held.begin(work, link.joins());
+    Optional<ShardComputer.Computed> known = held.find(work.term(), work.step(), work.shard());
+    if (known.isPresent()) {
+      // A result that the master refuses is computed again, instead of being repeated.
+      return task.roster() == 0
+          ? deliver(work, known.get()).thenRun(() -> held.drop(work))
+          : report(work, known.get());
+    }
     SharedModel model = link.model(task.version(), task.roster(), parameters);
     return begin(work)
         .thenCompose(begun -> begun ? compute(task, model) : none())
@@ -263,32 +277,55 @@ final class WorkerLane<B> {
       return CompletableFuture.completedFuture(null);
     }
     ShardComputer.Computed computed = result.get();
-    Runnable poll = () -> early = link.pollAfter(work);
     if (task.roster() == 0) {
-      return link.deliver(work, computed, () -> isCurrent(work), poll).thenRun(() -> {});
+      return deliver(work, computed).thenRun(() -> {});
     }
-    Loss loss = computed.loss();
-    TrainingMessage held = new PeerMessage.Held(work, loss.sum(), loss.weight(), computed.crc());
-    // The computer reuses its array for the next shard.
-    return onThread(computed.bytes()::toByteArray)
-        .thenCompose(
-            bytes -> {
-              if (!peers.hold(work, bytes)) {
-                return CompletableFuture.completedFuture(null);
-              }
-              CompletableFuture<TrainingMessage> told = link.ask(held);
-              poll.run();
-              return told.thenRun(() -> {});
-            });
+    if (held.reserve(computed)) {
+      return hold(work, computed).thenCompose(kept -> kept ? report(work, computed) : done());
+    }
+    return deliver(work, computed).thenCompose(taken -> taken ? done() : insist(work, computed));
   }
 
-  /** Tells the master that the work is still running; learns whether it is obsolete. */
-  private void keepAlive(Work work) {
+  private static CompletableFuture<Void> done() {
+    return CompletableFuture.completedFuture(null);
+  }
+
+  private CompletableFuture<Boolean> deliver(Work work, ShardComputer.Computed result) {
+    return link.deliver(work, result, () -> isCurrent(work), () -> early = link.pollAfter(work));
+  }
+
+  /** Copies a result for which memory is reserved, since the computer reuses its array. */
+  private CompletableFuture<Boolean> hold(Work work, ShardComputer.Computed result) {
+    return onThread(result::copy)
+        .whenComplete((copy, failure) -> held.release(result))
+        .thenApply(copy -> held.put(work, copy));
+  }
+
+  private CompletableFuture<Void> report(Work work, ShardComputer.Computed result) {
+    CompletableFuture<TrainingMessage> told = link.ask(PeerMessage.Held.of(work, result));
+    early = link.pollAfter(work);
+    return told.thenRun(() -> {});
+  }
+
+  /**
+   * Holds a result beyond the budget for a master of release 4aa5a810, which takes it no other way.
+   */
+  private CompletableFuture<Void> insist(Work work, ShardComputer.Computed result) {
+    return link.ask(new TrainingMessage.Busy(work))
+        .thenCompose(
+            answer ->
+                answer instanceof TrainingMessage.Taken && held.put(work, result.copy())
+                    ? link.ask(PeerMessage.Held.of(work, result)).thenRun(() -> {})
+                    : done());
+  }
+
+  /** Tells the master that this worker is alive until the turn ends; learns of obsolete work. */
+  private void keepAlive(Work work, long turn) {
     long period = link.options().limits().workerTimeout().toNanos() / 4;
     loop.schedule(
         period,
         () -> {
-          if (isCurrent(work)) {
+          if (turn == turns && !stopped) {
             link.ask(new TrainingMessage.Busy(work))
                 .whenComplete(
                     (answer, failure) -> {
@@ -300,7 +337,7 @@ final class WorkerLane<B> {
                         lookForMaster(work);
                       }
                     });
-            keepAlive(work);
+            keepAlive(work, turn);
           }
         });
   }

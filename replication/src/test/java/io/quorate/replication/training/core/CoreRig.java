@@ -104,7 +104,7 @@ final class CoreRig {
     try {
       ShardComputer.Computed computed =
           computer.compute(work, model, new float[0], Optional.empty(), () -> false);
-      return part(work, computed.loss(), computed.bytes().toByteArray());
+      return part(work, computed.loss(), computed.copy().bytes().array());
     } catch (Exception e) {
       throw new AssertionError(e);
     }

@@ -39,7 +39,7 @@ class TrainingStateTest {
                 state.residuals()[shard],
                 Optional.of(GradientCodec.dense()),
                 () -> false);
-        byte[] bytes = computed.bytes().toByteArray();
+        byte[] bytes = computed.copy().bytes().array();
         PartBuffer buffer = new PartBuffer(work, bytes.length, new byte[bytes.length]);
         buffer.add(CoreRig.part(work, computed.loss(), bytes));
         reducer.add(state.step(), SimulatedJob.PARAMETERS, buffer.result(NodeId.of("w")), false);

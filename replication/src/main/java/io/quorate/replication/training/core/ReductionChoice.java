@@ -1,0 +1,116 @@
+package io.quorate.replication.training.core;
+
+import java.util.OptionalLong;
+
+/**
+ * Decides whether workers hold their results. Holding saves transfers through the master, and risks
+ * computations. It is chosen only while those transfers are a large part of a step, so a fault
+ * costs little more than holding saves. Each step renews the measurements.
+ */
+final class ReductionChoice {
+  /** Holding pays while computing takes at most this many times as long as the saved transfers. */
+  private static final int MAX_COMPUTING = 4;
+
+  /** Shorter stalls come from threads and garbage collection, and say nothing about the links. */
+  private static final long MIN_INTERVAL_NANOS = 50_000_000;
+
+  /** After a failure, the master reduces for this many times as long as the attempt has taken. */
+  private static final int PAUSE_FACTOR = 8;
+
+  private static final int MAX_FIRST_PAUSE_STEPS = 16;
+  private static final int MAX_DOUBLINGS = 3;
+
+  private final int shards;
+  private final long modelBytes;
+
+  /** The measurements of the step that has begun last. */
+  private TransferTimes times = new TransferTimes();
+
+  /** The time in which the master moves one model, from the last step that has shown it. */
+  private OptionalLong modelNanos = OptionalLong.empty();
+
+  private long shardNanos;
+
+  /** The estimated duration of a step on the master. */
+  private long masterStepNanos;
+
+  /** Failed reductions since the last good one, and the steps until the next attempt. */
+  private int failures;
+
+  private int pauseSteps;
+
+  /** The beginning of the present interval of a gathering, and the bytes that have come in it. */
+  private long intervalNanos;
+
+  private long intervalBytes;
+  private long missingBytes;
+
+  ReductionChoice(int shards, int parameters) {
+    this.shards = shards;
+    this.modelBytes = (long) Float.BYTES * parameters;
+  }
+
+  TransferTimes times() {
+    return times;
+  }
+
+  /** Begins the measurements of a step, and returns whether its results should be held. */
+  boolean begin(int workers, int lanes) {
+    boolean pays = pays(workers, lanes);
+    times = new TransferTimes();
+    boolean paused = pauseSteps > 0;
+    pauseSteps -= paused ? 1 : 0;
+    return pays && !paused;
+  }
+
+  /** Returns whether holding pays, by the newest measurements; true if there are none. */
+  boolean pays(int workers, int lanes) {
+    times.linkNanos(modelBytes).ifPresent(nanos -> modelNanos = OptionalLong.of(nanos));
+    shardNanos = times.shardNanos().orElse(shardNanos);
+    long computingNanos = shardNanos * ((shards - 1) / Math.max(1, lanes) + 1);
+    masterStepNanos = computingNanos + (workers + shards) * modelNanos.orElse(0);
+    return modelNanos.isEmpty()
+        || computingNanos <= MAX_COMPUTING * 2L * workers * modelNanos.getAsLong();
+  }
+
+  void beginGathering(long nowNanos) {
+    intervalNanos = nowNanos;
+    intervalBytes = 0;
+    missingBytes = modelBytes;
+  }
+
+  void gathered(int bytes) {
+    intervalBytes += bytes;
+    missingBytes -= bytes;
+  }
+
+  /**
+   * Returns whether all results would reach the master sooner than the rest of their sum, at the
+   * speed that the sum has had in the last interval.
+   *
+   * @param unknownNanos replaces the time for all results if no step has shown it
+   */
+  boolean isGatheringLate(long nowNanos, long unknownNanos) {
+    long resultsNanos = modelNanos.isEmpty() ? unknownNanos : shards * modelNanos.getAsLong();
+    long nanos = nowNanos - intervalNanos;
+    if (nanos < Math.max(MIN_INTERVAL_NANOS, resultsNanos / 2)) {
+      return false;
+    }
+    boolean late = (double) missingBytes * nanos > (double) intervalBytes * resultsNanos;
+    intervalNanos = nowNanos;
+    intervalBytes = 0;
+    return late;
+  }
+
+  void succeeded() {
+    failures = 0;
+  }
+
+  /** Records an attempt that has failed after {@code nanos}; returns the steps until the next. */
+  int failed(long nanos) {
+    long steps = 1 + PAUSE_FACTOR * nanos / Math.max(1, masterStepNanos);
+    pauseSteps =
+        (int) Math.min(steps, MAX_FIRST_PAUSE_STEPS) << Math.min(failures++, MAX_DOUBLINGS);
+    return pauseSteps;
+  }
+}
