@@ -14,7 +14,7 @@ public interface RateSchedule {
    * Returns the rate of a step.
    *
    * @param step the number of completed steps, from 0 on; without lock step, the number of results
-   * @return a finite number above 0
+   * @return a finite number, at least 0; at 0, the parameters stay as they are
    */
   double rate(long step);
 
@@ -32,7 +32,7 @@ public interface RateSchedule {
    * steps, then stays constant.
    *
    * @param first finite, above 0
-   * @param last finite, above 0
+   * @param last finite, at least 0
    * @param steps at least 1
    * @throws IllegalArgumentException if an argument is out of its range
    * @see <a href="https://arxiv.org/abs/1608.03983">Loshchilov and Hutter 2017, SGDR, equation

@@ -59,9 +59,23 @@ class RateScheduleTest {
   }
 
   @Test
+  void a_step_at_the_rate_0_updates_the_moments_and_leaves_the_parameters() {
+    Optimizer optimizer =
+        Optimizer.scheduled(
+            RateSchedule.cosine(1e-3, 0, 100), rate -> Optimizer.adamW(AdamOptions.of(rate, 0.01)));
+    float[] parameters = {1, 0};
+    float[][] moments = new float[optimizer.slots()][2];
+
+    optimizer.apply(parameters, new float[] {1, 1e30f}, 1, moments, 100);
+
+    assertThat(parameters).containsExactly(1, 0);
+    assertThat(moments[0][0]).isPositive();
+  }
+
+  @Test
   void what_is_out_of_range_is_named() {
-    assertThatThrownBy(() -> RateSchedule.cosine(1, 0, 10))
-        .hasMessage("last must be more than 0 and finite, was 0.0");
+    assertThatThrownBy(() -> RateSchedule.cosine(1, -1, 10))
+        .hasMessage("last must be at least 0 and finite, was -1.0");
     assertThatThrownBy(() -> RateSchedule.staircase(1, 2, 10))
         .hasMessage("factor must be more than 0 to 1, was 2.0");
     assertThatThrownBy(() -> RateSchedule.constant(1).afterWarmUp(0))

@@ -15,9 +15,15 @@ public final class Scheduled implements Optimizer {
     this.schedule = schedule;
     this.optimizer = optimizer;
     // The description contains the schedule's initial rate.
-    Optimizer first = optimizer.apply(schedule.rate(0));
+    Optimizer first = optimizerOf(0);
     this.description = "scheduled by " + schedule.description() + ": " + first.description();
     this.slots = first.slots();
+  }
+
+  /** Optimizers refuse the rate 0. The smallest rate moves no float either, and updates moments. */
+  private Optimizer optimizerOf(long step) {
+    double rate = schedule.rate(step);
+    return optimizer.apply(rate == 0 ? Double.MIN_NORMAL : rate);
   }
 
   @Override
@@ -38,9 +44,7 @@ public final class Scheduled implements Optimizer {
 
   /** The optimizer that {@code any} uses in {@code step}. */
   public static Optimizer at(Optimizer any, long step) {
-    return any instanceof Scheduled own
-        ? at(own.optimizer.apply(own.schedule.rate(step)), step)
-        : any;
+    return any instanceof Scheduled own ? at(own.optimizerOf(step), step) : any;
   }
 
   @Override

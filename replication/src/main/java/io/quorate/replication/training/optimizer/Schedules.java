@@ -25,7 +25,9 @@ public final class Schedules {
   public record Cosine(double first, double last, long steps) implements RateSchedule {
     public Cosine {
       requireRate("first", first);
-      requireRate("last", last);
+      if (!(last >= 0) || Double.isInfinite(last)) {
+        throw new IllegalArgumentException("last must be at least 0 and finite, was " + last);
+      }
       requireSteps(steps);
     }
 
