@@ -283,6 +283,7 @@ class ArchitectureTest {
           Map.entry("io.quorate.core.transport.tcp.TlsContexts", "reads keys and certificates"),
           Map.entry("io.quorate.core.transport.tcp.UdpDatagrams", "UDP"),
           Map.entry("io.quorate.replication.data.PathFolder", "reads the user's training data"),
+          Map.entry("io.quorate.replication.training.WeightFiles", "reads the user's weights"),
           Map.entry("io.quorate.replication.calls.Admission", "passes on an interrupt"),
           Map.entry("io.quorate.resilience.RealTime", "the real clock and timer"),
           Map.entry("io.quorate.resilience.balance.Subset", "detects targets without own equality"),

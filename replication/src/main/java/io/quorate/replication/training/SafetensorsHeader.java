@@ -1,6 +1,8 @@
 package io.quorate.replication.training;
 
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
@@ -12,9 +14,10 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
-/** The JSON header of a safetensors file. The parser accepts only the structure of that header. */
+/** The JSON header of a safetensors file, or an index of shards. Other JSON is refused. */
 final class SafetensorsHeader {
   private static final String METADATA = "__metadata__";
+  private static final String BLANKS = " \t\r\n";
 
   /** A tensor, whose data has the bytes from {@code begin} to just before {@code end}. */
   record Tensor(String name, String type, List<Integer> shape, long begin, long end) {}
@@ -32,8 +35,8 @@ final class SafetensorsHeader {
     this.text = text;
   }
 
-  /** Encodes a header for F32 tensors, padded so that the data is aligned. */
-  static byte[] encode(ParameterLayout layout, Map<String, String> metadata) {
+  /** Encodes a header, padded so that the data is aligned. */
+  static byte[] encode(List<Tensor> tensors, Map<String, String> metadata) {
     List<String> members = new ArrayList<>();
     if (!metadata.isEmpty()) {
       members.add(
@@ -41,18 +44,20 @@ final class SafetensorsHeader {
               .map(pair -> quote(pair.getKey()) + ":" + quote(pair.getValue()))
               .collect(Collectors.joining(",", quote(METADATA) + ":{", "}")));
     }
-    for (ParameterLayout.Entry entry : layout.entries()) {
+    for (Tensor entry : tensors) {
       if (entry.name().equals(METADATA)) {
         throw new IllegalArgumentException("a tensor must not have the name " + METADATA);
       }
       members.add(
           quote(entry.name())
-              + ":{\"dtype\":\"F32\",\"shape\":"
+              + ":{\"dtype\":\""
+              + entry.type()
+              + "\",\"shape\":"
               + entry.shape().toString().replace(" ", "")
               + ",\"data_offsets\":["
-              + 4L * entry.from()
+              + entry.begin()
               + ","
-              + 4L * entry.to()
+              + entry.end()
               + "]}");
     }
     String json = "{" + String.join(",", members) + "}";
@@ -73,7 +78,69 @@ final class SafetensorsHeader {
     return out.append('"').toString();
   }
 
-  static SafetensorsHeader parse(ByteBuffer bytes) throws IOException {
+  /** Reads a header. Stops at the first byte behind its JSON, since the length may be damaged. */
+  static SafetensorsHeader read(InputStream in, int length) throws IOException {
+    ByteArrayOutputStream json = new ByteArrayOutputStream();
+    int depth = 0;
+    boolean quoted = false;
+    boolean escaped = false;
+    for (int left = length; left > 0; ) {
+      byte[] chunk = in.readNBytes(Math.min(left, 8_192));
+      if (chunk.length == 0) {
+        throw Safetensors.invalid("it ends within its header");
+      }
+      for (byte next : chunk) {
+        if (depth == 0 && BLANKS.indexOf(next) < 0 && (next != '{' || json.size() > 0)) {
+          throw Safetensors.invalid(
+              "its header of " + length + " bytes has no JSON at byte " + (length - left));
+        }
+        if (depth > 0 || next == '{') {
+          json.write(next);
+        }
+        depth += quoted ? 0 : next == '{' ? 1 : next == '}' ? -1 : 0;
+        quoted ^= next == '"' && !escaped;
+        escaped = next == '\\' && !escaped;
+        left--;
+      }
+    }
+    return parse(ByteBuffer.wrap(json.toByteArray()));
+  }
+
+  /** The file of each tensor, from an index such as {@code model.safetensors.index.json}. */
+  static Map<String, String> weightMap(byte[] json) throws IOException {
+    SafetensorsHeader index = new SafetensorsHeader(new String(json, StandardCharsets.UTF_8));
+    Map<String, String> files = new TreeMap<>();
+    index.sequence(
+        '{',
+        '}',
+        () -> {
+          if (index.key().equals("weight_map")) {
+            index.sequence('{', '}', () -> files.put(index.key(), index.string()));
+          } else {
+            index.skipValue();
+          }
+        });
+    if (files.isEmpty()) {
+      throw new IOException("not an index of shards: it has no weight_map");
+    }
+    return files;
+  }
+
+  private void skipValue() throws IOException {
+    for (int depth = 0; at < text.length(); ) {
+      char next = text.charAt(at);
+      if (next == '"') {
+        string();
+      } else if (depth == 0 && (next == ',' || next == '}')) {
+        return;
+      } else {
+        depth += next == '{' || next == '[' ? 1 : next == '}' || next == ']' ? -1 : 0;
+        at++;
+      }
+    }
+  }
+
+  private static SafetensorsHeader parse(ByteBuffer bytes) throws IOException {
     SafetensorsHeader header;
     try {
       header = new SafetensorsHeader(StandardCharsets.UTF_8.newDecoder().decode(bytes).toString());
@@ -81,9 +148,6 @@ final class SafetensorsHeader {
       throw new IOException("not a valid safetensors file: its header is not UTF-8", e);
     }
     header.sequence('{', '}', header::member);
-    if (!header.text.substring(header.at).isBlank()) {
-      throw header.expected("the end");
-    }
     header.tensors.sort(Comparator.comparingLong(Tensor::begin).thenComparingLong(Tensor::end));
     return header;
   }
@@ -218,7 +282,7 @@ final class SafetensorsHeader {
   }
 
   private void skipBlanks() {
-    while (at < text.length() && " \t\r\n".indexOf(text.charAt(at)) >= 0) {
+    while (at < text.length() && BLANKS.indexOf(text.charAt(at)) >= 0) {
       at++;
     }
   }

@@ -4,10 +4,14 @@ import io.quorate.core.Text;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.FloatBuffer;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
@@ -16,21 +20,38 @@ import java.util.function.UnaryOperator;
  * Tensors by name, which can be read from and written to the safetensors format. Immutable and
  * thread-safe.
  *
+ * <p>A tied tensor is stored once. Its other names are keys of the metadata whose value is the
+ * stored name, as {@code safetensors.torch.save_model} writes them. Each method accepts them too.
+ *
  * @see <a href="https://github.com/huggingface/safetensors">safetensors</a>
  */
 public final class Weights {
   private final ParameterLayout layout;
   private final float[] values;
   private final SortedMap<String, String> metadata;
+  private final Map<String, ParameterLayout.Entry> entries = new TreeMap<>();
+
+  /** The exact contents of the tensors that have no floating-point type. */
+  private final Map<String, Safetensors.Integers> integers;
 
   /** Takes {@code values} without a copy. */
   Weights(ParameterLayout layout, float[] values, Map<String, String> metadata) {
+    this(layout, values, Map.of(), metadata);
+  }
+
+  Weights(
+      ParameterLayout layout,
+      float[] values,
+      Map<String, Safetensors.Integers> integers,
+      Map<String, String> metadata) {
     if (values.length != layout.size()) {
       throw new IllegalArgumentException(
           "values must be the " + layout.size() + " numbers of the layout, were " + values.length);
     }
     this.layout = layout;
     this.values = values;
+    this.integers = integers;
+    layout.entries().forEach(entry -> entries.put(entry.name(), entry));
     this.metadata = Collections.unmodifiableSortedMap(new TreeMap<>(metadata));
   }
 
@@ -44,8 +65,8 @@ public final class Weights {
   }
 
   /**
-   * Reads a safetensors file to its end, and leaves the stream open. Converts F16, BF16, F64,
-   * integers and booleans to floats.
+   * Reads a safetensors file to its end, and leaves the stream open. Converts F16, BF16 and F64 to
+   * floats. Integers and booleans can be read as floats too, and keep their type and exact values.
    *
    * @throws IOException if the stream fails, or the file is damaged or has another format
    */
@@ -53,9 +74,66 @@ public final class Weights {
     return Safetensors.read(in);
   }
 
-  /** Writes a safetensors file with tensors of the type F32, and leaves the stream open. */
+  /**
+   * Reads a safetensors file. If the name ends with {@code .json}, as in {@code
+   * model.safetensors.index.json}, reads and joins the shards that this index names.
+   *
+   * @throws IOException if a file is missing, is damaged or has another format; names the file
+   */
+  public static Weights read(Path file) throws IOException {
+    return WeightFiles.read(file);
+  }
+
+  static Weights join(List<Weights> parts) {
+    List<ParameterLayout.Entry> all = new ArrayList<>();
+    Map<String, Safetensors.Integers> integers = new TreeMap<>();
+    Map<String, String> metadata = new TreeMap<>();
+    int size = 0;
+    for (Weights part : parts) {
+      for (ParameterLayout.Entry entry : part.layout.entries()) {
+        all.add(new ParameterLayout.Entry(entry.name(), entry.shape(), size));
+        size += entry.length();
+      }
+      integers.putAll(part.integers);
+      metadata.putAll(part.metadata);
+    }
+    FloatBuffer values = FloatBuffer.allocate(size);
+    parts.forEach(part -> values.put(part.values));
+    return new Weights(new ParameterLayout(all), values.array(), integers, metadata);
+  }
+
+  /** Writes a safetensors file with floats as F32, and leaves the stream open. */
   public void write(OutputStream out) throws IOException {
-    Safetensors.write(layout, values, metadata, out);
+    Safetensors.write(layout, values, integers, metadata, out);
+  }
+
+  /**
+   * These tensors, followed by tensors of the type I64, such as {@code num_batches_tracked}.
+   *
+   * @param added names the parts of {@code numbers}
+   * @throws IllegalArgumentException if a name is taken, or the layout has another size
+   */
+  public Weights withIntegers(ParameterLayout added, long[] numbers) {
+    float[] rounded = new float[numbers.length];
+    for (int i = 0; i < rounded.length; i++) {
+      rounded[i] = numbers[i];
+    }
+    Map<String, Safetensors.Integers> exact = new TreeMap<>();
+    Weights more = new Weights(added, rounded, exact, Map.of());
+    for (ParameterLayout.Entry entry : added.entries()) {
+      long[] part = Arrays.copyOfRange(numbers, entry.from(), entry.to());
+      exact.put(entry.name(), Safetensors.Integers.of(part));
+    }
+    return join(List.of(this, more));
+  }
+
+  /** Returns whether there is a tensor of this name. */
+  public boolean contains(String name) {
+    return entries.containsKey(storedName(name));
+  }
+
+  private String storedName(String name) {
+    return entries.containsKey(name) ? name : metadata.getOrDefault(name, name);
   }
 
   /** The names and shapes. */
@@ -68,9 +146,12 @@ public final class Weights {
     return metadata;
   }
 
-  /** The same tensors with other metadata. */
+  /** The same tensors with other metadata. The names of tied tensors stay. */
   public Weights withMetadata(Map<String, String> metadata) {
-    return new Weights(layout, values, metadata);
+    Map<String, String> all = new TreeMap<>(this.metadata);
+    all.keySet().removeIf(key -> !contains(key));
+    all.putAll(metadata);
+    return new Weights(layout, values, integers, all);
   }
 
   /**
@@ -79,14 +160,22 @@ public final class Weights {
    * @throws IllegalArgumentException if two tensors get the same name
    */
   public Weights renamed(UnaryOperator<String> names) {
-    List<ParameterLayout.Entry> entries =
+    List<ParameterLayout.Entry> moved =
         layout.entries().stream()
             .map(
                 entry ->
                     new ParameterLayout.Entry(
                         names.apply(entry.name()), entry.shape(), entry.from()))
             .toList();
-    return new Weights(new ParameterLayout(entries), values, metadata);
+    Map<String, Safetensors.Integers> exact = new TreeMap<>();
+    integers.forEach((name, tensor) -> exact.put(names.apply(name), tensor));
+    Map<String, String> texts = new TreeMap<>();
+    metadata.forEach(
+        (key, text) -> {
+          boolean tied = entries.containsKey(text);
+          texts.put(tied ? names.apply(key) : key, tied ? names.apply(text) : text);
+        });
+    return new Weights(new ParameterLayout(moved), values, exact, texts);
   }
 
   /**
@@ -97,6 +186,19 @@ public final class Weights {
   public float[] tensor(String name) {
     ParameterLayout.Entry entry = entry(name);
     return Arrays.copyOfRange(values, entry.from(), entry.to());
+  }
+
+  /**
+   * The exact values of a tensor of integers or booleans, in row-major order.
+   *
+   * @throws IllegalArgumentException if there is no such tensor, or it has a floating-point type
+   */
+  public long[] integers(String name) {
+    Safetensors.Integers exact = integers.get(entry(name).name());
+    if (exact == null) {
+      throw new IllegalArgumentException("tensor " + name + " has floats: read it with tensor");
+    }
+    return exact.values();
   }
 
   /**
@@ -124,8 +226,7 @@ public final class Weights {
   }
 
   private ParameterLayout.Entry entry(String name) {
-    return layout
-        .find(name)
+    return Optional.ofNullable(entries.get(storedName(name)))
         .orElseThrow(
             () ->
                 new IllegalArgumentException(

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Base64;
@@ -111,5 +113,28 @@ class WeightsTest {
       }
     }
     assertThat(refused).isBetween(5_000, 9_999);
+  }
+
+  @Test
+  void a_damaged_length_of_the_header_is_refused_without_reading_that_much() throws IOException {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    Weights.of(ParameterLayout.of("w", 1_000_000), new float[1_000_000]).write(out);
+    byte[] file = out.toByteArray();
+    ByteBuffer.wrap(file).order(ByteOrder.LITTLE_ENDIAN).putLong(60_000_000);
+    ByteArrayInputStream in = new ByteArrayInputStream(file);
+
+    assertThatThrownBy(() -> Weights.read(in)).hasMessageContaining("header of 60000000 bytes");
+    assertThat(in.available()).isGreaterThan(file.length - 10_000);
+  }
+
+  @Test
+  void a_tied_tensor_is_found_by_its_other_name_even_after_a_renaming() {
+    Weights weights =
+        Weights.of(ParameterLayout.of("head", 2), new float[] {1, 2})
+            .withMetadata(Map.of("embedding", "head", "format", "pt"))
+            .renamed(name -> "model." + name);
+
+    assertThat(weights.parameters(ParameterLayout.of("model.embedding", 2))).containsExactly(1, 2);
+    assertThat(weights.contains("format")).isFalse();
   }
 }

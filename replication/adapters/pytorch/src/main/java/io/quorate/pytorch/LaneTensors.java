@@ -76,23 +76,14 @@ final class LaneTensors {
         .toList();
   }
 
-  /** The present buffers of all scripts, with their full names. */
+  /** The present buffers of floats of all scripts, with their full names. */
   List<ScriptArchive.Buffer> buffers() {
-    List<ScriptArchive.Buffer> all = new ArrayList<>();
-    names
-        .scripts()
-        .forEach(
-            (script, prefix) -> {
-              for (ScriptArchive.Buffer own : ScriptArchive.buffersOf(script)) {
-                all.add(
-                    new ScriptArchive.Buffer(
-                        prefix + own.name(),
-                        own.shape(),
-                        own.values(),
-                        own.frozen(),
-                        own.statistic()));
-              }
-            });
+    return allBuffers().floats();
+  }
+
+  private ScriptArchive.Buffers allBuffers() {
+    ScriptArchive.Buffers all = new ScriptArchive.Buffers();
+    names.scripts().forEach((script, prefix) -> ScriptArchive.addBuffers(script, prefix, all));
     return all;
   }
 
@@ -141,14 +132,26 @@ final class LaneTensors {
       parts.add(values(parameter));
       size = entries.get(entries.size() - 1).to();
     }
-    for (ScriptArchive.Buffer buffer : buffers()) {
+    ScriptArchive.Buffers buffers = allBuffers();
+    for (ScriptArchive.Buffer buffer : buffers.floats()) {
       entries.add(new ParameterLayout.Entry(buffer.name(), buffer.shape(), size));
       parts.add(buffer.values());
       size = entries.get(entries.size() - 1).to();
     }
     FloatBuffer all = FloatBuffer.allocate(size);
     parts.forEach(all::put);
-    return Weights.of(new ParameterLayout(entries), all.array());
+    return withIntegers(Weights.of(new ParameterLayout(entries), all.array()), buffers.integers());
+  }
+
+  private static Weights withIntegers(Weights floats, List<ScriptArchive.IntegerBuffer> buffers) {
+    List<ParameterLayout.Entry> entries = new ArrayList<>();
+    int size = 0;
+    for (ScriptArchive.IntegerBuffer buffer : buffers) {
+      entries.add(new ParameterLayout.Entry(buffer.name(), buffer.shape(), size));
+      size += buffer.values().length;
+    }
+    long[] all = buffers.stream().flatMapToLong(buffer -> Arrays.stream(buffer.values())).toArray();
+    return buffers.isEmpty() ? floats : floats.withIntegers(new ParameterLayout(entries), all);
   }
 
   /** Sets all tensors but the statistics that calibration computes. */
@@ -158,7 +161,7 @@ final class LaneTensors {
     for (Parameter parameter : parameters) {
       String name = names.of(parameter);
       boolean optional =
-          weights.layout().find(name).isEmpty()
+          !weights.contains(name)
               && !lane.isTrained(parameter)
               && !frozen.contains(parameter)
               && isConstant(parameter);
@@ -170,16 +173,34 @@ final class LaneTensors {
       }
     }
     rememberFixed();
-    for (ScriptArchive.Buffer buffer : buffers()) {
+    ScriptArchive.Buffers buffers = allBuffers();
+    for (ScriptArchive.Buffer buffer : buffers.floats()) {
       if (!buffer.statistic()
-          && weights.layout().find(buffer.name()).isPresent()
+          && weights.contains(buffer.name())
           && !Arrays.equals(weights.tensor(buffer.name()), buffer.values())) {
-        throw new IllegalArgumentException(
-            "buffer "
-                + buffer.name()
-                + " of a script cannot be replaced: load the weights in Python, and save the script"
-                + " again");
+        throw irreplaceable(buffer.name());
       }
     }
+    for (ScriptArchive.IntegerBuffer buffer : buffers.integers()) {
+      if (!buffer.name().endsWith("num_batches_tracked")
+          && weights.contains(buffer.name())
+          && !isEqual(weights.tensor(buffer.name()), buffer.values())) {
+        throw irreplaceable(buffer.name());
+      }
+    }
+  }
+
+  /** Compares as floats, since a file may store a mask in any type. */
+  private static boolean isEqual(float[] stored, long[] own) {
+    return stored.length == own.length
+        && IntStream.range(0, own.length).allMatch(i -> stored[i] == (float) own[i]);
+  }
+
+  private static IllegalArgumentException irreplaceable(String buffer) {
+    return new IllegalArgumentException(
+        "buffer "
+            + buffer
+            + " of a script cannot be replaced: load the weights in Python, and save the script"
+            + " again");
   }
 }

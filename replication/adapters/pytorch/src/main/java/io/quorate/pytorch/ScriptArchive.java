@@ -8,11 +8,11 @@ import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.nio.FloatBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.IdentityHashMap;
@@ -23,6 +23,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.IntToLongFunction;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -52,6 +53,16 @@ final class ScriptArchive implements AutoCloseable {
    */
   record Buffer(
       String name, List<Integer> shape, float[] values, boolean frozen, boolean statistic) {}
+
+  /** A tensor of integers or booleans, such as {@code num_batches_tracked} or a mask. */
+  record IntegerBuffer(String name, List<Integer> shape, long[] values) {}
+
+  /** The buffers of a script, or of all scripts in a network. */
+  record Buffers(List<Buffer> floats, List<IntegerBuffer> integers) {
+    Buffers() {
+      this(new ArrayList<>(), new ArrayList<>());
+    }
+  }
 
   /** A module, whose attributes are by name. */
   private record Node(
@@ -125,14 +136,14 @@ final class ScriptArchive implements AutoCloseable {
     }
   }
 
-  /** The present buffers of a loaded script. */
-  static List<Buffer> buffersOf(PtSymbolBlock script) {
+  /** Adds the present buffers of a loaded script, with {@code prefix} before their names. */
+  static void addBuffers(PtSymbolBlock script, String prefix, Buffers all) {
     try {
       Path file = Files.createTempFile("script", ".pt");
       try {
         ScriptSource.writeScript(script, file);
         try (ScriptArchive archive = open(file)) {
-          return archive.buffers();
+          archive.addBuffers(prefix, all);
         }
       } finally {
         Files.delete(file);
@@ -195,49 +206,64 @@ final class ScriptArchive implements AutoCloseable {
     node.children.forEach(child -> visit(child, rootTrains, frozen.contains(node)));
   }
 
-  private List<Buffer> buffers() throws IOException {
-    List<Buffer> buffers = new ArrayList<>();
+  private void addBuffers(String prefix, Buffers all) throws IOException {
     for (Node node : modules) {
       boolean normalises = node.code.contains("_norm") && node.code.contains("self.training");
       for (Map.Entry<String, List<Object>> tensor : node.tensors("__buffers__").entrySet()) {
         List<Object> arguments = tensor.getValue();
         List<Object> storage = items(arguments.get(0));
+        String name = prefix + node.path + tensor.getKey();
+        List<Integer> shape = numbers(arguments.get(2));
+        int[] places =
+            places(((Long) arguments.get(1)).intValue(), shape, numbers(arguments.get(3)));
+        ByteBuffer bytes =
+            ByteBuffer.wrap(read(folder + "data/" + ((Pickle.Key) storage.get(2)).text()))
+                .order(ByteOrder.LITTLE_ENDIAN);
         if (storage.get(1).equals("torch.FloatStorage")) {
-          byte[] bytes = read(folder + "data/" + ((Pickle.Key) storage.get(2)).text());
-          List<Integer> shape = numbers(arguments.get(2));
-          float[] values =
-              gather(bytes, ((Long) arguments.get(1)).intValue(), shape, numbers(arguments.get(3)));
-          buffers.add(
-              new Buffer(
-                  node.path + tensor.getKey(),
-                  shape,
-                  values,
-                  frozen.contains(node),
-                  normalises && !frozen.contains(node)));
+          float[] values = new float[places.length];
+          for (int i = 0; i < values.length; i++) {
+            values[i] = bytes.getFloat(Float.BYTES * places[i]);
+          }
+          boolean isFrozen = frozen.contains(node);
+          all.floats.add(new Buffer(name, shape, values, isFrozen, normalises && !isFrozen));
+        } else {
+          integerReader(storage.get(1), bytes)
+              .map(reader -> Arrays.stream(places).mapToLong(reader).toArray())
+              .ifPresent(values -> all.integers.add(new IntegerBuffer(name, shape, values)));
         }
       }
     }
-    return buffers;
+  }
+
+  private static Optional<IntToLongFunction> integerReader(Object type, ByteBuffer bytes) {
+    return Optional.ofNullable(
+        switch (String.valueOf(type)) {
+          case "torch.LongStorage" -> at -> bytes.getLong(Long.BYTES * at);
+          case "torch.IntStorage" -> at -> bytes.getInt(Integer.BYTES * at);
+          case "torch.ShortStorage" -> at -> bytes.getShort(Short.BYTES * at);
+          case "torch.CharStorage" -> bytes::get;
+          case "torch.ByteStorage", "torch.BoolStorage" -> at -> bytes.get(at) & 0xff;
+          default -> null;
+        });
   }
 
   private static List<Integer> numbers(Object tuple) {
     return items(tuple).stream().map(number -> Math.toIntExact((Long) number)).toList();
   }
 
-  private static float[] gather(
-      byte[] storage, int offset, List<Integer> shape, List<Integer> strides) {
-    FloatBuffer all = ByteBuffer.wrap(storage).order(ByteOrder.LITTLE_ENDIAN).asFloatBuffer();
-    float[] values = new float[shape.stream().reduce(1, Math::multiplyExact)];
-    for (int i = 0; i < values.length; i++) {
+  /** The index in its storage of each number of a tensor, in row-major order. */
+  private static int[] places(int offset, List<Integer> shape, List<Integer> strides) {
+    int[] places = new int[shape.stream().reduce(1, Math::multiplyExact)];
+    for (int i = 0; i < places.length; i++) {
       int at = offset;
       int rest = i;
       for (int axis = shape.size() - 1; axis >= 0; axis--) {
         at += rest % shape.get(axis) * strides.get(axis);
         rest /= shape.get(axis);
       }
-      values[i] = all.get(at);
+      places[i] = at;
     }
-    return values;
+    return places;
   }
 
   /** Returns whether a frozen module would follow the training mode. */

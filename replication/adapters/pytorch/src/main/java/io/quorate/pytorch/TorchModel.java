@@ -146,7 +146,8 @@ public final class TorchModel<B> implements AutoCloseable {
 
   /**
    * All tensors of the trained network, including frozen ones and statistics, for a safetensors
-   * file that PyTorch's {@code load_state_dict} accepts. Integer buffers of scripts are left out.
+   * file that PyTorch's {@code load_state_dict} accepts. Buffers of integers or booleans become
+   * I64.
    *
    * @param parameters as for {@link #open(float[], List)}
    * @param calibration as for {@link #open(float[], List)}
