@@ -18,9 +18,11 @@ import java.util.stream.IntStream;
  * @param titles the rows before the table, not counting blank ones
  * @param header true if the first row of the table has names and no data; only tables of numbers
  *     may lack it
+ * @param repeats true if a later row that equals the header cannot be data
  * @param decimalCommas true if a comma in a number is known to be the decimal mark
  */
-record CsvDialect(char separator, int titles, boolean header, boolean decimalCommas) {
+record CsvDialect(
+    char separator, int titles, boolean header, boolean repeats, boolean decimalCommas) {
   /** The bytes at the beginning of a file that are examined. */
   static final int SAMPLE_BYTES = 1 << 16;
 
@@ -64,7 +66,12 @@ record CsvDialect(char separator, int titles, boolean header, boolean decimalCom
       if (score > bestScore) {
         bestScore = score;
         boolean commas = hasMark(table, ',') && !hasMark(table, '.');
-        best = new CsvDialect(separator, titles, table.isEmpty() || isHeader(table.get(0)), commas);
+        boolean named = table.isEmpty() || isHeader(table.get(0));
+        boolean numbered = !named && isCount(table.get(0), 0);
+        boolean fractions = numbered && hasFractions(table);
+        // The row 0,1 is too likely to be data in a table of integers.
+        boolean header = named || fractions || (numbered && width > 2);
+        best = new CsvDialect(separator, titles, header, !numbered || fractions, commas);
       }
     }
     return Objects.requireNonNull(best, "separators");
@@ -118,15 +125,29 @@ record CsvDialect(char separator, int titles, boolean header, boolean decimalCom
   /** Returns whether the row begins with a name, or continues with names or column numbers. */
   private static boolean isHeader(List<String> row) {
     List<String> rest = texts(row.subList(1, row.size())).stream().map(CsvDialect::bare).toList();
-    boolean counts =
-        IntStream.of(0, 1)
-            .anyMatch(
-                first ->
-                    IntStream.range(0, rest.size())
-                        .allMatch(i -> rest.get(i).equals(Integer.toString(first + i))));
+    boolean counts = isCount(rest, 0) || isCount(rest, 1);
     boolean named = !isMissing(bare(row.get(0)));
     return !isNumber(row.get(0))
         && (named || counts || rest.stream().noneMatch(CsvDialect::isNumber));
+  }
+
+  /** Returns whether the cells count from {@code first} on, as pandas names unnamed columns. */
+  private static boolean isCount(List<String> cells, int first) {
+    return IntStream.range(0, cells.size())
+        .allMatch(i -> bare(cells.get(i)).equals(Integer.toString(first + i)));
+  }
+
+  /** Returns whether a column has only numbers with a decimal mark below the first row. */
+  private static boolean hasFractions(List<List<String>> table) {
+    // Joined files repeat their header.
+    List<List<String>> rows = table.stream().filter(row -> !row.equals(table.get(0))).toList();
+    return !rows.isEmpty()
+        && IntStream.range(0, table.get(0).size())
+            .anyMatch(i -> rows.stream().allMatch(row -> i < row.size() && isFraction(row.get(i))));
+  }
+
+  private static boolean isFraction(String cell) {
+    return isMissing(bare(cell)) || (isNumber(cell) && !bare(cell).matches("[+-]?\\d+"));
   }
 
   private static boolean hasMark(List<List<String>> rows, char mark) {
@@ -193,7 +214,8 @@ record CsvDialect(char separator, int titles, boolean header, boolean decimalCom
       // A format with a fixed separator takes its rows literally, as it did in earlier releases.
       boolean detects = table.separators().length() > 1;
       Predicate<String> isSum = text -> detects && SUM.matcher(text).lookingAt();
-      return rows.continueWith(header, isSum, table.parser(dialect, header));
+      return rows.continueWith(
+          dialect.repeats || !detects ? header : "", isSum, table.parser(dialect, header));
     }
   }
 

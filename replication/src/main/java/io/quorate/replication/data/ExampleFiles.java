@@ -162,10 +162,53 @@ final class ExampleFiles<E> {
     if (files.isEmpty()) {
       throw new IOException("no files of examples in " + folder);
     }
+    Map<String, Column> columns = new TreeMap<>();
     for (String file : files) {
-      counted.add(count(file, broken, checksums));
+      counted.add(
+          format instanceof IndexedFormat<E> indexed
+              ? summarize(indexed, file, checksums, columns)
+              : count(file, broken, checksums));
     }
     return new ExampleIndex(counted, broken.count(), checksums);
+  }
+
+  /** The kind of a column in the first file that has it. */
+  private record Column(String kind, String file) {}
+
+  private ExampleIndex.File summarize(
+      IndexedFormat<E> indexed,
+      String file,
+      Map<String, Long> checksums,
+      Map<String, Column> columns)
+      throws IOException {
+    long bytes = bytes(file);
+    IndexedFormat.Summary summary;
+    try {
+      summary = indexed.summarize(folder, file);
+    } catch (IOException e) {
+      throw new IOException(file + ": " + reason(e), e);
+    }
+    for (Map.Entry<String, String> own : summary.kinds().entrySet()) {
+      Column first = columns.computeIfAbsent(own.getKey(), any -> new Column(own.getValue(), file));
+      if (!first.kind.equals(own.getValue())) {
+        throw new IOException(
+            "column "
+                + own.getKey()
+                + " has "
+                + first.kind
+                + " in "
+                + first.file
+                + ", but "
+                + own.getValue()
+                + " in "
+                + file
+                + ": write all files with one type");
+      }
+    }
+    checksums.put(file, summary.checksum());
+    Marks marks = new Marks();
+    marks.add(0, FilePosition.BEGIN);
+    return new ExampleIndex.File(file, bytes, summary.examples(), marks.all());
   }
 
   private ExampleIndex.File count(String file, BrokenLines broken, Map<String, Long> checksums)
@@ -173,16 +216,6 @@ final class ExampleFiles<E> {
     CRC32C checksum = new CRC32C();
     long bytes = bytes(file);
     Marks marks = new Marks();
-    if (format instanceof IndexedFormat<E> indexed) {
-      try {
-        IndexedFormat.Summary summary = indexed.summarize(folder, file);
-        checksums.put(file, summary.checksum());
-        marks.add(0, FilePosition.BEGIN);
-        return new ExampleIndex.File(file, bytes, summary.examples(), marks.all());
-      } catch (IOException e) {
-        throw new IOException(file + ": " + reason(e), e);
-      }
-    }
     long examples = 0;
     Open<E> open =
         open(file, FilePosition.BEGIN, content -> new CheckedInputStream(content, checksum));

@@ -26,6 +26,7 @@ final class FileKinds {
     add("a zip archive or a workbook: unpack it, or save the table as CSV", 'P', 'K', 3, 4);
     add("a workbook: save the table as CSV", 0xd0, 0xcf, 0x11, 0xe0);
     add("Parquet: read it with ParquetFormat of quorate-parquet", 'P', 'A', 'R', '1', 0x15);
+    add("a pointer of Git LFS: run git lfs pull", "version https://git-lfs".chars().toArray());
     add("Avro" + OWN_FORMAT, 'O', 'b', 'j', 1);
     add("text in UTF-32: save the file in UTF-8", 0xff, 0xfe, 0, 0);
     add("text in UTF-16: save the file in UTF-8", 0xff, 0xfe);

@@ -3,6 +3,9 @@ package io.quorate.replication.data;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
+import java.util.Collections;
+import java.util.Map;
+import java.util.TreeMap;
 
 /**
  * A format whose files state the number of their examples and can be read from any example on, such
@@ -15,14 +18,31 @@ public interface IndexedFormat<E> extends ExampleFormat<E> {
    *
    * @param examples at least 0
    * @param checksum of that index, by which workers compare their files
+   * @param kinds for each column that is read, the kind of its values, such as "numbers". Files are
+   *     refused if they have different kinds for one column
    */
-  record Summary(long examples, long checksum) {}
+  record Summary(long examples, long checksum, Map<String, String> kinds) {
+    public Summary {
+      kinds = Collections.unmodifiableMap(new TreeMap<>(kinds));
+    }
+
+    /** A summary without columns. */
+    public Summary(long examples, long checksum) {
+      this(examples, checksum, Map.of());
+    }
+  }
 
   /**
    * An open file. The line of its position is the number of the next example, from 1 on. The offset
    * grows by the size of each example in memory, approximately.
    */
-  interface Reader<E> extends ExampleReader<E>, Closeable {}
+  interface Reader<E> extends ExampleReader<E>, Closeable {
+    /**
+     * Frees buffers of more than {@code maxBytes} before a pause, and keeps the position. A worker
+     * has one reader for each of its shards.
+     */
+    default void trim(long maxBytes) {}
+  }
 
   /** Reads the index of a file, and no examples. */
   Summary summarize(DataFolder folder, String file) throws IOException;

@@ -79,8 +79,9 @@ record PathFolder(Path root) implements DataFolder {
    */
   private boolean isData(Path path) {
     String name = String.valueOf(path.getFileName());
-    return path.equals(root)
-        || !name.startsWith(".") && !name.startsWith("_") && !name.endsWith("~");
+    // As in Spark, the folder of a partition column such as _day=1 is data.
+    boolean hidden = name.startsWith(".") || (name.startsWith("_") && !name.contains("="));
+    return path.equals(root) || (!hidden && !name.endsWith("~"));
   }
 
   @Override

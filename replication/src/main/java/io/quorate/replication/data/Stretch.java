@@ -126,6 +126,8 @@ final class Stretch<E> {
     }
     if (end == to) {
       close();
+    } else if (open.orElseThrow().reader() instanceof IndexedFormat.Reader<E> reader) {
+      reader.trim(maxBytes);
     }
     return piece.piece();
   }

@@ -13,6 +13,7 @@ import java.util.SplittableRandom;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tables as people and spreadsheets save them. */
@@ -96,5 +97,29 @@ class CsvDialectTest {
       }
     }
     assertThat(refused).isBetween(100, 999);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = ':',
+      value = {
+        "0,1,2/0.5,1.5,2.0/0,1,2/3.5,4.0,5.0 : 2",
+        "0,1/0.5,1/1.5,0 : 2",
+        "0,1,2/5,5,5/0,1,2 : 2",
+        "0,1/1,0/1,1 : 3",
+        "0,1,1/1,0,1 : 2"
+      })
+  void column_numbers_are_a_header_unless_they_may_well_be_data(String file, int examples)
+      throws IOException {
+    byte[] bytes = file.replace('/', '\n').getBytes(StandardCharsets.UTF_8);
+    ExampleReader<Integer> reader =
+        ExampleFormat.csvOfNumbers(List::size)
+            .open(new ByteArrayInputStream(bytes), FilePosition.BEGIN);
+    int count = 0;
+    while (reader.next().isPresent()) {
+      count++;
+    }
+
+    assertThat(count).isEqualTo(examples);
   }
 }

@@ -1,47 +1,84 @@
 package io.quorate.parquet;
 
-import java.math.BigDecimal;
-import java.math.BigInteger;
+import io.quorate.parquet.Leaf.Kind;
+import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
+import java.time.DateTimeException;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.OptionalDouble;
-import org.apache.parquet.example.data.Group;
-import org.apache.parquet.io.api.Binary;
-import org.apache.parquet.schema.LogicalTypeAnnotation;
-import org.apache.parquet.schema.PrimitiveType;
-import org.apache.parquet.schema.Type;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.regex.Pattern;
 
 /**
- * The chosen columns of one row. Each accessor throws an {@link IllegalArgumentException} that
- * names the column if it was not chosen, has another type, or is null where no null is allowed.
+ * The chosen columns of one row. A field of a struct has a name such as {@code user.age}. Each
+ * accessor throws an {@link IllegalArgumentException} that names the column if it was not chosen,
+ * has another type, or is null where no null is allowed.
  */
 public final class ParquetRow {
-  /** A value that is no list. */
-  private record Cell(Group group, int field, int index) {
-    Type type() {
-      return group.getType().getType(field);
+  private static final Pattern DATE = Pattern.compile("\\d{4}-\\d\\d-\\d\\d");
+
+  /** A Java type, and the kinds of values that convert to it. */
+  @SuppressWarnings("ImmutableEnumChecker") // The sets are never changed.
+  private enum Wanted {
+    NUMBER("a number", EnumSet.range(Kind.INTEGER, Kind.TIME)),
+    INTEGER("an integer", EnumSet.of(Kind.INTEGER, Kind.TIMESTAMP, Kind.DATE, Kind.TIME)),
+    INSTANT("a timestamp or a date", EnumSet.of(Kind.TIMESTAMP, Kind.DATE)),
+    TEXT("text, a UUID or a decimal", EnumSet.of(Kind.TEXT, Kind.UUID, Kind.DECIMAL)),
+    BYTES("text or bytes", EnumSet.allOf(Kind.class));
+
+    private final String text;
+    private final Set<Kind> kinds;
+
+    Wanted(String text, Set<Kind> kinds) {
+      this.text = text;
+      this.kinds = kinds;
     }
   }
 
-  private final Group row;
+  private final Columns columns;
 
-  ParquetRow(Group row) {
-    this.row = row;
+  /** By the index of their leaf. */
+  private final Cells[] cells;
+
+  private final TimeUnits.Check units;
+
+  /** The size of the dense arrays that were made from sparse vectors. */
+  private long expandedBytes;
+
+  ParquetRow(Columns columns, Cells[] cells, TimeUnits.Check units) {
+    this.columns = columns;
+    this.cells = cells;
+    this.units = units;
   }
 
   /** Returns whether {@code column} has no value in this row. */
   public boolean isNull(String column) {
-    int field = field(column);
-    return row.getFieldRepetitionCount(field) == 0
-        && !row.getType().getType(field).isRepetition(Type.Repetition.REPEATED);
+    if (columns.isPartition(column)) {
+      return columns.partition(column).isEmpty();
+    }
+    Columns.Field field = field(column);
+    Leaf leaf = field.leaves().get(0);
+    return of(leaf).firstLevel < field.level()
+        && (leaf.emptyLevels() >> of(leaf).firstLevel & 1) == 0;
   }
 
   /**
-   * A floating-point, integer, decimal or boolean value. Dates and times are their stored integers.
+   * A floating-point, integer, decimal or boolean value. Dates and times are as for {@link
+   * #integer}.
    */
   public double number(String column) {
-    return toNumber(column, single(column));
+    if (columns.isPartition(column)) {
+      return partition(column, Wanted.NUMBER, ParquetRow::parseNumber);
+    }
+    Leaf leaf = single(column, Wanted.NUMBER);
+    return leaf.number(of(leaf), 0);
   }
 
   /** As {@link #number}; empty for null. */
@@ -49,156 +86,221 @@ public final class ParquetRow {
     return isNull(column) ? OptionalDouble.empty() : OptionalDouble.of(number(column));
   }
 
-  /** An integer with all its bits, such as a key. Unsigned values from 2^63 on are negative. */
+  /**
+   * An integer with all its bits, such as a key. Unsigned values from 2^63 on are negative. A date
+   * counts days since 1970. A timestamp counts in its stored unit, microseconds for INT96, and is
+   * refused if the files have different units; {@link #instant} reads them all.
+   */
   public long integer(String column) {
-    return toInteger(column, single(column));
+    if (columns.isPartition(column)) {
+      return partition(column, Wanted.INTEGER, ParquetRow::parseInteger);
+    }
+    Leaf leaf = single(column, Wanted.INTEGER);
+    return leaf.integer(of(leaf), 0);
   }
 
-  /** A string. */
+  /** A timestamp of any unit, or the beginning of a date. Values without a time zone are in UTC. */
+  public Instant instant(String column) {
+    if (columns.isPartition(column)) {
+      return partition(
+          column,
+          Wanted.INSTANT,
+          text -> LocalDate.parse(text).atStartOfDay(ZoneOffset.UTC).toInstant());
+    }
+    Leaf leaf = single(column, Wanted.INSTANT);
+    return leaf.instant(of(leaf), 0);
+  }
+
+  /** A string, or the usual text of a UUID or a decimal. */
   public String text(String column) {
-    return new String(bytes(column), StandardCharsets.UTF_8);
+    return columns.isPartition(column)
+        ? partition(column, Wanted.TEXT, text -> text)
+        : text(column, single(column, Wanted.TEXT), 0);
   }
 
   /** A binary value, such as an image. */
   public byte[] bytes(String column) {
-    Cell cell = single(column);
-    return switch (cell.type().asPrimitiveType().getPrimitiveTypeName()) {
-      case BINARY, FIXED_LEN_BYTE_ARRAY -> binary(cell).getBytes();
-      default -> throw mismatch(column, "text or bytes", cell.type());
-    };
+    if (columns.isPartition(column)) {
+      return text(column).getBytes(StandardCharsets.UTF_8);
+    }
+    return of(single(column, Wanted.BYTES)).binary(0).clone();
   }
 
-  /** A list of numbers. Nested lists are joined in row-major order. */
+  /**
+   * A list of numbers, or a dense or sparse vector of Spark ML with all its entries. Nested lists
+   * are joined in row-major order.
+   */
   public float[] floats(String column) {
-    List<Cell> cells = cells(column);
-    float[] values = new float[cells.size()];
+    if (columns.isPartition(column)) {
+      return new float[] {(float) number(column)};
+    }
+    if (field(column).vector()) {
+      return vector(column);
+    }
+    Leaf leaf = leaf(column, Wanted.NUMBER);
+    float[] values = new float[of(leaf).count()];
     for (int i = 0; i < values.length; i++) {
-      values[i] = (float) toNumber(column, cells.get(i));
+      values[i] = (float) leaf.number(of(leaf), i);
     }
     return values;
   }
 
   /** A list of integers, such as tokens. Nested lists are joined in row-major order. */
   public long[] integers(String column) {
-    return cells(column).stream().mapToLong(cell -> toInteger(column, cell)).toArray();
+    if (columns.isPartition(column)) {
+      return new long[] {integer(column)};
+    }
+    Leaf leaf = leaf(column, Wanted.INTEGER);
+    long[] values = new long[of(leaf).count()];
+    Arrays.setAll(values, i -> leaf.integer(of(leaf), i));
+    return values;
   }
 
-  private int field(String column) {
-    if (!row.getType().containsField(column)) {
-      throw new IllegalArgumentException("column " + column + " is not among those of the format");
+  /** A list of values as for {@link #text}. Nested lists are joined in row-major order. */
+  public List<String> texts(String column) {
+    if (columns.isPartition(column)) {
+      return List.of(text(column));
     }
-    return row.getType().getFieldIndex(column);
+    Leaf leaf = leaf(column, Wanted.TEXT);
+    List<String> values = new ArrayList<>();
+    for (int i = 0; i < of(leaf).count(); i++) {
+      values.add(text(column, leaf, i));
+    }
+    return values;
   }
 
-  private Cell single(String column) {
-    Type type = row.getType().getType(field(column));
-    if (!type.isPrimitive() || type.isRepetition(Type.Repetition.REPEATED)) {
-      throw mismatch(column, "a single value", type);
-    }
-    return cells(column).get(0);
-  }
-
-  private List<Cell> cells(String column) {
-    List<Cell> cells = new ArrayList<>();
-    collect(column, row, field(column), cells);
-    return cells;
-  }
-
-  private static void collect(String column, Group group, int field, List<Cell> cells) {
-    Type type = group.getType().getType(field);
-    int count = group.getFieldRepetitionCount(field);
-    if (count == 0 && !type.isRepetition(Type.Repetition.REPEATED)) {
-      throw new IllegalArgumentException("column " + column + " is null, or contains a null");
-    }
-    if (!type.isPrimitive() && type.asGroupType().getFieldCount() != 1) {
-      throw mismatch(column, "a list of numbers", type);
-    }
-    for (int i = 0; i < count; i++) {
-      if (type.isPrimitive()) {
-        cells.add(new Cell(group, field, i));
-      } else {
-        collect(column, group.getGroup(field, i), 0, cells);
-      }
+  private String text(String column, Leaf leaf, int index) {
+    try {
+      return leaf.text(of(leaf), index);
+    } catch (CharacterCodingException e) {
+      throw new IllegalArgumentException("column " + column + " is not UTF-8: use bytes", e);
     }
   }
 
-  private static double toNumber(String column, Cell cell) {
-    PrimitiveType type = cell.type().asPrimitiveType();
-    LogicalTypeAnnotation meaning = type.getLogicalTypeAnnotation();
-    if (meaning instanceof LogicalTypeAnnotation.DecimalLogicalTypeAnnotation decimal) {
-      BigInteger unscaled =
-          switch (type.getPrimitiveTypeName()) {
-            case INT32 -> BigInteger.valueOf(cell.group.getInteger(cell.field, cell.index));
-            case INT64 -> BigInteger.valueOf(cell.group.getLong(cell.field, cell.index));
-            default -> new BigInteger(binary(cell).getBytes());
-          };
-      return new BigDecimal(unscaled, decimal.getScale()).doubleValue();
+  /** Spark stores a dense vector with the type 1, and a sparse one with the type 0. */
+  private float[] vector(String column) {
+    if (isNull(column)) {
+      throw nullIn(column);
     }
-    return switch (type.getPrimitiveTypeName()) {
-      case FLOAT -> cell.group.getFloat(cell.field, cell.index);
-      case DOUBLE -> cell.group.getDouble(cell.field, cell.index);
-      case BOOLEAN -> cell.group.getBoolean(cell.field, cell.index) ? 1 : 0;
-      case INT32, INT64 -> {
-        long value = toInteger(column, cell);
-        yield value < 0 && isUnsigned(type) ? value + 0x1p64 : value;
-      }
-      default -> throw mismatch(column, "a number", type);
-    };
-  }
-
-  private static long toInteger(String column, Cell cell) {
-    PrimitiveType type = cell.type().asPrimitiveType();
-    if (type.getLogicalTypeAnnotation()
-        instanceof LogicalTypeAnnotation.DecimalLogicalTypeAnnotation) {
-      throw mismatch(column, "an integer", type);
+    float[] values = floats(column + ".values");
+    if (integer(column + ".type") == 1) {
+      return values;
     }
-    return switch (type.getPrimitiveTypeName()) {
-      case INT32 ->
-          cell.group.getInteger(cell.field, cell.index) & (isUnsigned(type) ? 0xffff_ffffL : -1L);
-      case INT64 -> cell.group.getLong(cell.field, cell.index);
-      default -> throw mismatch(column, "an integer", type);
-    };
+    long size = integer(column + ".size");
+    long[] indices = integers(column + ".indices");
+    if (size < 0
+        || indices.length != values.length
+        || Arrays.stream(indices).anyMatch(index -> index < 0 || index >= size)) {
+      throw new IllegalArgumentException(
+          "column " + column + " has a sparse vector whose indices do not fit its size " + size);
+    }
+    float[] dense = new float[Math.toIntExact(size)];
+    for (int i = 0; i < indices.length; i++) {
+      dense[(int) indices[i]] = values[i];
+    }
+    expandedBytes += Float.BYTES * size;
+    return dense;
   }
 
-  private static boolean isUnsigned(PrimitiveType type) {
-    return type.getLogicalTypeAnnotation()
-            instanceof LogicalTypeAnnotation.IntLogicalTypeAnnotation integer
-        && !integer.isSigned();
+  private <T> T partition(String column, Wanted wanted, Function<String, T> parser) {
+    String text = columns.partition(column).orElseThrow(() -> nullIn(column));
+    try {
+      return parser.apply(text);
+    } catch (NumberFormatException | DateTimeException e) {
+      throw new IllegalArgumentException(
+          "partition column %s must be %s, is \"%s\": use text"
+              .formatted(column, wanted.text, text),
+          e);
+    }
   }
 
-  private static Binary binary(Cell cell) {
-    return cell.group.getBinary(cell.field, cell.index);
+  private static long parseInteger(String text) {
+    return DATE.matcher(text).matches() ? LocalDate.parse(text).toEpochDay() : Long.parseLong(text);
   }
 
-  private static IllegalArgumentException mismatch(String column, String wanted, Type type) {
+  private static double parseNumber(String text) {
+    if (text.equalsIgnoreCase("true") || text.equalsIgnoreCase("false")) {
+      return Boolean.parseBoolean(text) ? 1 : 0;
+    }
+    // Java would read the category 7d as the number 7.
+    if (text.matches(".*[dDfF]")) {
+      throw new NumberFormatException(text);
+    }
+    return DATE.matcher(text).matches() ? parseInteger(text) : Double.parseDouble(text);
+  }
+
+  private Cells of(Leaf leaf) {
+    return cells[leaf.index()];
+  }
+
+  private Columns.Field field(String column) {
+    return columns
+        .find(column)
+        .orElseThrow(
+            () ->
+                new IllegalArgumentException(
+                    "column " + column + " is not among those of the format"));
+  }
+
+  private Leaf single(String column, Wanted wanted) {
+    Leaf leaf = onlyLeaf(column);
+    if (leaf.isList()) {
+      throw mismatch(column, "a single value", leaf);
+    }
+    return leaf(column, wanted);
+  }
+
+  private Leaf onlyLeaf(String column) {
+    Columns.Field field = field(column);
+    if (field.leaves().size() > 1) {
+      String remedy = field.vector() ? "use floats, or read" : "read";
+      throw new IllegalArgumentException(
+          "column %s has several fields: %s one of %s"
+              .formatted(column, remedy, columns.partsOf(column)));
+    }
+    return field.leaves().get(0);
+  }
+
+  /** The leaf of {@code column}, whose values in this row convert to {@code wanted}. */
+  private Leaf leaf(String column, Wanted wanted) {
+    Leaf leaf = onlyLeaf(column);
+    boolean fits =
+        wanted.kinds.contains(leaf.kind()) && (wanted != Wanted.BYTES || leaf.isBinary());
+    if (!fits && leaf.kind() != Kind.NULL) {
+      throw mismatch(column, wanted.text, leaf);
+    }
+    if (of(leaf).hasNull) {
+      throw nullIn(column);
+    }
+    if (wanted == Wanted.NUMBER || wanted == Wanted.INTEGER) {
+      leaf.unit().ifPresent(unit -> units.require(column, unit));
+    }
+    return leaf;
+  }
+
+  private static IllegalArgumentException nullIn(String column) {
     return new IllegalArgumentException(
-        "column "
-            + column
-            + " must be "
-            + wanted
-            + ", is "
-            + type.toString().replaceAll("\\s+", " "));
+        "column " + column + " is null, or contains a null: check isNull, or fill the gaps");
+  }
+
+  private static IllegalArgumentException mismatch(String column, String wanted, Leaf leaf) {
+    String remedy =
+        switch (leaf.kind()) {
+          case INTEGER, DATE, TIME -> leaf.isList() ? "use integers" : "use integer";
+          case FLOAT, DECIMAL, BOOLEAN -> leaf.isList() ? "use floats" : "use number";
+          case TIMESTAMP -> leaf.isList() ? "use integers" : "use instant";
+          case TEXT, UUID, NULL -> leaf.isList() ? "use texts" : "use text";
+          case INTERVAL -> "write it as a number";
+        };
+    return new IllegalArgumentException(
+        "column " + column + " must be " + wanted + ", is " + leaf + ": " + remedy);
   }
 
   /** The approximate size of the values in memory. */
   long size() {
-    return size(row);
-  }
-
-  private static long size(Group group) {
-    long bytes = 0;
-    for (int field = 0; field < group.getType().getFieldCount(); field++) {
-      Type type = group.getType().getType(field);
-      for (int i = 0; i < group.getFieldRepetitionCount(field); i++) {
-        if (!type.isPrimitive()) {
-          bytes += size(group.getGroup(field, i));
-        } else if (type.asPrimitiveType().getPrimitiveTypeName()
-            == PrimitiveType.PrimitiveTypeName.BINARY) {
-          bytes += group.getBinary(field, i).length();
-        } else {
-          bytes += Long.BYTES;
-        }
-      }
+    long bytes = expandedBytes;
+    for (Cells own : cells) {
+      bytes += own.bytes();
     }
     return bytes;
   }

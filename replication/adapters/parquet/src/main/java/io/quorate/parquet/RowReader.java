@@ -5,19 +5,15 @@ import io.quorate.replication.data.ExampleFormat;
 import io.quorate.replication.data.FilePosition;
 import io.quorate.replication.data.IndexedFormat;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
-import org.apache.parquet.column.page.PageReadStore;
-import org.apache.parquet.example.data.Group;
-import org.apache.parquet.example.data.simple.convert.GroupRecordConverter;
-import org.apache.parquet.hadoop.ParquetFileReader;
-import org.apache.parquet.io.ColumnIOFactory;
-import org.apache.parquet.io.RecordReader;
-import org.apache.parquet.schema.MessageType;
+import org.apache.parquet.hadoop.metadata.ColumnChunkMetaData;
 
-/** Reads the rows of one file. The chosen columns of one row group are in memory, compressed. */
+/** Reads the rows of one file, page by page. The file is open only while a page is read. */
 final class RowReader<E> implements IndexedFormat.Reader<E> {
-  private final ParquetFileReader file;
-  private final MessageType columns;
+  private final Footer footer;
+  private final TimeUnits.Check units;
   private final ExampleFormat.Parser<ParquetRow, E> parser;
 
   /** The index of the next row to return, and the size of the rows returned so far. */
@@ -25,59 +21,63 @@ final class RowReader<E> implements IndexedFormat.Reader<E> {
 
   private long bytes;
 
-  /** The index of the next row group, and of the first row in it. */
+  /** The index of the next row group, and the rows of the present one. */
   private int group;
 
+  private long groupStart;
   private long groupEnd;
-  private RecordReader<Group> rows;
+  private final List<ChunkReader> chunks = new ArrayList<>();
 
   RowReader(
-      ParquetFileReader file,
-      MessageType columns,
+      Footer footer,
+      TimeUnits.Check units,
       ExampleFormat.Parser<ParquetRow, E> parser,
       long first) {
-    this.file = file;
-    this.columns = columns;
+    this.footer = footer;
+    this.units = units;
     this.parser = parser;
     this.next = first;
-    file.setRequestedSchema(columns);
   }
 
   @Override
   public Optional<E> next() throws IOException {
-    ParquetRow row;
-    try {
-      if (next >= groupEnd && !advance()) {
-        return Optional.empty();
+    if (next >= groupEnd && !advance()) {
+      return Optional.empty();
+    }
+    Cells[] cells = new Cells[chunks.size()];
+    for (int i = 0; i < cells.length; i++) {
+      try {
+        cells[i] = chunks.get(i).read(next - groupStart);
+      } catch (IOException | RuntimeException | LinkageError e) {
+        // A codec whose native library cannot be loaded fails with an error.
+        String column = String.join(".", footer.columns().leaves().get(i).column().getPath());
+        throw new IOException(
+            "column " + column + " of row group " + group + " cannot be decoded: " + e, e);
       }
-      row = new ParquetRow(rows.read());
-    } catch (RuntimeException | LinkageError e) {
-      // A codec whose library is missing fails with an error.
-      throw new IOException("row group " + group + " cannot be decoded: " + e, e);
     }
     next++;
-    bytes += row.size();
+    ParquetRow row = new ParquetRow(footer.columns(), cells, units);
     try {
       return Optional.of(parser.parse(row));
     } catch (Exception e) {
       throw new BrokenExampleException(
           next, e.getMessage() == null ? e.toString() : e.getMessage());
+    } finally {
+      bytes += row.size();
     }
   }
 
   /** Moves to the row {@link #next} in a later row group; returns false at the end of the file. */
   private boolean advance() throws IOException {
-    while (group < file.getRowGroups().size()) {
-      long start = groupEnd;
-      groupEnd += file.getRowGroups().get(group++).getRowCount();
+    while (group < footer.groups().size()) {
+      Footer.RowGroup rows = footer.groups().get(group++);
+      groupStart = groupEnd;
+      groupEnd += rows.count();
       if (next < groupEnd) {
-        PageReadStore pages = file.readRowGroup(group - 1);
-        rows =
-            new ColumnIOFactory(file.getFileMetaData().getCreatedBy())
-                .getColumnIO(columns, file.getFileMetaData().getSchema())
-                .getRecordReader(pages, new GroupRecordConverter(columns));
-        for (long skipped = start; skipped < next; skipped++) {
-          rows.read();
+        chunks.clear();
+        for (Leaf leaf : footer.columns().leaves()) {
+          ColumnChunkMetaData chunk = rows.chunks().get(leaf.index());
+          chunks.add(new ChunkReader(footer.file(), leaf, chunk, next - groupStart));
         }
         return true;
       }
@@ -91,7 +91,18 @@ final class RowReader<E> implements IndexedFormat.Reader<E> {
   }
 
   @Override
-  public void close() throws IOException {
-    file.close();
+  public void trim(long maxBytes) {
+    long left = maxBytes;
+    for (ChunkReader chunk : chunks) {
+      if (chunk.bytesInMemory() > left) {
+        chunk.release();
+      }
+      left -= chunk.bytesInMemory();
+    }
+  }
+
+  @Override
+  public void close() {
+    trim(0);
   }
 }

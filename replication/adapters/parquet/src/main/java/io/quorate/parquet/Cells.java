@@ -1,0 +1,51 @@
+package io.quorate.parquet;
+
+import java.util.Arrays;
+
+/** The values of one {@link Leaf} in one row, as they are stored. Floats are widened to doubles. */
+final class Cells {
+  private static final long[] NO_BITS = {};
+  private static final byte[][] NO_BINARIES = {};
+
+  private long[] bits = NO_BITS;
+  private byte[][] binaries = NO_BINARIES;
+  private int count;
+  private long bytes;
+
+  /** The definition level of the first entry, which shows the enclosing fields that are null. */
+  int firstLevel;
+
+  boolean hasNull;
+
+  void add(long value) {
+    if (count == bits.length) {
+      bits = Arrays.copyOf(bits, Math.max(1, 2 * count));
+    }
+    bits[count++] = value;
+    bytes += Long.BYTES;
+  }
+
+  void add(byte[] value) {
+    if (count == binaries.length) {
+      binaries = Arrays.copyOf(binaries, Math.max(1, 2 * count));
+    }
+    binaries[count++] = value;
+    bytes += value.length;
+  }
+
+  int count() {
+    return count;
+  }
+
+  long bytes() {
+    return bytes;
+  }
+
+  long bits(int index) {
+    return bits[index];
+  }
+
+  byte[] binary(int index) {
+    return binaries[index];
+  }
+}

@@ -1,0 +1,216 @@
+package io.quorate.parquet;
+
+import java.io.BufferedInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.Arrays;
+import java.util.function.Predicate;
+import java.util.zip.CRC32;
+import org.apache.parquet.bytes.BytesInput;
+import org.apache.parquet.column.Dictionary;
+import org.apache.parquet.column.page.DictionaryPage;
+import org.apache.parquet.compression.CompressionCodecFactory;
+import org.apache.parquet.conf.PlainParquetConfiguration;
+import org.apache.parquet.format.DictionaryPageHeader;
+import org.apache.parquet.format.PageHeader;
+import org.apache.parquet.format.PageLocation;
+import org.apache.parquet.format.Util;
+import org.apache.parquet.hadoop.CodecFactory;
+import org.apache.parquet.hadoop.metadata.ColumnChunkMetaData;
+import org.apache.parquet.hadoop.metadata.CompressionCodecName;
+import org.apache.parquet.internal.hadoop.metadata.IndexReference;
+
+/**
+ * Reads one leaf of one row group, with one page and the dictionary in memory. Pages before the
+ * wanted row are passed by the offset index or their headers. Without an index, pages of lists must
+ * be decompressed, since their headers do not count rows.
+ */
+final class ChunkReader implements Page.Chunk {
+  private static final int HEADER_BUFFER_BYTES = 256;
+
+  /** A page as it is stored; the body is empty if it was not needed. */
+  private record Stored(PageHeader header, byte[] body, long end) {}
+
+  private final FolderFile file;
+  private final Leaf leaf;
+  private final ColumnChunkMetaData chunk;
+
+  /** The offset of the page after {@link #page}, and the number of rows that have begun. */
+  private long offset;
+
+  private long rows;
+
+  /** The same for the newest page, at which reading resumes after {@link #release}. */
+  private long resumeOffset;
+
+  private long resumeRows;
+
+  /** Null while they are not in memory. */
+  private Page page;
+
+  private Dictionary dictionary;
+  private long dictionaryBytes;
+
+  /** Prepares to read from {@code firstRow} of the row group on. */
+  ChunkReader(FolderFile file, Leaf leaf, ColumnChunkMetaData chunk, long firstRow)
+      throws IOException {
+    this.file = file;
+    this.leaf = leaf;
+    this.chunk = chunk;
+    this.resumeOffset = chunk.getStartingPos();
+    IndexReference index = chunk.getOffsetIndexReference();
+    if (index != null && firstRow > 0) {
+      try (InputStream in = open(index.getOffset())) {
+        for (PageLocation location : Util.readOffsetIndex(in).getPage_locations()) {
+          if (location.getFirst_row_index() <= firstRow) {
+            resumeOffset = location.getOffset();
+            resumeRows = location.getFirst_row_index();
+          }
+        }
+      }
+    }
+    release();
+  }
+
+  private InputStream open(long from) throws IOException {
+    return new BufferedInputStream(file.folder().open(file.name(), from), HEADER_BUFFER_BYTES);
+  }
+
+  /** Reads a row of the row group. Rows must be requested in ascending order. */
+  Cells read(long row) throws IOException {
+    while (true) {
+      if (!hasEntry(row)) {
+        throw new IOException("it ends before row " + row + " of its row group");
+      }
+      if (page.beginsRow() && rows++ == row) {
+        break;
+      }
+      page.skip();
+    }
+    Cells cells = new Cells();
+    page.read(cells);
+    // A list may continue on the next page.
+    while (leaf.isList() && hasEntry(rows) && !page.beginsRow()) {
+      page.read(cells);
+    }
+    return cells;
+  }
+
+  /** Loads the next page if necessary, passing pages that end before {@code row}. */
+  private boolean hasEntry(long row) throws IOException {
+    while (page == null || !page.hasNext()) {
+      if (offset >= chunk.getStartingPos() + chunk.getTotalSize()) {
+        return false;
+      }
+      Stored stored = stored(offset, header -> isData(header) && !endsBefore(header, row));
+      if (isData(stored.header) && endsBefore(stored.header, row)) {
+        rows += rowsOf(stored.header);
+      } else if (isData(stored.header)) {
+        page = new Page(leaf, stored.header, stored.body, this);
+        resumeOffset = offset;
+        resumeRows = rows;
+      }
+      offset = stored.end;
+    }
+    return true;
+  }
+
+  private static boolean isData(PageHeader header) {
+    return header.isSetData_page_header() || header.isSetData_page_header_v2();
+  }
+
+  private boolean endsBefore(PageHeader header, long row) {
+    return (header.isSetData_page_header_v2() || !leaf.isList()) && rows + rowsOf(header) <= row;
+  }
+
+  private static int rowsOf(PageHeader header) {
+    return header.isSetData_page_header_v2()
+        ? header.getData_page_header_v2().getNum_rows()
+        : header.getData_page_header().getNum_values();
+  }
+
+  private Stored stored(long from, Predicate<PageHeader> needsBody) throws IOException {
+    try (InputStream in = open(from)) {
+      long[] position = {from};
+      PageHeader header =
+          Util.readPageHeader(
+              new InputStream() {
+                @Override
+                public int read() throws IOException {
+                  position[0]++;
+                  return in.read();
+                }
+              });
+      int size = header.getCompressed_page_size();
+      if (size < 0
+          || size > chunk.getTotalSize()
+          || header.getUncompressed_page_size() > chunk.getTotalUncompressedSize()) {
+        throw new IOException("the page at byte " + from + " is larger than its column");
+      }
+      if (!needsBody.test(header)) {
+        return new Stored(header, new byte[0], position[0] + size);
+      }
+      byte[] body = new byte[size];
+      if (in.readNBytes(body, 0, size) < size) {
+        throw new IOException("the file ends within the page at byte " + from);
+      }
+      CRC32 checksum = new CRC32();
+      checksum.update(body);
+      if (header.isSetCrc() && header.getCrc() != (int) checksum.getValue()) {
+        throw new IOException("the page at byte " + from + " has a bad checksum");
+      }
+      return new Stored(header, body, position[0] + size);
+    }
+  }
+
+  @Override
+  public byte[] decompress(byte[] bytes, int from, int size) throws IOException {
+    if (chunk.getCodec() == CompressionCodecName.UNCOMPRESSED) {
+      return from == 0 ? bytes : Arrays.copyOfRange(bytes, from, bytes.length);
+    }
+    // The factory borrows from a pool, so idle readers hold no buffers of a codec.
+    CompressionCodecFactory codecs = new CodecFactory(new PlainParquetConfiguration(), 0);
+    try {
+      BytesInput packed = BytesInput.from(bytes, from, bytes.length - from);
+      return codecs
+          .getDecompressor(chunk.getCodec())
+          .decompress(packed, size)
+          .toInputStream()
+          .readNBytes(size);
+    } finally {
+      codecs.release();
+    }
+  }
+
+  @Override
+  public Dictionary dictionary() throws IOException {
+    if (dictionary == null) {
+      Stored stored = stored(chunk.getStartingPos(), PageHeader::isSetDictionary_page_header);
+      DictionaryPageHeader header = stored.header.getDictionary_page_header();
+      if (header == null) {
+        throw new IOException("its dictionary is missing");
+      }
+      byte[] bytes = decompress(stored.body, 0, stored.header.getUncompressed_page_size());
+      DictionaryPage whole =
+          new DictionaryPage(
+              BytesInput.from(bytes), header.getNum_values(), Page.of(header.getEncoding()));
+      dictionary = whole.getEncoding().initDictionary(leaf.column(), whole);
+      // Each binary value is an object of its own.
+      dictionaryBytes = bytes.length + (leaf.isBinary() ? 48L * header.getNum_values() : 0);
+    }
+    return dictionary;
+  }
+
+  long bytesInMemory() {
+    return dictionaryBytes + (page == null ? 0 : page.bytes());
+  }
+
+  /** Frees the page and the dictionary, which the next read loads again. */
+  void release() {
+    page = null;
+    dictionary = null;
+    dictionaryBytes = 0;
+    offset = resumeOffset;
+    rows = resumeRows;
+  }
+}

@@ -1,0 +1,112 @@
+package io.quorate.parquet;
+
+import io.quorate.core.codec.ByteWriter;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.zip.CRC32C;
+import org.apache.parquet.ParquetReadOptions;
+import org.apache.parquet.conf.PlainParquetConfiguration;
+import org.apache.parquet.hadoop.ParquetFileReader;
+import org.apache.parquet.hadoop.metadata.BlockMetaData;
+import org.apache.parquet.hadoop.metadata.ColumnChunkMetaData;
+import org.apache.parquet.hadoop.metadata.ColumnPath;
+import org.apache.parquet.hadoop.metadata.CompressionCodecName;
+
+/**
+ * The part of a file's footer that describes the chosen columns.
+ *
+ * @param checksum of the sizes and statistics of all columns
+ */
+record Footer(FolderFile file, Columns columns, List<RowGroup> groups, long checksum) {
+  private static final String LFS_POINTER = "version https://git-lfs";
+
+  /** For the codecs that Parquet does not bring along, a class of their library. */
+  private static final Map<CompressionCodecName, String> CODEC_CLASSES =
+      Map.of(
+          CompressionCodecName.LZ4, "net.jpountz.lz4.LZ4Factory",
+          CompressionCodecName.LZO, "com.hadoop.compression.lzo.LzoCodec",
+          CompressionCodecName.BROTLI, "org.apache.hadoop.io.compress.BrotliCodec");
+
+  /** A row group, with one chunk for each leaf of the columns. */
+  record RowGroup(long count, List<ColumnChunkMetaData> chunks) {}
+
+  static Footer read(FolderFile file, List<String> chosen) throws IOException {
+    ParquetReadOptions options =
+        ParquetReadOptions.builder(new PlainParquetConfiguration()).build();
+    try (ParquetFileReader reader = ParquetFileReader.open(file, options)) {
+      Columns columns = new Columns(reader.getFileMetaData().getSchema(), file.name(), chosen);
+      List<RowGroup> groups = new ArrayList<>();
+      for (BlockMetaData group : reader.getRowGroups()) {
+        groups.add(new RowGroup(group.getRowCount(), chunks(group, columns)));
+      }
+      return new Footer(file, columns, groups, checksum(reader.getRowGroups()));
+    } catch (RuntimeException e) {
+      // Parquet reports damaged files and other formats with unchecked exceptions.
+      String problem =
+          isPointer(file) ? "it is a pointer of Git LFS; run git lfs pull" : e.getMessage();
+      throw new IOException("not a readable Parquet file: " + problem, e);
+    }
+  }
+
+  private static boolean isPointer(FolderFile file) throws IOException {
+    try (InputStream in = file.folder().open(file.name(), 0)) {
+      byte[] first = in.readNBytes(LFS_POINTER.length());
+      return new String(first, StandardCharsets.ISO_8859_1).equals(LFS_POINTER);
+    }
+  }
+
+  private static List<ColumnChunkMetaData> chunks(BlockMetaData group, Columns columns)
+      throws IOException {
+    Map<ColumnPath, ColumnChunkMetaData> all = new HashMap<>();
+    group.getColumns().forEach(chunk -> all.put(chunk.getPath(), chunk));
+    List<ColumnChunkMetaData> chunks = new ArrayList<>();
+    for (Leaf leaf : columns.leaves()) {
+      ColumnChunkMetaData chunk = all.get(ColumnPath.get(leaf.column().getPath()));
+      requireCodec(chunk);
+      chunks.add(chunk);
+    }
+    return chunks;
+  }
+
+  private static void requireCodec(ColumnChunkMetaData chunk) throws IOException {
+    CompressionCodecName codec = chunk.getCodec();
+    try {
+      if (CODEC_CLASSES.containsKey(codec)) {
+        Class.forName(CODEC_CLASSES.get(codec), false, Footer.class.getClassLoader());
+      }
+    } catch (ClassNotFoundException e) {
+      throw new IOException(
+          "column %s needs the codec %s, which is missing: add the library with the class %s, or"
+                  .formatted(chunk.getPath().toDotString(), codec, CODEC_CLASSES.get(codec))
+              + " write the file with Snappy or Zstandard",
+          e);
+    }
+  }
+
+  private static long checksum(List<BlockMetaData> groups) {
+    ByteWriter layout = new ByteWriter();
+    for (BlockMetaData group : groups) {
+      layout.int64(group.getRowCount());
+      for (ColumnChunkMetaData chunk : group.getColumns()) {
+        layout.int64(chunk.getTotalSize());
+        if (chunk.getStatistics() != null && chunk.getStatistics().hasNonNullValue()) {
+          layout
+              .block(chunk.getStatistics().getMinBytes())
+              .block(chunk.getStatistics().getMaxBytes());
+        }
+      }
+    }
+    CRC32C checksum = new CRC32C();
+    checksum.update(layout.array(), 0, layout.size());
+    return checksum.getValue();
+  }
+
+  long rows() {
+    return groups.stream().mapToLong(RowGroup::count).sum();
+  }
+}

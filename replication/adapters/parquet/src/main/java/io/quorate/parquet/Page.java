@@ -1,0 +1,141 @@
+package io.quorate.parquet;
+
+import java.io.IOException;
+import org.apache.parquet.bytes.ByteBufferInputStream;
+import org.apache.parquet.bytes.BytesInput;
+import org.apache.parquet.bytes.BytesUtils;
+import org.apache.parquet.column.ColumnDescriptor;
+import org.apache.parquet.column.Dictionary;
+import org.apache.parquet.column.Encoding;
+import org.apache.parquet.column.ValuesType;
+import org.apache.parquet.column.values.ValuesReader;
+import org.apache.parquet.column.values.rle.RunLengthBitPackingHybridDecoder;
+import org.apache.parquet.format.DataPageHeader;
+import org.apache.parquet.format.DataPageHeaderV2;
+import org.apache.parquet.format.PageHeader;
+
+/** A data page of one leaf, which is decoded entry by entry. */
+final class Page {
+  /** The services of the column chunk. */
+  interface Chunk {
+    byte[] decompress(byte[] bytes, int from, int size) throws IOException;
+
+    Dictionary dictionary() throws IOException;
+  }
+
+  private interface Levels {
+    int next() throws IOException;
+  }
+
+  private final Leaf leaf;
+  private final int bytes;
+  private final Levels repetitions;
+  private final Levels definitions;
+  private final ValuesReader values;
+
+  /** The entries that are left, and the repetition level of the first of them. */
+  private int left;
+
+  private int repetition;
+
+  Page(Leaf leaf, PageHeader header, byte[] body, Chunk chunk) throws IOException {
+    this.leaf = leaf;
+    this.bytes = header.getUncompressed_page_size();
+    ColumnDescriptor column = leaf.column();
+    ByteBufferInputStream in;
+    Encoding encoding;
+    if (header.isSetData_page_header_v2()) {
+      DataPageHeaderV2 page = header.getData_page_header_v2();
+      int first = page.getRepetition_levels_byte_length();
+      int both = first + page.getDefinition_levels_byte_length();
+      left = page.getNum_values();
+      repetitions = levels(column.getMaxRepetitionLevel(), BytesInput.from(body, 0, first));
+      definitions =
+          levels(column.getMaxDefinitionLevel(), BytesInput.from(body, first, both - first));
+      in =
+          page.isIs_compressed() && body.length > both
+              ? BytesInput.from(chunk.decompress(body, both, bytes - both)).toInputStream()
+              : BytesInput.from(body, both, body.length - both).toInputStream();
+      encoding = of(page.getEncoding());
+    } else {
+      DataPageHeader page = header.getData_page_header();
+      left = page.getNum_values();
+      in = BytesInput.from(chunk.decompress(body, 0, bytes)).toInputStream();
+      repetitions = levels(page.getRepetition_level_encoding(), ValuesType.REPETITION_LEVEL, in);
+      definitions = levels(page.getDefinition_level_encoding(), ValuesType.DEFINITION_LEVEL, in);
+      encoding = of(page.getEncoding());
+    }
+    values =
+        encoding.usesDictionary()
+            ? encoding.getDictionaryBasedValuesReader(column, ValuesType.VALUES, chunk.dictionary())
+            : encoding.getValuesReader(column, ValuesType.VALUES);
+    values.initFromPage(left, in);
+    repetition = left > 0 ? repetitions.next() : 0;
+  }
+
+  static Encoding of(org.apache.parquet.format.Encoding stored) {
+    return Encoding.valueOf(stored.name());
+  }
+
+  private Levels levels(
+      org.apache.parquet.format.Encoding encoding, ValuesType type, ByteBufferInputStream in)
+      throws IOException {
+    ValuesReader reader = of(encoding).getValuesReader(leaf.column(), type);
+    reader.initFromPage(left, in);
+    return reader::readInteger;
+  }
+
+  private static Levels levels(int max, BytesInput bytes) throws IOException {
+    int width = BytesUtils.getWidthFromMaxInt(max);
+    return max == 0
+        ? () -> 0
+        : new RunLengthBitPackingHybridDecoder(width, bytes.toInputStream())::readInt;
+  }
+
+  int bytes() {
+    return bytes;
+  }
+
+  boolean hasNext() {
+    return left > 0;
+  }
+
+  /** Returns whether the next entry is the first of a row. */
+  boolean beginsRow() {
+    return repetition == 0;
+  }
+
+  void skip() throws IOException {
+    if (definitions.next() == leaf.column().getMaxDefinitionLevel()) {
+      values.skip();
+    }
+    advance();
+  }
+
+  /** Adds the next entry to the values of its row. */
+  void read(Cells into) throws IOException {
+    int level = definitions.next();
+    if (beginsRow()) {
+      into.firstLevel = level;
+    }
+    if (level < leaf.column().getMaxDefinitionLevel()) {
+      into.hasNull |= (leaf.emptyLevels() >> level & 1) == 0;
+    } else {
+      switch (leaf.stored()) {
+        case BOOLEAN -> into.add(values.readBoolean() ? 1 : 0);
+        case INT32 -> into.add(values.readInteger());
+        case INT64 -> into.add(values.readLong());
+        case FLOAT -> into.add(Double.doubleToRawLongBits(values.readFloat()));
+        case DOUBLE -> into.add(Double.doubleToRawLongBits(values.readDouble()));
+        case INT96, BINARY, FIXED_LEN_BYTE_ARRAY -> into.add(values.readBytes().getBytes());
+      }
+    }
+    advance();
+  }
+
+  private void advance() throws IOException {
+    if (--left > 0) {
+      repetition = repetitions.next();
+    }
+  }
+}

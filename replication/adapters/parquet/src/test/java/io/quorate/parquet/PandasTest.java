@@ -1,0 +1,214 @@
+package io.quorate.parquet;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.quorate.core.Environment;
+import io.quorate.python.Python;
+import io.quorate.replication.data.DataFolder;
+import io.quorate.replication.data.ExampleFormat;
+import io.quorate.replication.data.FileBatchOptions;
+import io.quorate.replication.data.FileBatches;
+import java.io.IOException;
+import java.lang.management.ManagementFactory;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BiFunction;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Files of pandas and pyarrow, compared with the reading of these tools. */
+class PandasTest {
+  /** Gives a value in the notation of {@code tables.py}. */
+  private interface Accessor extends BiFunction<ParquetRow, String, Object> {}
+
+  private static final Accessor NUMBER = (row, column) -> bits(row.number(column));
+  private static final Accessor INSTANT = (row, column) -> nanos(row.instant(column));
+
+  @TempDir static Path tables;
+  @TempDir static Path state;
+  private static Environment node;
+
+  @BeforeAll
+  static void write() throws Exception {
+    Python.require("pandas", "pyarrow");
+    Python.run("tables.py", tables);
+    node = Environment.local(state, "worker").get(0);
+  }
+
+  @AfterAll
+  static void close() {
+    if (node != null) {
+      node.close();
+    }
+  }
+
+  private static String bits(double number) {
+    return HexFormat.of().toHexDigits(Double.doubleToLongBits(number));
+  }
+
+  private static long nanos(Instant instant) {
+    return instant.getEpochSecond() * 1_000_000_000 + instant.getNano();
+  }
+
+  /** All examples. Shards begin within pages, and the memory is too small to keep all pages. */
+  private static <E> List<E> epoch(String table, ExampleFormat<E> format) {
+    FileBatchOptions options = FileBatchOptions.of(500, 3, 1).withMaxBytes(12_000_000);
+    DataFolder folder = DataFolder.of(tables.resolve(table));
+    try (FileBatches<E> batches = FileBatches.open(node, folder, format, options).join()) {
+      List<E> all = new ArrayList<>();
+      for (int step = 0; step < batches.stepsPerEpoch(); step++) {
+        for (int shard = 0; shard < 3; shard++) {
+          all.addAll(batches.batch(0, step, shard, 3));
+        }
+      }
+      return all;
+    }
+  }
+
+  private static Map<String, Accessor> withId() {
+    return new LinkedHashMap<>(Map.of("id", ParquetRow::integer));
+  }
+
+  private static void compare(String table, Map<String, Accessor> columns) throws IOException {
+    ParquetFormat<String> format =
+        ParquetFormat.of(
+            List.copyOf(columns.keySet()),
+            row ->
+                columns.keySet().stream()
+                    .map(name -> row.isNull(name) ? "null" : columns.get(name).apply(row, name))
+                    .map(String::valueOf)
+                    .collect(Collectors.joining("\t")));
+    List<String> read = epoch(table, format);
+    read.sort(Comparator.comparing(line -> Long.valueOf(line.substring(0, line.indexOf('\t')))));
+    List<String> expected = Files.readAllLines(tables.resolve(table + ".txt"));
+
+    assertThat(read.size()).isPositive().isEqualTo(expected.size());
+    for (int i = 0; i < read.size(); i++) {
+      assertThat(read.get(i)).isEqualTo(expected.get(i));
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"default", "second_pages", "indexed", "deltas", "int96"})
+  void every_value_is_the_one_that_pyarrow_reads(String table) throws IOException {
+    Map<String, Accessor> columns = withId();
+    List.of("half", "score", "flag").forEach(name -> columns.put(name, NUMBER));
+    columns.put("small", ParquetRow::integer);
+    List.of("city", "key", "price").forEach(name -> columns.put(name, ParquetRow::text));
+    columns.put("image", (row, name) -> HexFormat.of().formatHex(row.bytes(name)));
+    List.of("day", "seen").forEach(name -> columns.put(name, INSTANT));
+    columns.put("tags", ParquetRow::texts);
+    columns.put(
+        "vector",
+        (row, name) -> {
+          float[] values = row.floats(name);
+          return IntStream.range(0, values.length).mapToObj(i -> bits(values[i])).toList();
+        });
+    columns.put("user.age", ParquetRow::integer);
+    columns.put("user.home.zip", ParquetRow::text);
+    columns.put("items.sku", (row, name) -> Arrays.toString(row.integers(name)));
+
+    compare(table, columns);
+  }
+
+  @Test
+  void files_may_mix_units_of_time_and_types_of_numbers() throws IOException {
+    Map<String, Accessor> columns = withId();
+    columns.put("at", INSTANT);
+    columns.put("clicks", NUMBER);
+
+    compare("units", columns);
+    assertThatThrownBy(() -> epoch("units", ParquetFormat.of(List.of("at"), r -> r.integer("at"))))
+        .hasMessageMatching(".*column at counts MILLIS in ms.parquet, but \\w+ in .s.parquet.*")
+        .hasMessageContaining("instant");
+  }
+
+  @Test
+  void folder_names_are_columns() throws IOException {
+    Map<String, Accessor> columns = withId();
+    columns.put("label", ParquetRow::integer);
+    columns.put("site", ParquetRow::text);
+
+    compare("partitions", columns);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"floats", "pairs", "integers"})
+  void the_numbered_header_of_a_csv_file_is_no_example(String table) throws IOException {
+    ExampleFormat<String> format =
+        ExampleFormat.csvOfNumbers(
+            cells ->
+                cells.stream()
+                    .map(cell -> bits(Double.parseDouble(cell)))
+                    .collect(Collectors.joining("\t")));
+
+    assertThat(epoch(table, format))
+        .containsExactlyInAnyOrderElementsOf(Files.readAllLines(tables.resolve(table + ".txt")));
+  }
+
+  @Test
+  void a_refusal_names_the_file_the_column_and_the_remedy() throws IOException {
+    assertThatThrownBy(() -> read("mixed", "user", row -> row.number("user")))
+        .hasMessageContaining(
+            "column user has numbers in january.parquet, but text or bytes in march.parquet");
+    assertThatThrownBy(() -> read("brotli", "id", row -> row.number("id")))
+        .hasMessageContainingAll("part.parquet: column id needs the codec BROTLI", "Snappy");
+    assertThatThrownBy(() -> read("default", "user", row -> row.text("user")))
+        .hasMessageContainingAll(
+            "part.parquet", "read one of [user.age, user.home, user.home.zip]");
+    assertThatThrownBy(() -> read("default", "image", row -> row.text("image")))
+        .hasMessageContainingAll("part.parquet", "column image is not UTF-8: use bytes");
+    assertThatThrownBy(() -> read("default", "half", row -> row.text("half")))
+        .hasMessageContainingAll("part.parquet", "column half must be text", "use number");
+
+    Files.writeString(
+        Files.createDirectory(tables.resolve("cloned")).resolve("train.parquet"),
+        "version https://git-lfs.github.com/spec/v1\noid sha256:00\nsize 12345\n");
+    assertThatThrownBy(() -> read("cloned", "id", row -> row))
+        .hasMessageContainingAll("train.parquet", "pointer of Git LFS");
+    assertThatThrownBy(() -> epoch("cloned", ExampleFormat.csvLines()))
+        .hasMessageContainingAll("train.parquet", "pointer of Git LFS");
+  }
+
+  private static void read(
+      String table, String column, ExampleFormat.Parser<ParquetRow, ?> parser) {
+    epoch(table, ParquetFormat.of(List.of(column), parser));
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {4, 64})
+  void memory_does_not_grow_with_the_shards_of_a_worker(int shards) {
+    ParquetFormat<Integer> format =
+        ParquetFormat.of(List.of("pixels"), row -> row.bytes("pixels").length);
+    FileBatchOptions options = FileBatchOptions.of(32, shards, 1).withMaxBytes(16_000_000);
+    DataFolder folder = DataFolder.of(tables.resolve("large"));
+    try (FileBatches<Integer> batches = FileBatches.open(node, folder, format, options).join()) {
+      long before = usedBytes();
+      for (int shard = 0; shard < shards; shard++) {
+        assertThat(batches.batch(0, 0, shard, shards)).containsOnly(96);
+      }
+
+      assertThat(usedBytes() - before).as("for a file of 40 MB").isLessThan(24_000_000);
+    }
+  }
+
+  private static long usedBytes() {
+    System.gc();
+    return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
+  }
+}

@@ -1,0 +1,107 @@
+"""Writes the files of PandasTest into the folder that is its argument.
+
+Beside each table NAME, NAME.txt has the tool's own reading: one line for each row, with tabs between the values.
+"""
+import datetime
+import decimal
+import pathlib
+import struct
+import sys
+import uuid
+
+import numpy as np
+import pandas as pd
+import pyarrow as pa
+import pyarrow.parquet as pq
+
+folder = pathlib.Path(sys.argv[1])
+random = np.random.default_rng(1)
+ROWS = 50_000
+
+
+def show(value):
+    if isinstance(value, (list, np.ndarray)):
+        return "[" + ", ".join(map(show, value)) + "]"
+    if value is None or value is pd.NaT:
+        return "null"
+    if isinstance(value, (float, bool)):
+        return struct.pack(">d", value).hex()
+    if isinstance(value, datetime.date):
+        return str(pd.Timestamp(value).as_unit("ns").value)
+    if isinstance(value, decimal.Decimal):
+        return format(value, "f")
+    return value.hex() if isinstance(value, bytes) else str(value)
+
+
+def record(name, rows):
+    lines = ("\t".join(map(show, row)) + "\n" for row in rows)
+    (folder / f"{name}.txt").write_text("".join(lines), encoding="utf-8")
+
+
+def target(name, file="part.parquet"):
+    (folder / name).mkdir(exist_ok=True)
+    return folder / name / file
+
+
+def gaps(values):
+    return [None if random.random() < 0.1 else value for value in values]
+
+
+ids = np.arange(ROWS)
+halves = np.arange(ROWS * 2, dtype=np.uint32).astype(np.uint16).view(np.float16)
+halves = halves[~np.isnan(halves)][-ROWS:]
+table = pa.table({
+    "id": ids,
+    "half": halves,
+    "score": gaps(random.normal(size=ROWS).tolist()),
+    "flag": gaps((ids % 3 == 0).tolist()),
+    "small": (ids * 85_899).astype(np.uint32),
+    "city": pa.array(gaps([f"Zürich {i % 97} 🙂" for i in ids])).dictionary_encode(),
+    "key": pa.array([uuid.UUID(bytes=random.bytes(16)).bytes for _ in ids], pa.uuid()),
+    "price": pa.array(gaps([decimal.Decimal(int(i) - 25_000).scaleb(-3) for i in ids]), pa.decimal128(30, 3)),
+    "image": [random.bytes(i % 60) for i in ids],
+    "day": [datetime.date(1950, 1, 1) + datetime.timedelta(int(i)) for i in ids],
+    "seen": pa.array(random.integers(-10**18, 2 * 10**18, ROWS), pa.timestamp("ns", "Asia/Tokyo")),
+    "tags": gaps([[f"t{j}" for j in range(i % 4)] for i in ids]),
+    "vector": pa.array([random.normal(size=i % 20) for i in ids], pa.list_(pa.float32())),
+    "user": gaps([{"age": None if i % 7 == 0 else int(i % 90), "home": {"zip": f"{i:05}"}} for i in ids]),
+    "items": [[{"sku": int(i + j), "name": f"n{j}"} for j in range(i % 3)] for i in ids],
+})
+pq.write_table(table, target("default"))
+pq.write_table(table, target("second_pages"), data_page_version="2.0", compression="zstd", row_group_size=17_000)
+pq.write_table(table, target("indexed"), write_page_index=True, write_page_checksum=True, data_page_size=4_000, compression="lz4")
+pq.write_table(table, target("deltas"), use_dictionary=False, compression="gzip", data_page_size=4_000,
+               column_encoding={"id": "DELTA_BINARY_PACKED", "image": "DELTA_BYTE_ARRAY", "score": "BYTE_STREAM_SPLIT"})
+pq.write_table(table, target("int96"), use_deprecated_int96_timestamps=True, compression="none")
+for name in "default", "second_pages", "indexed", "deltas", "int96":
+    read = pq.read_table(folder / name)
+    columns = {column: read[column].to_pylist() for column in read.column_names}
+    users, items = columns.pop("user"), columns.pop("items")
+    record(name, zip(*columns.values(), (user and user["age"] for user in users),
+                     (user and user["home"]["zip"] for user in users), ([item["sku"] for item in row] for row in items)))
+
+# One table, written by several versions of pandas.
+for number, unit in enumerate(["s", "ms", "us", "ns"]):
+    times = pd.to_datetime(random.integers(0, 2 * 10**18, 100), utc=True).as_unit(unit)
+    clicks = [1, 2] * 50 if number % 2 else [1.5, None] * 50
+    frame = pd.DataFrame({"id": np.arange(100) + 100 * number, "at": times, "clicks": clicks})
+    frame.to_parquet(target("units", f"{unit}.parquet"))
+frames = pd.concat([pd.read_parquet(file).astype({"at": "datetime64[ns, UTC]"}) for file in (folder / "units").iterdir()])
+record("units", ((row.id, row.at, None if np.isnan(row.clicks) else row.clicks) for row in frames.sort_values("id").itertuples()))
+
+frame = pd.DataFrame({"id": ids[:600], "label": ids[:600] % 3, "site": [["a b", "x/y=ü+1%"][i % 2] for i in ids[:600]]})
+frame.to_parquet(folder / "partitions", partition_cols=["label", "site"])
+record("partitions", pd.read_parquet(folder / "partitions").sort_values("id").itertuples(index=False))
+
+pd.DataFrame({"user": [1, 2]}).to_parquet(target("mixed", "january.parquet"))
+pd.DataFrame({"user": [None, None]}).to_parquet(target("mixed", "gap.parquet"))
+pd.DataFrame({"user": ["3", "4"]}).to_parquet(target("mixed", "march.parquet"))
+pd.DataFrame({"id": [1, 2]}).to_parquet(target("brotli"), compression="brotli")
+
+for name, values in {"floats": random.random((300, 6)), "pairs": random.random((300, 2)),
+                     "integers": random.integers(0, 3, (300, 3))}.items():
+    pd.DataFrame(values).to_csv(target(name, "table.csv"), index=False)
+    record(name, pd.read_csv(folder / name / "table.csv", float_precision="round_trip").astype(float).values.tolist())
+
+# pandas puts up to a million rows into one row group.
+pd.DataFrame({"pixels": [random.bytes(96) for _ in range(400_000)]}).to_parquet(target("large"))
