@@ -43,9 +43,11 @@ import io.quorate.replication.quorum.QuorumStore;
 import io.quorate.replication.training.Loss;
 import io.quorate.replication.training.MasterBuilder;
 import io.quorate.replication.training.Optimizer;
+import io.quorate.replication.training.TrainingJob;
 import io.quorate.replication.training.TrainingMaster;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingWorker;
+import io.quorate.replication.training.WorkerBuilder;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.ModelServer;
 import io.quorate.resilience.serving.ServingOptions;
@@ -129,6 +131,9 @@ class LifecycleConventionTest {
                         node, ALONE, TEXT, Codec.LONG, 0L, Math::max, EventualOptions.in("m"))),
             alone(CheckpointStore.class, node -> checkpoints(node)),
             alone(TrainingMaster.class, node -> master(node).open()),
+            alone(
+                TrainingJob.class,
+                node -> TrainingJob.open(cluster(node), JOB, master(node), workers(node))),
             alone(
                 ModelServer.class,
                 node ->
@@ -221,7 +226,8 @@ class LifecycleConventionTest {
 
   static Stream<Component> reopenable() {
     // These close their environment, or leave other components open.
-    Set<Class<?>> others = Set.of(Cluster.class, ShardedStore.class, RaftNode.class);
+    Set<Class<?>> others =
+        Set.of(Cluster.class, ShardedStore.class, RaftNode.class, TrainingJob.class);
     return Stream.concat(
         components().filter(kind -> !others.contains(kind.type)),
         Stream.of(
@@ -415,10 +421,12 @@ class LifecycleConventionTest {
   }
 
   private static TrainingWorker worker(Environment node) {
+    return workers(node).master(B).open();
+  }
+
+  private static WorkerBuilder<Float> workers(Environment node) {
     return TrainingWorker.builder(node, JOB, (model, batch, sum, context) -> Loss.NONE, Job.ONES)
-        .parameters(1)
-        .master(B)
-        .open();
+        .parameters(1);
   }
 
   private static ParameterStore tables(Environment node, int width) {

@@ -91,7 +91,7 @@ final class CheckpointOperations implements Operable, Adoption.Steps {
           hasLeft &= !(isOther && ids.contains(self));
           gate.open();
           if (isOther && ids.contains(self) && !scope.isClosed()) {
-            upkeep().restore();
+            upkeep().restoreSoon();
           }
         });
   }

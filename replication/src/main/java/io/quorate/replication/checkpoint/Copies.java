@@ -78,7 +78,7 @@ final class Copies implements AutoCloseable {
     this.spread = new Spread(self, this::keepers, new Zones(environment, service, loop));
     this.upkeep = new Upkeep(self, this.loop, files, peers, spread, this::keepers, options.keepLast());
     if (!followsList) {
-      loop.execute(upkeep::restore);
+      loop.execute(upkeep::restoreSoon);
     }
   }
 

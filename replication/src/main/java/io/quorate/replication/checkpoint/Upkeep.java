@@ -4,6 +4,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
+import io.quorate.replication.cluster.Background;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -74,8 +75,13 @@ final class Upkeep {
 
   private void restoreUnlessBusy() {
     if (last.isDone() && !keepers.get().peers().isEmpty()) {
-      restore();
+      restoreSoon();
     }
+  }
+
+  /** As {@link #restore()}; a later round follows a failure. */
+  void restoreSoon() {
+    Background.watch(scope, "copy checkpoints", restore());
   }
 
   /** Fetches the checkpoints that lack copies, as far as it is this node's turn. */
@@ -97,14 +103,7 @@ final class Upkeep {
         last.thenCompose(earlier -> spread.learn())
             .thenCompose(zones -> survey())
             .thenCompose(work);
-    last =
-        round.exceptionally(
-            failure -> {
-              if (!scope.isClosed()) {
-                log.warn("checkpoints not fetched yet reason={}", Failures.reason(failure));
-              }
-              return null;
-            });
+    last = round.handle((done, seenByTheCaller) -> null);
     return round;
   }
 
@@ -139,7 +138,8 @@ final class Upkeep {
               if (missing > 0 && candidates.contains(self) && !peers.isReceiving(id)) {
                 int earlier = shortRounds.getOrDefault(id, 0);
                 rounds.put(id, earlier + 1);
-                if (candidates.indexOf(self) < missing + earlier) {
+                // A node that has just started must not be ready before the copy exists.
+                if (!hasData || candidates.indexOf(self) < missing + earlier) {
                   wanted.add(id);
                 }
               }

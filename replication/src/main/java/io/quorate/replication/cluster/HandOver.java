@@ -172,8 +172,8 @@ public final class HandOver implements Handler, AutoCloseable {
       }
       if (leaves) {
         log.warn(
-            "node leaves without a hand-over, data that only this node holds is lost node={}"
-                + " service={} reason={}",
+            "removed node does not answer, so it hands no further data over node={} service={}"
+                + " reason={}",
             node,
             service,
             Failures.reason(failure));

@@ -90,7 +90,9 @@ public final class NoteFile {
               if (isFirst && !scope.isClosed()) {
                 log.warn("file not written yet file={} reason={}", path, Failures.reason(failure));
               }
-              scope.later(RETRY_NANOS, () -> attempt(content, false));
+              scope.later(
+                  RETRY_NANOS,
+                  () -> Background.watch(scope, "write " + path, attempt(content, false)));
               return null;
             });
   }

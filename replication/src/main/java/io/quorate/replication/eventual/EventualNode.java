@@ -16,6 +16,7 @@ import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.Endings;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.clock.TagClock;
+import io.quorate.replication.cluster.Background;
 import io.quorate.replication.cluster.HandOver;
 import io.quorate.replication.cluster.Opener;
 import io.quorate.replication.local.Cell;
@@ -141,7 +142,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
     this.handOver = new HandOver(environment, name.service(kind + "-handover"), loop, this::finish);
     handOver.track(first.members());
     if (file.followsCluster() || !first.members().contains(environment.self())) {
-      loop.execute(() -> use(agreed.newest()));
+      loop.execute(() -> Background.watch(scope, "use the stored members", use(agreed.newest())));
     }
     hasLeft = !first.members().contains(environment.self());
 
@@ -318,7 +319,9 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
     }
     CompletableFuture<Void> left = goOverTo(Everywhere.among(listing.members()));
     // No node asks for the hand-over if this one was unreachable during the change.
-    scope.repeat(this::leave, INSISTING.after(failure -> agreed.newest() == listing && hasLeft));
+    Supplier<CompletableFuture<Void>> step =
+        () -> agreed.newest() == listing && hasLeft ? leave() : CompletableFuture.completedFuture(null);
+    Background.watch(scope, "hand writes over", scope.repeat(step, INSISTING));
     return left;
   }
 

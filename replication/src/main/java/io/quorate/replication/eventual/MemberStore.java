@@ -71,8 +71,6 @@ abstract class MemberStore<K, V> implements Lifecycle {
   final void serve(ClusterNode cluster, Operable operations) {
     Supplier<CompletableFuture<List<NodeId>>> listed =
         () -> opener.scope().call(cluster::listedNodes).thenApply(Adoption::idsOf);
-    opener.begin(EventualNode.open(environment, List.of(), listed, options, kind), this::opened);
-    register(operations);
     Adoption.Steps steps =
         new Adoption.Steps() {
           @Override
@@ -87,7 +85,10 @@ abstract class MemberStore<K, V> implements Lifecycle {
         };
     AgreedValue<byte[]> used =
         cluster.agreed(new StoreName(options.name()).service(kind + "-nodes"));
+    // The cluster refuses a second store of this name, so no file may be open yet.
     opener.own(cluster.adopt(kind, nameForOperators(), new Adoption(used, this, steps)));
+    register(operations);
+    opener.begin(EventualNode.open(environment, List.of(), listed, options, kind), this::opened);
   }
 
   /** Receives the node before any operation begins. */

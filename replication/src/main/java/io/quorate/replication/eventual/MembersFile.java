@@ -6,6 +6,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.replication.Tag;
+import io.quorate.replication.cluster.Background;
 import io.quorate.replication.cluster.NodeLists;
 import io.quorate.replication.cluster.NoteFile;
 import java.util.List;
@@ -50,7 +51,7 @@ final class MembersFile {
   /** Makes the next start use the members that the application gives, unless it gives none. */
   void reset() {
     if (!followsCluster()) {
-      write(new Listing(Tag.NONE, given));
+      Background.watch(scope, "store members", write(new Listing(Tag.NONE, given)));
     }
   }
 

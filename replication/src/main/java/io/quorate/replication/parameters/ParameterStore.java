@@ -4,6 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.parameters.node.ParameterNode;
@@ -33,6 +34,20 @@ public final class ParameterStore implements Lifecycle {
 
   private ParameterStore(ParameterNode node) {
     this.node = node;
+  }
+
+  /**
+   * Opens this node's part on a cluster. The nodes find the leader through the cluster, and a node
+   * that is removed first hands over its rows, including those of checkpoints. Waits for the local
+   * disk, so it must not be called on an event loop.
+   *
+   * <p>Throws as {@link #open(Environment, TrainingOptions, ParameterOptions, Supplier)} does.
+   */
+  public static ParameterStore open(
+      ClusterNode cluster, TrainingOptions training, ParameterOptions options) {
+    ParameterStore store = new ParameterStore(ParameterNode.open(cluster, training, options));
+    store.node.adopt(cluster, store);
+    return store;
   }
 
   /**
@@ -69,7 +84,7 @@ public final class ParameterStore implements Lifecycle {
    * Leads the tables without training them: restores the rows of the newest checkpoint on the
    * nodes, for {@linkplain #reader readers}.
    *
-   * @param term as for {@link #lead}
+   * @param term as for {@link #lead}; in a cluster, this node takes over with any term
    * @param checkpoints the checkpoints of the job; only read
    * @return the parameters that belong to these rows, once all rows can be read; empty if there is
    *     no checkpoint; fails as {@link TrainingModel#newest} does

@@ -74,6 +74,9 @@ final class CatchUp {
   private boolean caughtUp;
   private boolean formed;
   private boolean received;
+
+  /** True if the move in progress may end with the keys of the sources that still serve. */
+  private boolean acceptsLoss;
   /** True if this disk is an old copy. */
   private boolean isOldCopy;
 
@@ -102,6 +105,7 @@ final class CatchUp {
     givers.clear();
     givers.addAll(arriving.isEmpty() ? List.of() : topology.giversTo(self));
     failingSinceNanos.clear();
+    acceptsLoss = false;
     serving.clear();
     unused.clear();
     compared.clear();
@@ -261,7 +265,9 @@ final class CatchUp {
       caughtUp = own.stream().allMatch(set -> hasCaughtUpIn(set, used));
     }
     if (topology.isMoving() && concernsSelf() && !received && (caughtUp || !isSource(self))) {
-      received = allHave(arriving, compared, quorums::move);
+      received =
+          allHave(arriving, compared, quorums::move)
+              || acceptsLoss && peers().stream().noneMatch(this::isToBeCompared);
       caughtUp |= received;
     }
     formed |= caughtUp && (used || allHave(own, serving, quorums::catchUp));
@@ -276,6 +282,7 @@ final class CatchUp {
   void acceptLoss() {
     caughtUp = true;
     formed = true;
+    acceptsLoss = true;
   }
 
   private boolean hasCaughtUpIn(List<NodeId> set, boolean used) {

@@ -152,7 +152,7 @@ final class RecoveryCommands {
       String title = survey.find("quorum store", List.of("quorum"), store).title();
       List<Part> waiting =
           survey.components(part -> part.title().equals(title)).get(0).stream()
-              .filter(part -> !part.report().flag("caughtUp"))
+              .filter(part -> !part.report().flag("caughtUp") || part.report().flag("receiving"))
               .toList();
       if (waiting.isEmpty()) {
         out.say("All replicas of " + store + " have caught up.");

@@ -13,6 +13,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -37,9 +38,13 @@ public final class LeaderCore {
     /** The epoch in which the server became an owner of each slot after the job had begun. */
     final long[] gained;
 
+    /** The epoch in which the server last lost each slot to another owner. */
+    final long[] retired;
+
     Server(long ticket, int slots) {
       this.ticket = ticket;
       this.gained = new long[slots];
+      this.retired = new long[slots];
     }
 
     boolean has(int slot) {
@@ -314,7 +319,8 @@ public final class LeaderCore {
     Set<NodeId> dead = members();
     dead.removeAll(known.keySet());
     findLost(dead);
-    if (!running) {
+    // A further change would give a slot to nodes that have missed contributions since its copy.
+    if (!running || IntStream.range(0, slots).anyMatch(slot -> !isAtAnOwner(slot))) {
       return;
     }
     List<NodeId> present = present();
@@ -355,18 +361,26 @@ public final class LeaderCore {
       for (NodeId node : gaining) {
         known.get(node).gained[s] = placement.get().epoch();
       }
+      for (NodeId node : before.ownersOfHash(job.hashOf(s))) {
+        if (known.containsKey(node) && !owners(s).contains(node)) {
+          known.get(node).retired[s] = placement.get().epoch();
+        }
+      }
     }
   }
 
-  /** Finds slots whose only copy known to be complete was on a dead node. */
+  private boolean isAtAnOwner(int slot) {
+    return owners(slot).stream().anyMatch(node -> has(node, slot));
+  }
+
+  /**
+   * Finds the slots without a complete copy. The copy of a former owner counts while one of its
+   * successors lives, since that node has all later contributions.
+   */
   private void findLost(Set<NodeId> dead) {
     List<Integer> lost = new ArrayList<>();
     for (int s = 0; s < slots; s++) {
-      int slot = s;
-      List<NodeId> owners = owners(s);
-      boolean owned = owners.stream().anyMatch(dead::contains);
-      boolean safe = owners.stream().anyMatch(node -> has(node, slot));
-      if (!safe && (owned || source(s).isEmpty())) {
+      if (!isAtAnOwner(s) && (dead.containsAll(owners(s)) || source(s).isEmpty())) {
         lost.add(s);
       }
     }
@@ -457,7 +471,11 @@ public final class LeaderCore {
   private Optional<NodeId> source(int slot) {
     Optional<NodeId> owner = owners(slot).stream().filter(node -> has(node, slot)).findFirst();
     return owner
-        .or(() -> known.keySet().stream().filter(node -> has(node, slot)).findFirst())
+        .or(
+            () ->
+                known.keySet().stream()
+                    .filter(node -> has(node, slot))
+                    .max(Comparator.comparingLong(node -> known.get(node).retired[slot])))
         .or(
             () ->
                 running

@@ -1,20 +1,25 @@
 package io.quorate.replication.parameters.node;
 
+import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.admin.Admin;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.replication.callback.LeaderLookup;
 import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.cluster.Adoption;
 import io.quorate.replication.parameters.Lookup;
 import io.quorate.replication.parameters.ParameterOptions;
 import io.quorate.replication.parameters.ParameterStore;
@@ -66,6 +71,12 @@ public final class ParameterNode {
   private final PlanLookup plans;
   private final RowClient client;
   private final Optional<RowHost> host;
+  private final TableOperations operations;
+  private final List<Registration> registrations = new CopyOnWriteArrayList<>();
+
+  /** Empty unless the tables were opened on a cluster. */
+  private final Optional<AgreedLeader> agreed;
+
   private final List<Leader> leaders = new ArrayList<>();
   private final Map<Integer, Callable<InputStream>> imports = new ConcurrentSkipListMap<>();
   private final List<MessageBus> announcements = new CopyOnWriteArrayList<>();
@@ -104,6 +115,25 @@ public final class ParameterNode {
                     plans,
                     options.directory(),
                     options.memoryBytes()));
+    this.operations = new TableOperations(environment, job.name, events, loop, plans, host);
+    this.agreed =
+        Optional.of(leader).filter(AgreedLeader.class::isInstance).map(AgreedLeader.class::cast);
+  }
+
+  /** Opens this node's part on a cluster; waits for the disk. */
+  public static ParameterNode open(
+      ClusterNode cluster, TrainingOptions training, ParameterOptions options) {
+    AgreedLeader leader = new AgreedLeader(cluster.agreed("tables-leader." + training.job()));
+    ParameterNode node = open(cluster.environment(), training, options, leader);
+    node.registrations.add(leader.follow(node.loop));
+    node.registrations.add(cluster.watchNodes(node.operations::follow));
+    return node;
+  }
+
+  /** Hands the tables over to {@code cluster}, which closes them through {@code store}. */
+  public void adopt(ClusterNode cluster, Lifecycle store) {
+    AgreedValue<byte[]> used = cluster.agreed("tables-nodes." + job.name);
+    registrations.add(cluster.adopt("tables", job.name, new Adoption(used, store, operations)));
   }
 
   /** Opens this node's part; waits for the disk. */
@@ -121,6 +151,8 @@ public final class ParameterNode {
                   host.begin();
                 }));
     Registration ending = ClosingStage.COMPONENTS.add(environment, node::close);
+    node.registrations.add(
+        Admin.of(environment).register("tables", node.job.name, node.operations));
     node.ended.whenComplete((done, never) -> ending.close());
     return node;
   }
@@ -134,6 +166,7 @@ public final class ParameterNode {
     if (term < 0 || term > MAX_TERM) {
       throw new IllegalArgumentException("term must be 0 to " + MAX_TERM + ", was " + term);
     }
+    agreed.ifPresent(its -> its.announce(loop, term, environment.self(), trains));
     LeaderCore core =
         new LeaderCore(
             term,
@@ -397,6 +430,8 @@ public final class ParameterNode {
           leaders.forEach(Leader::close);
           host.ifPresent(RowHost::close);
           exchange.close();
+          operations.close();
+          registrations.forEach(Registration::close);
           loop.close();
           host.ifPresentOrElse(
               rows -> rows.whenIdle(() -> ended.complete(null)), () -> ended.complete(null));

@@ -26,6 +26,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,6 +45,9 @@ final class RowHost implements Exchange.Role {
   /** Delay until a restart after a failure of the disk, which may have free space again by then. */
   private static final long PAUSE_NANOS = 5_000_000_000L;
 
+  /** Time without a plan after which the job counts as not running. */
+  private static final long IDLE_NANOS = 3_000_000_000L;
+
   private final Environment environment;
   private final Job job;
   private final Scope loop;
@@ -59,6 +63,13 @@ final class RowHost implements Exchange.Role {
 
   private volatile RowUsage usage = NO_ROWS;
   private long heardNanos;
+
+  /** The time of the last plan, or of the start. */
+  private long plannedNanos;
+
+  /** The last plan; {@link Plan#NONE} before the first. */
+  private Plan plan = Plan.NONE;
+
   private boolean looking;
 
   /** Slots that are being copied to this node. */
@@ -97,6 +108,7 @@ final class RowHost implements Exchange.Role {
             this::answerUrgent);
     this.status = rows.status();
     this.heardNanos = environment.clock().monotonicNanos();
+    this.plannedNanos = heardNanos;
     Metrics metrics = environment.metrics();
     metrics.gauge("parameter_rows", () -> usage.rows(), "job", job.name);
     metrics.gauge("parameter_row_bytes", () -> usage.rowBytes(), "job", job.name);
@@ -127,6 +139,8 @@ final class RowHost implements Exchange.Role {
   }
 
   private void follow(Plan plan) {
+    this.plan = plan;
+    plannedNanos = loop.nowNanos();
     if (leaving && plan.settled() && status.complete().isEmpty()) {
       left.complete(null);
     }
@@ -270,6 +284,28 @@ final class RowHost implements Exchange.Role {
           looking = false;
           run(rows::giveUp);
         });
+  }
+
+  /** Returns whether a leader has placed rows lately. */
+  boolean isLed() {
+    return loop.nowNanos() - plannedNanos < IDLE_NANOS && plan.placement().length > 0;
+  }
+
+  /** Returns whether all slots have their copies, or no leader places any. */
+  boolean isSettled() {
+    return isLed()
+        ? plan.settled()
+        : plan != Plan.NONE || loop.nowNanos() - plannedNanos >= IDLE_NANOS;
+  }
+
+  /** Runs {@code work} on the rows' thread; completes on the loop. A failure spoils no rows. */
+  <T> CompletableFuture<T> with(Function<RowServer, T> work) {
+    return loop.blocking(thread, () -> work.apply(rows));
+  }
+
+  /** As {@link RowServer#temporary}. */
+  String temporary(String name) {
+    return rows.temporary(name);
   }
 
   /** Moves all rows to other nodes; completes when they have them. */

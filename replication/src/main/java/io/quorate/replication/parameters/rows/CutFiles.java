@@ -1,5 +1,6 @@
 package io.quorate.replication.parameters.rows;
 
+import io.quorate.core.RefusedException;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
@@ -214,7 +215,7 @@ final class CutFiles {
   }
 
   /** The cuts needed to read {@code id}, in order; empty if one is missing. */
-  private Deque<Cut> chain(CutId id) {
+  Deque<Cut> chain(CutId id) {
     Deque<Cut> chain = new ArrayDeque<>();
     for (Optional<CutId> next = Optional.of(id); next.isPresent(); ) {
       Cut cut = cuts.get(next.get());
@@ -320,6 +321,42 @@ final class CutFiles {
     }
   }
 
+  /** Reads and verifies the file of {@code id} at {@code path}; may be called by another thread. */
+  Cut verified(CutId id, String path) {
+    return read(id, path, layoutOf(path), number -> null);
+  }
+
+  /** Makes {@code merged} the file of its cut, unless this node is writing that cut. */
+  void replaceWith(Cut merged) {
+    CutId id = merged.id();
+    if (storage.exists(path(id) + UNFINISHED) || unusable.containsKey(id)) {
+      throw new RefusedException("cut " + id + " is being written, or is unusable");
+    }
+    claim(id);
+    storage.rename(merged.path(), path(id));
+    storage.syncDirectory(directory);
+    cuts.put(
+        id,
+        new Cut(
+            id,
+            Optional.empty(),
+            merged.slots(),
+            merged.placement(),
+            merged.bytes(),
+            merged.layout(),
+            path(id)));
+  }
+
+  static void writeHeader(
+      DataOutputStream out, RowLayout layout, Optional<CutId> before, byte[] placement)
+      throws IOException {
+    out.writeByte(VERSION);
+    out.writeUTF(layout.toString());
+    out.writeUTF(before.map(CutId::toString).orElse(""));
+    out.writeInt(placement.length);
+    out.write(placement);
+  }
+
   /** Starts to write a cut that refers to {@code before}, if present. */
   Writer write(CutId id, Optional<CutId> before, byte[] placement) {
     return new Writer(id, before, placement);
@@ -398,14 +435,7 @@ final class CutFiles {
       this.file = storage.create(path + UNFINISHED);
       this.output = new FileOutput(file);
       this.out = new DataOutputStream(new CheckedOutputStream(output, crc));
-      write(
-          () -> {
-            out.writeByte(VERSION);
-            out.writeUTF(layout.toString());
-            out.writeUTF(before.map(CutId::toString).orElse(""));
-            out.writeInt(placement.length);
-            out.write(placement);
-          });
+      write(() -> writeHeader(out, layout, before, placement));
     }
 
     CutId id() {

@@ -16,8 +16,10 @@ import java.io.DataInputStream;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.Executor;
 
@@ -410,6 +412,32 @@ public final class RowServer {
 
   public void leave() {
     leaving = true;
+  }
+
+  /** The files of each cut that a checkpoint may name, the oldest file first. */
+  public SortedMap<CutId, List<String>> filesOfCuts() {
+    SortedMap<CutId, List<String>> paths = new TreeMap<>();
+    for (CutFiles.Cut cut : files.all()) {
+      if (plan.kept().contains(cut.id()) || cut.id().compareTo(plan.published()) >= 0) {
+        paths.put(cut.id(), files.chain(cut.id()).stream().map(CutFiles.Cut::path).toList());
+      }
+    }
+    return paths;
+  }
+
+  /** The slots of {@code cut} on this node's disk. */
+  public BitSet slotsOf(CutId cut) {
+    return (BitSet) files.slots(cut).clone();
+  }
+
+  /** The path of a temporary file, which the next start deletes. Thread-safe. */
+  public String temporary(String name) {
+    return directory + "/" + ROOM + name;
+  }
+
+  /** Begins to add slots to {@code cut}, in the temporary file {@code name}. */
+  public CutMerge merge(CutId cut, String name) {
+    return new CutMerge(storage, files, format, cut, temporary(name));
   }
 
   BitSet complete() {

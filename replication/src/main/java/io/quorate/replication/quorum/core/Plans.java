@@ -6,6 +6,8 @@ import io.quorate.replication.quorum.QuorumOptions;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.function.Supplier;
 
 /** Plans operations, and caches the few different plans. Owned by the loop. */
@@ -59,7 +61,7 @@ public final class Plans implements CoordinatorCore.Planner {
 
   /** Returns whether there are several zones, and {@code node} may be in that of this node. */
   public boolean isNeighbour(NodeId node) {
-    Map<NodeId, String> now = topology.get().zones(knownZones, stated.get());
+    SortedMap<NodeId, String> now = new TreeMap<>(topology.get().zones(knownZones, stated.get()));
     String its = now.getOrDefault(node, "");
     return now.values().stream().distinct().count() > 1
         && (its.equals(now.getOrDefault(self, "")) || its.equals(Plan.UNKNOWN_ZONE));

@@ -363,7 +363,8 @@ final class Changes {
                       + ": "
                       + obstacles(progress)
                       + "; start these nodes or make room on them, or call cancelChange. If most"
-                      + " replicas of some keys are lost for good, see PlacementRegister.forceTo"));
+                      + " replicas of some keys are lost for good, call acceptLoss on the nodes"
+                      + " that lack keys, or see PlacementRegister.forceTo"));
     }
   }
 

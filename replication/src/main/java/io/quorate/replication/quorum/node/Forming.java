@@ -8,6 +8,7 @@ import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.cluster.Adoption;
+import io.quorate.replication.cluster.Background;
 import io.quorate.replication.quorum.Placement;
 import io.quorate.replication.quorum.PlacementRegister;
 import io.quorate.replication.quorum.PlacementState;
@@ -94,6 +95,11 @@ final class Forming {
    */
   void restore(PlacementState kept) {
     byte[] bytes = PlacementState.CODEC.encode(kept);
-    value.ifPresent(its -> scope.repeat(() -> its.compareAndSet(0, bytes), INSISTING));
+    if (value.isPresent()) {
+      Background.watch(
+          scope,
+          "agree on the placement",
+          scope.repeat(() -> value.get().compareAndSet(0, bytes), INSISTING));
+    }
   }
 }

@@ -4,9 +4,15 @@ import io.quorate.core.checksum.ChecksummedFile;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.storage.CorruptionException;
+import io.quorate.core.storage.NoSpaceException;
 import io.quorate.core.storage.Storage;
+import io.quorate.core.storage.StorageException;
+import io.quorate.core.storage.StorageFile;
 import io.quorate.replication.quorum.PlacementState;
+import java.nio.ByteBuffer;
 import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The state of the placement that this node goes by, kept so that no start goes by an earlier one:
@@ -17,11 +23,17 @@ import java.util.Optional;
  * 4 bytes   CRC32C of all before
  * </pre>
  *
- * <p>Replaced whole: written beside, forced, renamed. All methods block. Belongs to one thread.
+ * <p>Replaced whole: a spare file is overwritten, forced and renamed. The next spare file takes the
+ * space of the replaced one, so that the placement can change on a full disk. All methods block.
+ * Belongs to one thread.
  */
 final class PlacementFile {
+  private static final Logger log = LoggerFactory.getLogger(PlacementFile.class);
+
   private static final int MAX_BYTES = 16 << 20;
+  private static final int BLOCK_BYTES = 4_096;
   private static final String FILE = "placement";
+  private static final String SPARE = "placement-spare";
 
   private final Storage storage;
   private final String directory;
@@ -32,10 +44,38 @@ final class PlacementFile {
   }
 
   void write(PlacementState state) {
-    ByteWriter out = new ByteWriter();
-    out.block(PlacementState.CODEC.encode(state));
+    byte[] bytes =
+        ChecksummedFile.encode(new ByteWriter().block(PlacementState.CODEC.encode(state)));
+    // A state in which keys move has two placements, of which the second may be larger.
+    int settledBytes = PlacementState.CODEC.encode(PlacementState.first(state.current())).length;
+    int roomBytes = (3 * settledBytes / BLOCK_BYTES + 1) * BLOCK_BYTES;
+    String spare = directory + "/" + SPARE;
     storage.createDirectories(directory);
-    ChecksummedFile.write(storage, directory + "/" + FILE, out);
+    try (StorageFile file = storage.exists(spare) ? storage.open(spare) : storage.create(spare)) {
+      file.write(0, ByteBuffer.wrap(bytes));
+      file.truncate(bytes.length);
+      file.force(true);
+    }
+    storage.rename(spare, directory + "/" + FILE);
+    storage.syncDirectory(directory);
+    try (StorageFile file = storage.create(spare)) {
+      // A full disk has room for the first write at least.
+      file.write(0, ByteBuffer.allocate(bytes.length));
+      file.write(0, ByteBuffer.allocate(roomBytes));
+    } catch (NoSpaceException e) {
+      log.debug("no room kept for the next placement directory={}", directory, e);
+    }
+  }
+
+  /** Writes {@code state} again if no spare file exists, as after release 4aa5a810. */
+  void keepRoom(PlacementState state) {
+    try {
+      if (!storage.exists(directory + "/" + SPARE)) {
+        write(state);
+      }
+    } catch (StorageException e) {
+      log.debug("no room kept for the next placement directory={}", directory, e);
+    }
   }
 
   /**

@@ -16,6 +16,7 @@ import io.quorate.replication.replica.CellTable;
 import io.quorate.replication.replica.Identity;
 import io.quorate.replication.replica.Repair;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -87,13 +88,17 @@ final class Placing implements PlacementFollower.Steps, AutoCloseable {
             this::found,
             this::readRegister);
     repair.onNewerTopology(this::look);
+    PlacementFile file = new PlacementFile(environment.storage(), directory);
+    Executor disk = environment.blockingExecutor(Text.nameOfPath(directory) + "-placement");
+    PlacementState first = state();
+    disk.execute(() -> file.keepRoom(first));
     this.follower =
         new PlacementFollower(
             new Scope(loop, environment.clock(), "the placement"),
             register,
             new PlacementExchange(environment, new StoreName(options.name()), loop, this::state),
-            new PlacementFile(environment.storage(), directory),
-            environment.blockingExecutor(Text.nameOfPath(directory) + "-placement"),
+            file,
+            disk,
             this);
   }
 

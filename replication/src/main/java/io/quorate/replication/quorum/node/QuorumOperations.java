@@ -10,6 +10,7 @@ import io.quorate.replication.quorum.core.QuorumSizes;
 import io.quorate.replication.scan.KeyValueActions;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -44,9 +45,9 @@ final class QuorumOperations<K, V> extends KeyValueActions<K, V> {
   }
 
   private static Report readiness(QuorumNode node) {
-    return node.hasData()
-        ? Report.of("ready", true)
-        : Report.of("ready", false).with("problem", Readiness.problemOf(node));
+    return Report.of("ready", node.hasData())
+        .with("receiving", node.repair().isReceiving())
+        .with("problem", Optional.of(Readiness.problemOf(node)).filter(any -> !node.hasData()));
   }
 
   /** The partners share keys with this node; a key survives the loss of {@code spare} replicas. */

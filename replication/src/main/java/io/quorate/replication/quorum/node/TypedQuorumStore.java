@@ -45,9 +45,11 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
@@ -62,6 +64,9 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   private final QuorumOptions options;
   private final Opener opener;
   private final Gate gate;
+
+  /** The zones of the last list of the cluster. */
+  private volatile Map<NodeId, String> listedZones = new TreeMap<>();
 
   /** Null until the gate opens. */
   private volatile QuorumNode node;
@@ -123,12 +128,13 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     TypedQuorumStore<K, V> store = new TypedQuorumStore<>(environment, keys, values, options);
     StoreName name = new StoreName(options.name());
     Forming forming = new Forming(cluster, store.opener.scope(), name, register);
-    store.begin(
-        Endings.untilClosed(environment, () -> new Opening(environment, options).forming(forming)));
-    store.register(new QuorumOperations<>(store, keys, values, false));
     Adoption adoption =
         new Adoption(cluster.agreed(name.service("quorum-nodes")), store, store.new Steps());
+    // The cluster refuses a second store of this name, so no file may be open yet.
     store.opener.own(cluster.adopt("quorum", store.nameForOperators(), adoption));
+    store.register(new QuorumOperations<>(store, keys, values, false));
+    store.begin(
+        Endings.untilClosed(environment, () -> new Opening(environment, options).forming(forming)));
     store.opener.own(cluster.watchNodes(store::rememberZones));
     return store;
   }
@@ -152,6 +158,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
         opening,
         opened -> {
           node = opened;
+          opened.loop().execute(() -> opened.zones().remember(listedZones));
           values = values.within(opened.maxPayloadBytes());
         });
   }
@@ -165,10 +172,11 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   }
 
   private void rememberZones(List<ListedNode> nodes) {
-    gate.pass(
-        () ->
-            CompletableFuture.runAsync(
-                () -> node.zones().remember(Adoption.zonesOf(nodes)), node.loop()));
+    listedZones = Adoption.zonesOf(nodes);
+    QuorumNode now = node;
+    if (now != null) {
+      now.loop().execute(() -> now.zones().remember(listedZones));
+    }
   }
 
   /** The steps by which a cluster drives this store. */

@@ -6,6 +6,7 @@ import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.replication.calls.Zones;
+import io.quorate.replication.cluster.Background;
 import io.quorate.replication.cluster.NoteFile;
 import io.quorate.replication.quorum.core.StatedZones;
 import java.util.ArrayList;
@@ -60,7 +61,7 @@ final class ZoneMemory {
     if (zones.isStated()) {
       if (kept.containsKey(self) && !zones.of(self).equals(Optional.of(kept.get(self)))) {
         // The others remember the former zone of this node.
-        zones.ask(nodes.get()).thenRun(this::changed);
+        scope.then(zones.ask(nodes.get()), (answers, neverFails) -> changed());
       }
       learn();
       scope.every(ROUND_NANOS, this::learn);
@@ -103,22 +104,18 @@ final class ZoneMemory {
   }
 
   private void learn() {
-    if (asking
-        || !zones.isStated()
-        || stated != null && stated.zones().keySet().containsAll(nodes.get())) {
+    List<NodeId> missing = new ArrayList<>(zones.isStated() ? missing() : List.of());
+    if (asking || missing.isEmpty()) {
       return;
     }
-    List<NodeId> missing = new ArrayList<>(missing());
     Collections.rotate(missing, -QUESTIONS * turn++);
     asking = true;
-    zones
-        .ask(missing.subList(0, Math.min(QUESTIONS, missing.size())))
-        .thenRun(
-            () -> {
-              asking = false;
-              stated = null;
-              stated();
-            });
+    scope.then(
+        zones.ask(missing.subList(0, Math.min(QUESTIONS, missing.size()))),
+        (answers, neverFails) -> {
+          asking = false;
+          stated = null;
+        });
   }
 
   private void changed() {
@@ -133,6 +130,6 @@ final class ZoneMemory {
     isWritePlanned = false;
     ByteWriter out = new ByteWriter().varint(zones.all().size());
     zones.all().forEach((node, zone) -> out.text(node.value()).text(zone));
-    file.write(out);
+    Background.watch(scope, "store zones", file.write(out));
   }
 }

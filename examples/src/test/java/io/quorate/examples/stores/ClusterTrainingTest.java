@@ -1,0 +1,235 @@
+package io.quorate.examples.stores;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.core.NodeId;
+import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.parameters.Lookup;
+import io.quorate.replication.parameters.ParameterOptions;
+import io.quorate.replication.parameters.ParameterStore;
+import io.quorate.replication.parameters.ParameterTable;
+import io.quorate.replication.parameters.RowGradientFunction;
+import io.quorate.replication.parameters.RowKeys;
+import io.quorate.replication.parameters.Rows;
+import io.quorate.replication.training.BatchSource;
+import io.quorate.replication.training.GradientFunction;
+import io.quorate.replication.training.Loss;
+import io.quorate.replication.training.MasterBuilder;
+import io.quorate.replication.training.Optimizer;
+import io.quorate.replication.training.StepContext;
+import io.quorate.replication.training.TrainingJob;
+import io.quorate.replication.training.TrainingMaster;
+import io.quorate.replication.training.TrainingOptions;
+import io.quorate.replication.training.TrainingReport;
+import io.quorate.replication.training.TrainingWorker;
+import io.quorate.replication.training.WorkerBuilder;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** Training jobs and their tables, opened on a cluster. */
+class ClusterTrainingTest {
+  private static final int STEPS = 60;
+  private static final int KEYS = 40;
+  private static final ParameterTable ITEMS = ParameterTable.of("items", 2);
+  private static final ParameterOptions TABLES = ParameterOptions.of(ITEMS).withSlots(16);
+  private static final TrainingOptions OPTIONS =
+      TrainingOptions.of("ranker", "v1", 2, 1)
+          .withLimits(
+              new TrainingOptions.Limits(Duration.ofMinutes(2), Duration.ofSeconds(2), 10, 3));
+
+  private static final BatchSource<Long> BATCHES =
+      new BatchSource<>() {
+        @Override
+        public Long batch(long epoch, long step, int shard, int shards) {
+          return step;
+        }
+
+        @Override
+        public long stepsPerEpoch() {
+          return 1_000_000;
+        }
+      };
+
+  /** Touches a few rows in each step, so that most cuts hold only changes. */
+  private static final RowGradientFunction<Long> ROWS =
+      new RowGradientFunction<>() {
+        @Override
+        public void keys(Long step, RowKeys keys) {
+          keysOf(step).forEach(key -> keys.add(ITEMS, key));
+        }
+
+        @Override
+        public Loss compute(
+            float[] parameters, Long step, Rows rows, float[] sum, StepContext context) {
+          int[] keys = keysOf(step).toArray();
+          for (int use = 0; use < keys.length; use++) {
+            rows.gradientSums(ITEMS)[rows.offset(ITEMS, use)] += 1 + keys[use];
+          }
+          return new Loss(1, 1);
+        }
+      };
+
+  private static IntStream keysOf(long step) {
+    return step == 0 ? IntStream.range(0, KEYS) : IntStream.of((int) (step / 5 % KEYS));
+  }
+
+  private record Node(TrainingJob job, ParameterStore tables, CheckpointStore checkpoints) {}
+
+  private static MasterBuilder master(Cluster cluster) {
+    return TrainingMaster.builder(cluster.environment(), OPTIONS, Optimizer.sgd(1))
+        .initial(new float[1])
+        .steps(STEPS);
+  }
+
+  private static TrainingJob dense(Cluster cluster) {
+    GradientFunction<Long> gradients =
+        (parameters, step, sum, context) -> {
+          sum[0] += 1;
+          return new Loss(1, 1);
+        };
+    return TrainingJob.open(
+        cluster,
+        OPTIONS,
+        master(cluster),
+        TrainingWorker.builder(cluster.environment(), OPTIONS, gradients, BATCHES).parameters(1));
+  }
+
+  private static Node withTables(Cluster cluster, boolean trains) {
+    CheckpointStore checkpoints = CheckpointStore.open(cluster, "ranker");
+    ParameterStore tables = ParameterStore.open(cluster, OPTIONS, TABLES);
+    if (!trains) {
+      return new Node(null, tables, checkpoints);
+    }
+    WorkerBuilder<Long> worker =
+        TrainingWorker.staged(cluster.environment(), OPTIONS, tables.gradients(ROWS), BATCHES)
+            .parameters(1);
+    TrainingJob job =
+        TrainingJob.open(
+            cluster, OPTIONS, master(cluster), worker, term -> tables.lead(term, checkpoints));
+    return new Node(job, tables, checkpoints);
+  }
+
+  /** Runs until a node has a master, and returns that node. */
+  private static <T> String masterOf(Fleet<T> fleet, Function<T, TrainingJob> job) {
+    Supplier<Optional<String>> master =
+        () ->
+            fleet.running().stream()
+                .filter(name -> job.apply(fleet.on(name)).master().isPresent())
+                .findFirst();
+    fleet.sim.runUntil(() -> master.get().isPresent(), Fleet.LIMIT);
+    return master.get().orElseThrow();
+  }
+
+  private static <T> TrainingReport reportOf(Fleet<T> fleet, Function<T, TrainingJob> job) {
+    return fleet.running().stream()
+        .flatMap(name -> fleet.await(job.apply(fleet.on(name)).report()).stream())
+        .toList()
+        .get(0);
+  }
+
+  private static float[] rowsOn(Fleet<Node> fleet, String name) {
+    long[] keys = IntStream.range(0, KEYS).asLongStream().toArray();
+    Lookup lookup = fleet.await(fleet.on(name).tables.lookup(ITEMS, keys, Duration.ofSeconds(20)));
+    assertThat(lookup.step()).isEqualTo(STEPS);
+    return lookup.values();
+  }
+
+  /** Serves the newest checkpoint from {@code name}, and returns all rows. */
+  private static float[] served(Fleet<Node> fleet, String name) {
+    fleet.await(fleet.on(name).tables.serve(0, fleet.on(name).checkpoints));
+    return rowsOn(fleet, name);
+  }
+
+  @Test
+  void another_node_finishes_the_job_of_a_dead_master() {
+    try (var fleet = new Fleet<>(1, "a b c", ClusterTrainingTest::dense)) {
+      String first = masterOf(fleet, job -> job);
+      TrainingMaster master = fleet.on(first).master().orElseThrow();
+      fleet.await(master.ready());
+      assertThat(fleet.await(master.checkpoint()).step()).isLessThan(STEPS);
+      fleet.node(first).crash();
+
+      TrainingReport report = reportOf(fleet, job -> job);
+      assertThat(report.steps()).isEqualTo(STEPS);
+      assertThat(report.parameters()).containsExactly(-STEPS);
+    }
+  }
+
+  @Test
+  void the_rows_of_a_finished_job_move_to_the_successors_of_all_founders() {
+    Function<Cluster, Node> open =
+        cluster -> withTables(cluster, cluster.environment().self().value().compareTo("d") < 0);
+    float[] expected;
+    try (var fleet = new Fleet<>(2, "a b c", open)) {
+      reportOf(fleet, Node::job);
+      expected = served(fleet, "a");
+    }
+    try (var fleet = new Fleet<>(2, "a b c", open)) {
+      String leader = masterOf(fleet, Node::job);
+      reportOf(fleet, Node::job);
+      // No node leads the tables from now on.
+      fleet.on(leader).tables.close();
+      fleet.run(1);
+      ParameterStore.open(fleet.cluster(leader), OPTIONS, TABLES);
+      fleet.run(10);
+      List.of("d", "e", "f").forEach(fleet::start);
+      for (String pair : List.of("ad", "be", "cf")) {
+        NodeId old = NodeId.of(pair.substring(0, 1));
+        fleet.await(
+            fleet
+                .cluster(old.value().equals("c") ? "d" : "c")
+                .nodes()
+                .replace(old, NodeId.of(pair.substring(1)), Fleet.LIMIT));
+        fleet.node(old.value()).wipe();
+      }
+      fleet.restartAll();
+      fleet.node("f").crash();
+
+      assertThat(served(fleet, "d")).containsExactly(expected);
+    }
+  }
+
+  @Test
+  void a_job_with_tables_continues_when_its_master_is_removed_and_a_zone_is_lost() {
+    String founders = "ap-1 ap-2 eu-1 eu-2 us-1 us-2";
+    float[] expected;
+    try (var fleet = new Fleet<>(3, founders, cluster -> withTables(cluster, true))) {
+      reportOf(fleet, Node::job);
+      expected = served(fleet, "ap-1");
+    }
+    try (var fleet = new Fleet<>(3, founders, cluster -> withTables(cluster, true))) {
+      fleet
+          .sim
+          .network()
+          .roundTrip("ap", "eu", Duration.ofMillis(200))
+          .roundTrip("ap", "us", Duration.ofMillis(200))
+          .roundTrip("eu", "us", Duration.ofMillis(200));
+      String first = masterOf(fleet, Node::job);
+      fleet.await(fleet.on(first).job.master().orElseThrow().checkpoint());
+      fleet.await(fleet.remove(first));
+      fleet.node(first).wipe();
+      String second = masterOf(fleet, Node::job);
+      TrainingMaster master = fleet.on(second).job.master().orElseThrow();
+      fleet.await(master.ready());
+      assertThat(master.report()).isNotDone();
+      String zone =
+          Stream.of("ap", "eu", "us")
+              .filter(its -> !second.startsWith(its) && !first.startsWith(its))
+              .findFirst()
+              .orElseThrow();
+      fleet.node(zone + "-1").crash();
+      fleet.node(zone + "-2").crash();
+
+      assertThat(fleet.await(master.report()).steps()).isEqualTo(STEPS);
+      fleet.run(2);
+      assertThat(rowsOn(fleet, second)).containsExactly(expected);
+    }
+  }
+}

@@ -1,0 +1,132 @@
+package io.quorate.replication.parameters.node;
+
+import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.admin.Operable;
+import io.quorate.core.admin.Report;
+import io.quorate.core.callback.Repetition;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.cluster.ListedNode;
+import io.quorate.replication.cluster.Adoption;
+import io.quorate.replication.cluster.HandOver;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+
+/**
+ * The tables of a job as operators and the cluster see them. The methods of the interfaces may be
+ * called by any thread; the state belongs to the event loop.
+ */
+final class TableOperations implements Operable, Adoption.Steps {
+  private static final Repetition POLLING = Repetition.pausing(100_000_000L, 100_000_000L);
+  private static final long PATIENCE_NANOS = 600_000_000_000L;
+
+  private final NodeId self;
+  private final Scope scope;
+  private final PlanLookup plans;
+  private final Optional<RowHost> host;
+  private final Optional<CutHandOver> cuts;
+  private final HandOver handOver;
+
+  /** The list of the cluster; empty for tables that were opened without one. */
+  private volatile List<NodeId> listed = List.of();
+
+  /** Stays true, so that a later move of rows does not take all nodes out of service. */
+  private boolean hasData;
+
+  TableOperations(
+      Environment environment,
+      String job,
+      EventLoop loop,
+      Scope scope,
+      PlanLookup plans,
+      Optional<RowHost> host) {
+    this.self = environment.self();
+    this.scope = scope;
+    this.plans = plans;
+    this.host = host;
+    this.cuts = host.map(rows -> new CutHandOver(environment, job, loop, scope, rows));
+    this.handOver = new HandOver(environment, "tables-handover." + job, loop, this::finish);
+  }
+
+  void follow(List<ListedNode> nodes) {
+    listed = Adoption.idsOf(nodes);
+  }
+
+  @Override
+  public CompletableFuture<Report> report() {
+    return scope.call(
+        () ->
+            CompletableFuture.completedFuture(
+                Report.of("members", members())
+                    .with("ready", isReady())
+                    .with("leader", plans.leader())
+                    .with("rows", host.map(RowHost::usage).orElse(RowHost.NO_ROWS).rows())));
+  }
+
+  private Collection<NodeId> members() {
+    Set<NodeId> members = new TreeSet<>(listed);
+    if (listed.isEmpty()) {
+      members.add(self);
+      plans
+          .routes()
+          .plan
+          .owners()
+          .ifPresent(its -> its.members().forEach(member -> members.add(member.node())));
+    }
+    return members;
+  }
+
+  private boolean isReady() {
+    hasData = hasData || host.map(RowHost::isSettled).orElse(true);
+    return hasData;
+  }
+
+  @Override
+  public CompletableFuture<Void> hasData() {
+    return await(this::isReady, "rows are still being copied", POLLING);
+  }
+
+  private CompletableFuture<Void> await(
+      BooleanSupplier condition, String problem, Repetition rule) {
+    return scope.repeat(
+        () ->
+            condition.getAsBoolean()
+                ? CompletableFuture.<Void>completedFuture(null)
+                : CompletableFuture.<Void>failedFuture(new RefusedException(problem)),
+        rule);
+  }
+
+  @Override
+  public CompletableFuture<?> use(List<ListedNode> nodes, List<NodeId> former) {
+    return scope.call(
+        () -> {
+          handOver.track(former);
+          return handOver.await(Adoption.idsOf(nodes));
+        });
+  }
+
+  /** The rows of a running job move first, so that no later cut has rows on this node. */
+  private CompletableFuture<?> finish(List<NodeId> nodes) {
+    if (nodes.contains(self) || host.isEmpty()) {
+      return hasData();
+    }
+    CompletableFuture<Void> left = host.get().leave();
+    return await(
+            () -> left.isDone() || !host.get().isLed(),
+            "no other node has taken the rows",
+            POLLING.within(PATIENCE_NANOS))
+        .thenCompose(moved -> cuts.orElseThrow().give(nodes));
+  }
+
+  void close() {
+    handOver.close();
+    cuts.ifPresent(CutHandOver::close);
+  }
+}

@@ -1,0 +1,135 @@
+package io.quorate.replication.parameters.rows;
+
+import io.quorate.core.RefusedException;
+import io.quorate.core.storage.Storage;
+import io.quorate.core.storage.StorageFile;
+import io.quorate.core.storage.StorageInput;
+import io.quorate.replication.parameters.core.CutId;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.zip.CRC32C;
+import java.util.zip.CheckedOutputStream;
+import java.util.zip.Checksum;
+
+/**
+ * Adds slots from the files of another node to this node's part of a cut. The result is one file,
+ * which has the records of each slot in the order of the files that they come from. Created and
+ * {@linkplain #install installed} on the thread of the rows; the other methods may run on another
+ * thread, and block.
+ */
+public final class CutMerge {
+  private final Storage storage;
+  private final CutFiles files;
+  private final SlotFormat format;
+  private final CutId id;
+  private final List<CutFiles.Cut> own;
+  private final String path;
+
+  /** Null until {@link #write} has ended. */
+  private volatile CutFiles.Cut merged;
+
+  CutMerge(Storage storage, CutFiles files, SlotFormat format, CutId id, String path) {
+    this.storage = storage;
+    this.files = files;
+    this.format = format;
+    this.id = id;
+    this.own = List.copyOf(files.chain(id));
+    this.path = path;
+  }
+
+  /**
+   * Writes the merged file.
+   *
+   * @param foreign the other node's files of the cut, the oldest first
+   * @param wanted the slots to take from these files
+   */
+  public void write(List<String> foreign, BitSet wanted) throws IOException {
+    List<CutFiles.Cut> theirs = foreign.stream().map(its -> files.verified(id, its)).toList();
+    CutFiles.Cut last = theirs.get(theirs.size() - 1);
+    BitSet kept = own.isEmpty() ? new BitSet() : own.get(own.size() - 1).slots();
+    BitSet taken = (BitSet) wanted.clone();
+    taken.andNot(kept);
+    if (own.stream().anyMatch(cut -> !cut.layout().equals(last.layout()))) {
+      throw new RefusedException("the tables of cut " + id + " differ between the nodes");
+    }
+    storage.delete(path);
+    try (StorageFile file = storage.create(path)) {
+      FileOutput output = new FileOutput(file);
+      Checksum crc = new CRC32C();
+      DataOutputStream out = new DataOutputStream(new CheckedOutputStream(output, crc));
+      CutFiles.writeHeader(out, last.layout(), Optional.empty(), last.placement());
+      for (CutFiles.Cut cut : own) {
+        copy(files.verified(cut.id(), cut.path()), kept, out);
+      }
+      for (CutFiles.Cut cut : theirs) {
+        copy(cut, taken, out);
+      }
+      out.writeByte(0);
+      out.writeInt((int) crc.getValue());
+      output.flush();
+      file.force(true);
+    }
+    merged = files.verified(id, path);
+  }
+
+  private void copy(CutFiles.Cut cut, BitSet slots, DataOutputStream out) throws IOException {
+    try (StorageFile file = storage.openToRead(cut.path())) {
+      ByteArrayOutputStream header = new ByteArrayOutputStream();
+      CutFiles.writeHeader(
+          new DataOutputStream(header), cut.layout(), cut.before(), cut.placement());
+      Copying copying = new Copying(new StorageInput(file, header.size()));
+      DataInputStream in = new DataInputStream(copying);
+      while (in.readByte() == 1) {
+        int number = format.readNumber(in);
+        if (slots.get(number)) {
+          out.writeByte(1);
+          out.writeInt(number);
+          copying.sink = out;
+        }
+        format.skip(in, cut.layout());
+        copying.sink = OutputStream.nullOutputStream();
+      }
+    }
+  }
+
+  /** Replaces this node's file of the cut, unless the cut has changed meanwhile. */
+  public void install() {
+    if (!List.copyOf(files.chain(id)).equals(own)) {
+      throw new RefusedException("cut " + id + " has changed during the merge");
+    }
+    files.replaceWith(merged);
+  }
+
+  /** Writes all bytes that are read or skipped to {@link #sink}. */
+  private static final class Copying extends InputStream {
+    private final InputStream source;
+    OutputStream sink = OutputStream.nullOutputStream();
+
+    Copying(InputStream source) {
+      this.source = source;
+    }
+
+    @Override
+    public int read() throws IOException {
+      int next = source.read();
+      if (next >= 0) {
+        sink.write(next);
+      }
+      return next;
+    }
+
+    @Override
+    public int read(byte[] bytes, int offset, int length) throws IOException {
+      int count = source.read(bytes, offset, length);
+      sink.write(bytes, offset, Math.max(0, count));
+      return count;
+    }
+  }
+}
