@@ -7,6 +7,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimNode;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.Tag;
@@ -309,6 +310,22 @@ class EventualMembersTest {
       for (int node = 0; node < 3; node++) {
         assertThat(cluster.await(cluster.store(node).get("k")).value()).isEmpty();
       }
+    }
+  }
+
+  @Test
+  void changed_members_survive_a_restart_of_all_nodes_with_the_former_ones() {
+    try (var cluster = EventualCluster.ofTexts(25, 3, 3)) {
+      cluster.await(cluster.store(2).put("before", "v"));
+      cluster.await(cluster.store(0).changeMembersEverywhere(cluster.ids.subList(0, 2)));
+      cluster.simulation.run(Duration.ofSeconds(1));
+      cluster.nodes.forEach(SimNode::stop);
+      cluster.nodes.forEach(SimNode::restart);
+
+      assertThat(cluster.await(cluster.store(1).staleness()).boundNanos())
+          .containsOnlyKeys(cluster.ids.get(0));
+      assertThatThrownBy(() -> cluster.await(cluster.store(2).put("k", "v")))
+          .hasMessageContaining("not among the members");
     }
   }
 }

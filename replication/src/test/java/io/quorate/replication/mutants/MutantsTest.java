@@ -149,7 +149,8 @@ class MutantsTest {
             "List.of(sources) : List.of(sources, targets);", "List.of(sources) : List.of(sources);",
             QUORUM),
         new Bug("a new node counts before it has received its keys", "replica/CatchUp",
-            "received = allHave(arriving, compared, quorums::move);", "received = true;", QUORUM),
+            "allHave(arriving, compared, quorums::move)", "givers.removeIf(any -> true) || true",
+            QUORUM),
         new Bug("a change is settled before the keys have arrived", "quorum/core/MoveCore",
             "return allReady || canSettleWithout(topology, progress, nowNanos) ? Step.SETTLE : Step.WAIT;",
             "return Step.SETTLE;",
@@ -215,7 +216,7 @@ class MutantsTest {
             "loop.schedule(ROUND_NANOS, this::round);", "",
             "eventual.EventualMembersTest#a_node_that_was_cut_off_hears_of_the_new_members"),
         new Bug("of two lists of members the last to arrive wins", "eventual/AgreedMembers",
-            "its.tag.compareTo(newest.tag) > 0", "!its.tag.equals(newest.tag)",
+            "its.tag().compareTo(newest.tag()) > 0", "!its.tag().equals(newest.tag())",
             "eventual.EventualMembersTest#"
                 + "who_was_down_or_starts_with_the_members_of_before_hears_of_the_new_ones"),
         new Bug("a backup ends with its first page", "scan/Scan",
