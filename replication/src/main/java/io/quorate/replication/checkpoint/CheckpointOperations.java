@@ -27,7 +27,7 @@ import java.util.stream.Stream;
  * the event loop.
  */
 final class CheckpointOperations implements Operable, Adoption.Steps {
-  private static final Repetition INSISTING = Repetition.pausing(1_000_000_000L, 30_000_000_000L);
+  private static final Repetition INSISTING = Repetition.pausing(200_000_000L, 5_000_000_000L);
 
   private final NodeId self;
   private final Scope scope;
@@ -126,21 +126,28 @@ final class CheckpointOperations implements Operable, Adoption.Steps {
 
   @Override
   public CompletableFuture<Void> hasData() {
-    return gate.pass(
-        () ->
-            scope.repeat(
-                () ->
-                    upkeep().hasData()
-                        ? CompletableFuture.completedFuture(null)
-                        : upkeep().restore(),
-                INSISTING));
+    return gate.pass(() -> scope.repeat(this::fetchData, INSISTING));
+  }
+
+  private CompletableFuture<Void> fetchData() {
+    if (upkeep().hasData()) {
+      return CompletableFuture.completedFuture(null);
+    }
+    return upkeep()
+        .restore()
+        .thenRun(
+            () -> {
+              if (!upkeep().hasData()) {
+                throw new RefusedException("too few nodes have listed their checkpoints");
+              }
+            });
   }
 
   @Override
   public CompletableFuture<?> use(List<ListedNode> nodes, List<NodeId> former) {
     return scope.call(
         () -> {
-          handOver.orElseThrow().track(former);
+          handOver.orElseThrow().beginFrom(former);
           return handOver.get().await(Adoption.idsOf(nodes));
         });
   }

@@ -36,9 +36,6 @@ final class Copies implements AutoCloseable {
   private final Busy busy;
   private final Consumer<CheckpointId> heardOf;
 
-  /** True if the peers are the nodes of a cluster, of which only a few get each checkpoint. */
-  private final boolean followsList;
-
   /** Null without peers, like the following two. */
   private final CheckpointPeers peers;
 
@@ -65,8 +62,7 @@ final class Copies implements AutoCloseable {
     this.loop = new Scope(loop, environment.clock(), "the checkpoint store");
     this.busy = files.busy();
     this.heardOf = heardOf;
-    this.followsList = followsList;
-    this.keepers = followsList ? new Keepers(List.of(), 1) : new Keepers(options.peers(), options.copies());
+    this.keepers = followsList ? new Keepers(List.of(), 1, true) : new Keepers(options.peers(), options.copies(), false);
     if (!followsList && options.peers().isEmpty()) {
       this.peers = null;
       this.spread = null;
@@ -99,7 +95,7 @@ final class Copies implements AutoCloseable {
 
   /** Learns the newest id, which a node of a cluster may have missed. Never fails. */
   CompletableFuture<?> learnNewest() {
-    if (!followsList) {
+    if (!keepers.followsList()) {
       return CompletableFuture.completedFuture(null);
     }
     return Holders.ask(peers, keepers.peers(), keepers.witnesses(), loop)
@@ -117,7 +113,7 @@ final class Copies implements AutoCloseable {
     }
     if (peers != null) {
       Replication replication = new Replication(info, progress, result);
-      for (int i = followsList ? keepers.copies() : keepers.peers().size(); i > 0; i--) {
+      for (int i = keepers.followsList() ? keepers.copies() : keepers.peers().size(); i > 0; i--) {
         replication.pushNext();
       }
     }
@@ -135,7 +131,7 @@ final class Copies implements AutoCloseable {
     private final List<NodeId> pending = new ArrayList<>(keepers.peers());
 
     private final Deque<NodeId> unused =
-        new ArrayDeque<>(followsList ? spread.inTurn(pending, List.of(self)) : pending);
+        new ArrayDeque<>(keepers.followsList() ? spread.inTurn(pending, List.of(self)) : pending);
 
     Replication(
         CheckpointInfo info, SaveProgress progress, CompletableFuture<CheckpointInfo> result) {
@@ -228,7 +224,7 @@ final class Copies implements AutoCloseable {
    */
   CompletableFuture<Optional<CheckpointInfo>> newerThan(
       Optional<CheckpointInfo> local, Optional<String> job) {
-    if (keepers.peers().isEmpty() || job.isPresent() && !followsList) {
+    if (keepers.peers().isEmpty() || job.isPresent() && !keepers.followsList()) {
       return CompletableFuture.completedFuture(local);
     }
     return Holders.ask(peers, keepers.peers(), keepers.peers().size(), loop)

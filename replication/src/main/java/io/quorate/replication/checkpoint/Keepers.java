@@ -7,8 +7,10 @@ import java.util.List;
  * The other nodes that may keep copies of a store's checkpoints.
  *
  * @param copies the number of nodes, including this one, that must hold a checkpoint
+ * @param followsList whether the peers are the nodes of a cluster, of which a few get each
+ *     checkpoint
  */
-record Keepers(List<NodeId> peers, int copies) {
+record Keepers(List<NodeId> peers, int copies, boolean followsList) {
   private static final int MAX_DEFAULT_COPIES = 3;
 
   /**
@@ -20,7 +22,8 @@ record Keepers(List<NodeId> peers, int copies) {
     int copies = wanted > 1 ? wanted : Math.min(MAX_DEFAULT_COPIES, nodes.size() / 2 + 1);
     return new Keepers(
         nodes.stream().filter(node -> !node.equals(self)).toList(),
-        Math.max(1, Math.min(copies, nodes.size())));
+        Math.max(1, Math.min(copies, nodes.size())),
+        true);
   }
 
   /** The number of peers that, with this node, include a holder of every checkpoint. */

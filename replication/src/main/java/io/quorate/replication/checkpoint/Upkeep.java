@@ -86,7 +86,15 @@ final class Upkeep {
 
   /** Fetches the checkpoints that lack copies, as far as it is this node's turn. */
   CompletableFuture<Void> restore() {
-    return round(this::restore).thenRun(() -> hasData = true);
+    return round(holders -> restore(holders).thenRun(() -> hasData |= isInformed(holders)));
+  }
+
+  /** An empty disk in a cluster must hear from a majority, or from a holder of each checkpoint. */
+  private boolean isInformed(Holders holders) {
+    Keepers now = keepers.get();
+    return !now.followsList()
+        || holders.answered().size() > Math.min(now.witnesses(), (now.peers().size() + 1) / 2)
+        || holders.byId().values().stream().anyMatch(nodes -> nodes.contains(self));
   }
 
   /** Fetches the newest checkpoints of each job, and fails if some may be unknown. */

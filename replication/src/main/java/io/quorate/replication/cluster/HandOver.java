@@ -106,6 +106,16 @@ public final class HandOver implements Handler, AutoCloseable {
     members = List.copyOf(nodes);
   }
 
+  /**
+   * Takes the nodes of the last completed change, unless the list is empty: earlier ones are done.
+   */
+  public void beginFrom(List<NodeId> former) {
+    if (!former.isEmpty()) {
+      changed.clear();
+      members = former;
+    }
+  }
+
   /** Completes once the reachable nodes that have joined or left {@code nodes} have finished. */
   public CompletableFuture<Void> await(Collection<NodeId> nodes) {
     return await(nodes, node -> true);

@@ -281,7 +281,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
     return calls.begin(
         Calls.NO_LIMIT,
         result -> {
-          handOver.track(former);
+          handOver.beginFrom(former);
           Calls.pipe(
               agreed
                   .change(members, List.of(), () -> calls.takesEffect(result))

@@ -107,7 +107,7 @@ final class TableOperations implements Operable, Adoption.Steps {
   public CompletableFuture<?> use(List<ListedNode> nodes, List<NodeId> former) {
     return scope.call(
         () -> {
-          handOver.track(former);
+          handOver.beginFrom(former);
           return handOver.await(Adoption.idsOf(nodes));
         });
   }

@@ -101,7 +101,7 @@ final class NodeChanges implements AutoCloseable {
         .use(nodes, onNodes)
         .thenCompose(
             settled -> {
-              handOver.track(former);
+              handOver.beginFrom(former);
               return handOver.await(nodes, other -> !nodes.contains(other));
             });
   }
