@@ -151,9 +151,15 @@ final class CoordinationOperations implements Operable {
 
   /** See {@link DailyHistory}. */
   private static List<Report> lastRuns(List<Scan.Item<String, String>> items) {
+    Map<String, String> all = new TreeMap<>();
+    items.forEach(item -> all.put(item.key(), item.value()));
     return items.stream()
         .filter(item -> !item.key().contains("/"))
-        .map(item -> Report.of("job", item.key()).with("lastRun", item.value()))
+        .map(
+            item ->
+                Report.of("job", item.key())
+                    .with("lastRun", item.value())
+                    .with("neverRan", item.value().equals(all.get(item.key() + DailyHistory.NEW))))
         .toList();
   }
 

@@ -15,6 +15,7 @@ import java.util.concurrent.CompletableFuture;
  * <pre>
  * NAME        the local day and time of the last run that has ended
  * NAME/LOCAL  the instant of the run with that local day and time; expires after three days
+ * NAME/new    the first value of NAME, which stands for no run
  * </pre>
  *
  * <p>The instant places a run that had another zone. Its key also outlasts the restore of a backup
@@ -22,6 +23,8 @@ import java.util.concurrent.CompletableFuture;
  * Earlier releases read and write only the first key.
  */
 final class DailyHistory {
+  static final String NEW = "/new";
+
   /** After this time, a later run is due in every zone. */
   private static final Duration RUN_TTL = Duration.ofDays(3);
 
@@ -79,7 +82,7 @@ final class DailyHistory {
 
   /** Records that a new job needs no run for {@code due}; does nothing if the job is not new. */
   CompletableFuture<Transaction.Outcome> begin(LocalDateTime due) {
-    return write(store.transaction().ifAbsent(name), due);
+    return write(store.transaction().ifAbsent(name).put(name + NEW, due.toString()), due);
   }
 
   private CompletableFuture<Transaction.Outcome> write(

@@ -1,5 +1,6 @@
 package io.quorate.cli;
 
+import io.quorate.core.admin.Report;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -22,7 +23,14 @@ final class CanStop extends Operation {
     Survey survey = session().survey();
     survey.require(node);
     List<String> reasons = new ArrayList<>(groupsAtRisk(survey));
-    survey.ofKind("quorum").forEach(parts -> addKeysAtRisk(survey, parts, reasons));
+    for (List<Part> parts : survey.components(part -> !part.kind().equals("group"))) {
+      String kind = parts.get(0).kind();
+      if (matters(survey, parts) && kind.equals("quorum")) {
+        addKeysAtRisk(survey, parts, reasons);
+      } else if (matters(survey, parts) && !List.of("cluster", "sharded").contains(kind)) {
+        addCopiesAtRisk(survey, parts.get(0), reasons);
+      }
+    }
     addUnknown(survey, reasons);
     out.field("canStop", reasons.isEmpty());
     if (!survey.isUp(node) && !survey.isOlder(node) && !reasons.isEmpty()) {
@@ -31,6 +39,27 @@ final class CanStop extends Operation {
     out.say(reasons.isEmpty() ? "Yes: all data keeps its quorum without " + node + "." : "No.");
     reasons.forEach(out::say);
     return reasons.isEmpty() ? Main.DONE : Main.NO;
+  }
+
+  /** A component loses nothing with a node that has not opened it, or before it has begun. */
+  private boolean matters(Survey survey, List<Part> parts) {
+    return !survey.isPending(parts.get(0).title())
+        && (!survey.isUp(node) || parts.stream().anyMatch(part -> part.node().equals(node)));
+  }
+
+  /** A member that is still fetching its data may need the copy on this node. */
+  private void addCopiesAtRisk(Survey survey, Part component, List<String> reasons) {
+    List<String> unready = survey.gap(component.kind(), component.name()).texts("unready");
+    if (!unready.isEmpty() && !unready.contains(node) && survey.isUp(node)) {
+      reasons.add(
+          "The "
+              + component.kind()
+              + " "
+              + component.name()
+              + " is not ready on "
+              + Units.names(unready)
+              + ".");
+    }
   }
 
   /** Data that cannot be examined may be at risk. */
@@ -58,7 +87,7 @@ final class CanStop extends Operation {
     for (Group group : survey.groups()) {
       boolean votes =
           group.voters().contains(node) || group.newest().report().texts("outgoing").contains(node);
-      if (votes && !group.hasQuorumWithout(node)) {
+      if (votes && matters(survey, group.replicas()) && !group.hasQuorumWithout(node)) {
         List<String> others = group.missing().stream().filter(each -> !each.equals(node)).toList();
         String cause =
             others.isEmpty()
@@ -75,17 +104,21 @@ final class CanStop extends Operation {
   }
 
   private void addKeysAtRisk(Survey survey, List<Part> parts, List<String> reasons) {
-    Part own = parts.stream().filter(part -> part.node().equals(node)).findFirst().orElse(null);
+    // A replica that is still opening knows no placement.
+    List<Part> placed = parts.stream().filter(part -> part.report().has("spare")).toList();
+    if (placed.isEmpty()) {
+      return;
+    }
+    Report store = placed.get(0).report();
+    Part own = placed.stream().filter(part -> part.node().equals(node)).findFirst().orElse(null);
     // A node without a report may share keys with any member.
-    List<String> partners =
-        own == null ? parts.get(0).report().texts("members") : own.report().texts("partners");
+    List<String> partners = own == null ? store.texts("members") : own.report().texts("partners");
     List<String> down =
         partners.stream()
             .filter(partner -> !partner.equals(node) && !survey.isOlder(partner))
             .filter(partner -> parts.stream().noneMatch(part -> serves(part, partner)))
             .toList();
-    if (parts.get(0).report().texts("members").contains(node)
-        && down.size() >= parts.get(0).report().number("spare")) {
+    if (store.texts("members").contains(node) && down.size() >= store.number("spare")) {
       reasons.add(
           "Keys of "
               + parts.get(0).name()

@@ -90,7 +90,11 @@ final class CoordinationCommands {
           "jobs",
           rows(session(), part, "jobs", out).stream().map(job -> withRunner(job, locks)).toList(),
           "JOB,DONE UP TO,RUNNING ON",
-          row -> List.of(row.text("job"), row.text("lastRun"), row.text("runningOn")));
+          row ->
+              List.of(
+                  row.text("job"),
+                  row.flag("neverRan") ? "no run yet" : row.text("lastRun"),
+                  row.text("runningOn")));
       return Main.DONE;
     }
 

@@ -20,8 +20,13 @@ final class Doctor extends Operation {
     Survey before = session().survey();
     session().pause(INTERVAL);
     Survey now = session().survey();
-    List<Finding> findings = new ArrayList<>(new GroupChecks(before, now).findings());
+    ClusterChecks cluster = new ClusterChecks(before, now);
+    List<Finding> findings = new ArrayList<>(cluster.findings());
+    findings.addAll(new GroupChecks(before, now).findings());
     findings.addAll(new NodeChecks(before, now, session().nowMillis()).findings());
+    if (findings.isEmpty()) {
+      findings.addAll(cluster.unready());
+    }
     out.field("problems", findings.stream().map(Finding::report).toList());
     for (Finding finding : findings) {
       out.print("Problem: ", finding.problem());
@@ -30,6 +35,7 @@ final class Doctor extends Operation {
       finding.command().ifPresent(command -> out.line("           " + command));
       out.line("");
     }
+    cluster.warnings().forEach(warning -> out.say("Warning: " + warning));
     if (!now.nodesThatAre("older").isEmpty()) {
       out.say(
           "Not examined, for an older release: " + Units.names(now.nodesThatAre("older")) + ".");

@@ -3,8 +3,10 @@ package io.quorate.cli;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
+import io.quorate.core.transport.Address;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -15,6 +17,10 @@ import picocli.CommandLine.Parameters;
 /** The commands that change the list of nodes. */
 final class MemberCommands {
   private static final Duration POLL = Duration.ofSeconds(3);
+
+  /** The components that may acknowledge a write before another node has it. */
+  private static final List<String> WEAK_KINDS =
+      List.of("quorum", "eventual", "merging", "checkpoints", "tables");
 
   private MemberCommands() {}
 
@@ -36,8 +42,15 @@ final class MemberCommands {
       super(context);
     }
 
-    final int change(String action, List<String> joining, List<String> leaving) {
+    /** The node in {@code added} may have the form {@code NAME=HOST:PORT}. */
+    final int change(String action, List<String> added, List<String> leaving) {
+      List<String> joining = added.stream().map(node -> node.split("=", 2)[0]).toList();
       joining.forEach(NodeId::of);
+      Optional<Address> address =
+          added.stream()
+              .filter(node -> node.contains("="))
+              .map(node -> Address.parse(node.split("=", 2)[1]))
+              .findFirst();
       Survey survey = session().survey();
       Part part = group.isEmpty() ? list(survey) : replica(survey.requireGroup(group));
       List<String> present = part.report().texts("members");
@@ -56,16 +69,20 @@ final class MemberCommands {
         out.say("With fewer than three nodes, the cluster survives no failure.");
       }
       noteOthers(survey, part, leaving);
+      noteLoss(survey, leaving);
       requireMovable(survey, leaving);
       if (confirm("Change the nodes from " + present + " to " + next + ", and move their data.")) {
         Report arguments =
             Report.of("node", leaving.isEmpty() ? joining.get(0) : leaving.get(0))
                 .with("successor", joining.stream().findFirst())
+                .with("address", address)
                 .with("joining", joining)
                 .with("leaving", leaving)
                 .with("millis", patience.toMillis());
         String name = group.isEmpty() ? action : "change-members";
-        follow(session().begin(part, name, arguments, patience.plus(Session.TIMEOUT)));
+        follow(
+            session().begin(part, name, arguments, patience.plus(Session.TIMEOUT)),
+            !joining.isEmpty());
         return leaving.isEmpty() || !group.isEmpty() ? done("") : checkGone(leaving.get(0));
       }
       return Main.DONE;
@@ -74,6 +91,25 @@ final class MemberCommands {
     private int done(String advice) {
       out.say("Done." + advice);
       return Main.DONE;
+    }
+
+    /** A silent node cannot hand over the data that has not reached other nodes. */
+    private void noteLoss(Survey survey, List<String> leaving) {
+      for (String node : leaving) {
+        List<String> weak =
+            survey.components(part -> WEAK_KINDS.contains(part.kind())).stream()
+                .filter(parts -> parts.stream().anyMatch(part -> names(part, node)))
+                .filter(parts -> parts.stream().noneMatch(part -> part.node().equals(node)))
+                .map(parts -> parts.get(0).title())
+                .toList();
+        if (group.isEmpty() && !weak.isEmpty() && !survey.isOlder(node)) {
+          out.say(
+              node
+                  + " cannot hand over "
+                  + Units.names(weak)
+                  + ": writes that have reached no other node will be lost.");
+        }
+      }
     }
 
     private void requireMovable(Survey survey, List<String> leaving) {
@@ -142,10 +178,10 @@ final class MemberCommands {
       }
     }
 
-    private void follow(CompletableFuture<Report> change) {
+    private void follow(CompletableFuture<Report> change, boolean adds) {
       String shown = "";
       while (!session().awaitFor(change, POLL)) {
-        String state = progress();
+        String state = progress(adds);
         if (!state.equals(shown)) {
           out.progress(state);
         }
@@ -154,12 +190,14 @@ final class MemberCommands {
       session().await(change);
     }
 
-    private String progress() {
+    private String progress(boolean adds) {
       try {
         Survey survey = session().survey();
         Report list = group.isEmpty() ? list(survey).report() : Report.of("changing", true);
         if (!list.flag("changing")) {
-          return "waiting until the new node runs, and has found the others";
+          return adds
+              ? "waiting until the new node runs, and has found the others"
+              : "waiting for the leader";
         }
         String problem = list.text("problem");
         return problem.isEmpty()
@@ -173,7 +211,7 @@ final class MemberCommands {
 
   @Command(name = "add", description = "Add a running node to all components.")
   static final class Add extends Change {
-    @Parameters(paramLabel = "NODE", description = "The name of the new node.")
+    @Parameters(paramLabel = "NODE", description = "The new node: NAME, or NAME=HOST:PORT.")
     private String node;
 
     Add(Context context) {
@@ -191,7 +229,10 @@ final class MemberCommands {
     @Parameters(index = "0", paramLabel = "NODE", description = "The node to remove; may be dead.")
     private String node;
 
-    @Parameters(index = "1", paramLabel = "SUCCESSOR", description = "The name of the new node.")
+    @Parameters(
+        index = "1",
+        paramLabel = "SUCCESSOR",
+        description = "The new node: NAME, or NAME=HOST:PORT.")
     private String successor;
 
     Replace(Context context) {

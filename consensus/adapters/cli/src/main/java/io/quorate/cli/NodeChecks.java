@@ -43,6 +43,7 @@ final class NodeChecks {
 
   private boolean staysSilent(Report node) {
     return node.text("state").equals("silent")
+        && !now.foreign().containsKey(node.text("node"))
         && before.nodesThatAre("silent").contains(node.text("node"));
   }
 

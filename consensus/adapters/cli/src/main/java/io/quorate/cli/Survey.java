@@ -20,7 +20,11 @@ final class Survey {
 
   private final SortedMap<String, Group> groups = new TreeMap<>();
 
+  /** The components that some of their members do not serve, as the contact has judged them. */
+  private final List<Report> gaps;
+
   Survey(Report gathered, String contact) {
+    this.gaps = gathered.reports("gaps");
     for (Report node : gathered.reports("nodes")) {
       nodes.put(node.text("node"), node);
       for (Report report : node.reports("components")) {
@@ -38,6 +42,37 @@ final class Survey {
 
   List<Report> nodes() {
     return List.copyOf(nodes.values());
+  }
+
+  Report node(String name) {
+    return nodes.getOrDefault(name, Report.EMPTY);
+  }
+
+  List<Report> gaps() {
+    return gaps;
+  }
+
+  Report gap(String kind, String name) {
+    return gaps.stream()
+        .filter(gap -> gap.text("kind").equals(kind) && gap.text("name").equals(name))
+        .findFirst()
+        .orElse(Report.EMPTY);
+  }
+
+  /** The cluster of each node that the nodes of this one have lately refused as foreign. */
+  SortedMap<String, String> foreign() {
+    SortedMap<String, String> foreign = new TreeMap<>();
+    for (Report node : nodes.values()) {
+      node.reports("foreign").forEach(each -> foreign.put(each.text("node"), each.text("cluster")));
+    }
+    return foreign;
+  }
+
+  /** Returns whether the component is new, and waits for nodes that have not opened it. */
+  boolean isPending(String title) {
+    return ofKind("cluster").stream()
+        .flatMap(List::stream)
+        .anyMatch(part -> part.report().texts("pending").contains(title));
   }
 
   List<Report> up() {
@@ -71,7 +106,7 @@ final class Survey {
   }
 
   private String state(String node) {
-    return nodes.getOrDefault(node, Report.EMPTY).text("state");
+    return node(node).text("state");
   }
 
   List<String> nodesThatAre(String state) {

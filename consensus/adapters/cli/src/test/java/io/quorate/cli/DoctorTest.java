@@ -60,6 +60,44 @@ class DoctorTest {
   }
 
   @Test
+  void a_store_that_most_members_have_not_opened_is_named() {
+    try (Simulated cluster = new Simulated(1, 3)) {
+      cluster.await(cluster.on(2).profiles()).close();
+      cluster.await(cluster.on(3).profiles()).close();
+
+      assertThat(diagnosis(cluster)).contains("profiles is not open on n2", "It has no quorum.");
+    }
+  }
+
+  @Test
+  void a_directory_of_another_cluster_is_named() {
+    try (Simulated other = new Simulated(1, 3);
+        Simulated cluster = new Simulated(2, 3)) {
+      other.node(3).kill();
+      cluster.node(3).kill();
+      cluster.node(3).replaceDisk(other.node(3).copyOfDisk());
+      cluster.node(3).restart();
+      cluster.run(5);
+
+      assertThat(diagnosis(cluster)).contains("another cluster are refused: n3", "1 problem on");
+    }
+  }
+
+  @Test
+  void a_zone_with_most_voters_gets_a_warning() {
+    try (Simulated cluster = new Simulated(1, 3)) {
+      cluster
+          .simulation
+          .network()
+          .zone("eu", NodeId.of("n1"), NodeId.of("n2"))
+          .zone("us", NodeId.of("n3"));
+
+      assertThat(cluster.quorate("doctor").text())
+          .contains("Warning: Without zone eu, there would be no majority", "No problems");
+    }
+  }
+
+  @Test
   void a_dead_node_is_removed_by_the_printed_command() {
     try (Simulated cluster = new Simulated(2, 4)) {
       cluster.node(2).kill();
