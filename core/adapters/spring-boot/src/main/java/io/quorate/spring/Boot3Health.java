@@ -7,6 +7,7 @@ import org.springframework.boot.actuate.health.HealthIndicator;
 record Boot3Health(QuorateHealth node) implements HealthIndicator {
   @Override
   public Health health() {
-    return Health.status(node.condition().name()).withDetails(node.details()).build();
+    QuorateHealth.State state = node.state();
+    return Health.status(state.condition().name()).withDetails(state.details()).build();
   }
 }

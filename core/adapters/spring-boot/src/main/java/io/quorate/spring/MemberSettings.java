@@ -5,7 +5,6 @@ import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.coordination.NodeList;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.NodeId;
-import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.codec.Codec;
 import java.time.Duration;
@@ -40,16 +39,12 @@ final class MemberSettings implements AutoCloseable {
   private static final Executor SOON =
       CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS, Runnable::run);
 
-  /** The key that exists once the list has had all members of some settings. */
-  private static final String COMPLETE = "";
-
   /** Stands for the settings of a node that has not finished joining, so a restart continues. */
   private static final String JOINING = "";
 
   private final Cluster cluster;
   private final NodeId self;
   private final SortedSet<NodeId> members;
-  private final Collection<NodeId> initial;
   private final boolean ownsCoordination;
 
   /** A node that is not listed yet can reach the list only from outside. */
@@ -58,20 +53,11 @@ final class MemberSettings implements AutoCloseable {
   private final ConsistentStore<String, String> settings;
   private volatile boolean closed;
 
-  /**
-   * Begins to apply the settings.
-   *
-   * @param initial the members with which the cluster began; all if empty
-   */
-  MemberSettings(
-      Cluster cluster,
-      SortedSet<NodeId> members,
-      Collection<NodeId> initial,
-      boolean ownsCoordination) {
+  /** Begins to apply the settings. */
+  MemberSettings(Cluster cluster, SortedSet<NodeId> members, boolean ownsCoordination) {
     this.cluster = cluster;
     this.self = cluster.environment().self();
     this.members = members;
-    this.initial = initial;
     this.ownsCoordination = ownsCoordination;
     this.remote = Coordination.remote(cluster.environment(), members);
     this.settings = remote.all().view(Codec.STRING.encode("settings/"), Codec.STRING, Codec.STRING);
@@ -80,20 +66,6 @@ final class MemberSettings implements AutoCloseable {
 
   Cluster cluster() {
     return cluster;
-  }
-
-  SortedSet<NodeId> members() {
-    return members;
-  }
-
-  /** Returns whether members were added, or may be. */
-  boolean isPlanned() {
-    return !initial.isEmpty();
-  }
-
-  /** The members with which the cluster began. */
-  Collection<NodeId> first() {
-    return initial.isEmpty() ? members : initial;
   }
 
   private CompletableFuture<?> apply() {
@@ -176,30 +148,6 @@ final class MemberSettings implements AutoCloseable {
     SortedSet<NodeId> rest = new TreeSet<>(nodes);
     rest.removeAll(new TreeSet<>(others));
     return List.copyOf(rest);
-  }
-
-  /** Lets {@code component} follow the list once that has all members, so that it loses none. */
-  void follow(String name, NodeList.Component component) {
-    repeat(
-        name + " does not follow the members yet",
-        () -> requireComplete().thenRun(() -> cluster.nodes().follow(name, component)));
-  }
-
-  private CompletableFuture<Long> requireComplete() {
-    return settings
-        .get(COMPLETE)
-        .thenCompose(
-            found ->
-                found.isPresent()
-                    ? CompletableFuture.completedFuture(0L)
-                    : remote.nodes().current().thenCompose(this::markComplete));
-  }
-
-  private CompletableFuture<Long> markComplete(SortedSet<NodeId> listed) {
-    if (!listed.containsAll(members)) {
-      throw new RefusedException(without(members, listed) + " have not joined");
-    }
-    return settings.put(COMPLETE, "");
   }
 
   /** Runs {@code step} until it succeeds; logs {@code failed} once if that takes long. */

@@ -1,92 +1,76 @@
 package io.quorate.spring;
 
+import io.netty.util.Version;
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.store.ConsistentStore;
-import io.quorate.core.NodeId;
-import io.quorate.partitioning.ConsistentHashRing;
-import io.quorate.partitioning.Member;
-import io.quorate.partitioning.RingOptions;
-import io.quorate.replication.quorum.Placement;
-import io.quorate.replication.quorum.PlacementChange;
+import io.quorate.core.AgreedValue;
+import io.quorate.core.Registration;
+import io.quorate.core.codec.Codec;
 import io.quorate.replication.quorum.PlacementRegister;
-import io.quorate.replication.quorum.PlacementState;
-import io.quorate.replication.quorum.QuorumStore;
-import java.util.Collection;
 import java.util.Optional;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /**
- * The placements of the quorum stores in a cluster that grows. The nodes agree on them in a Raft
- * group, and the list of nodes moves the keys.
+ * Finds the placements of the quorum stores. The coordination holds them, except in a cluster that
+ * has grown with {@code 4aa5a810} or earlier: those releases keep them in a Raft group of their
+ * own.
  */
 final class Placements {
   static final String GROUP = "quorate-placements";
-  private static final int REPLICAS = 3;
 
-  private final MemberSettings members;
-  private final ConsistentStore<String, byte[]> agreed;
+  private final CompletableFuture<ConsistentStore<String, byte[]>> store =
+      new CompletableFuture<>();
 
-  Placements(MemberSettings members, ConsistentStore<String, byte[]> agreed) {
-    this.members = members;
-    this.agreed = agreed;
+  Placements(MemberSettings members, Supplier<ConsistentStore<String, byte[]>> ownGroup) {
+    Cluster cluster = members.cluster();
+    ConsistentStore<String, byte[]> shared =
+        cluster
+            .coordination()
+            .all()
+            .view(Codec.STRING.encode("placement/"), Codec.STRING, Codec.BYTES);
+    members.repeat(
+        "the placements of the quorum stores are not known yet",
+        () -> hasOwnGroup(cluster).thenApply(own -> store.complete(own ? ownGroup.get() : shared)));
   }
 
-  /** Three copies of each key, or as many as there are members. */
-  static Placement on(Collection<NodeId> members) {
-    RingOptions ring = RingOptions.defaults().withReplicas(Math.min(REPLICAS, members.size()));
-    return Placement.of(ConsistentHashRing.of(Member.all(members, NodeId::value), ring));
+  /** A node with an empty directory finds the group among those that the cluster has founded. */
+  private static CompletableFuture<Boolean> hasOwnGroup(Cluster cluster) {
+    return cluster
+        .raft()
+        .stored()
+        .thenCompose(
+            groups ->
+                groups.contains(GROUP)
+                    ? CompletableFuture.completedFuture(true)
+                    : cluster
+                        .coordination()
+                        .all()
+                        .get(Codec.STRING.encode("first/" + GROUP))
+                        .thenApply(Optional::isPresent));
   }
 
   /** The register for the store in {@code directory}, which is the same on all nodes. */
   PlacementRegister register(String directory) {
-    PlacementRegister register = PlacementRegister.on(agreed.item(directory));
-    return members.first().contains(agreed.environment().self())
-        ? new FoundersRegister(register, PlacementState.first(on(members.first())))
-        : register;
+    return PlacementRegister.on(new Item(store.thenApply(found -> found.item(directory))));
   }
 
-  /** Moves keys whenever the list of nodes changes. */
-  void follow(String directory, PlacementRegister register, QuorumStore<?, ?> store) {
-    members.repeat(
-        "the keys in " + directory + " have no agreed placement yet",
-        () -> register.form(on(members.first())));
-    members.follow(
-        "quorum/" + directory,
-        nodes ->
-            store
-                .placement()
-                .thenCompose(
-                    state ->
-                        !state.isMoving() && nodes.equals(new TreeSet<>(state.nodes()))
-                            ? CompletableFuture.completedFuture(state)
-                            : store.change(PlacementChange.to(on(nodes)))));
-  }
-
-  /**
-   * The register for a member with which the cluster began. It knows the first placement, so it
-   * serves even if the others have not been restarted yet and no placement is agreed on.
-   */
-  private record FoundersRegister(PlacementRegister agreed, PlacementState first)
-      implements PlacementRegister {
+  private record Item(CompletableFuture<AgreedValue<byte[]>> item) implements AgreedValue<byte[]> {
     @Override
-    public CompletableFuture<Optional<PlacementState>> read() {
-      return agreed
-          .read()
-          .handle((state, failure) -> failure == null ? state : Optional.<PlacementState>empty())
-          .completeOnTimeout(Optional.empty(), 1, TimeUnit.SECONDS)
-          .thenApply(state -> state.or(() -> Optional.of(first)));
+    public CompletableFuture<Optional<Version<byte[]>>> read() {
+      return item.thenCompose(AgreedValue::read);
     }
 
     @Override
-    public CompletableFuture<Boolean> compareAndSet(PlacementState next) {
-      return agreed.compareAndSet(next);
+    public CompletableFuture<Boolean> compareAndSet(long version, byte[] next) {
+      return item.thenCompose(found -> found.compareAndSet(version, next));
     }
 
     @Override
-    public Watch watch(Consumer<PlacementState> listener) {
-      return agreed.watch(listener);
+    public Registration watch(Consumer<? super byte[]> listener) {
+      CompletableFuture<Registration> watch = item.thenApply(found -> found.watch(listener));
+      return () -> watch.thenAccept(Registration::close);
     }
   }
 }

@@ -42,6 +42,7 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingClass;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationEventPublisher;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Condition;
@@ -82,7 +83,11 @@ public class QuorateAutoConfiguration {
   @Lazy
   @ConditionalOnMissingBean
   Environment quorateEnvironment(
-      QuorateProperties properties, ZoneProperties zones, Metrics metrics, WatchedGroups groups) {
+      QuorateProperties properties,
+      ZoneProperties zones,
+      Metrics metrics,
+      WatchedGroups groups,
+      QuorateShutdown shutdown) {
     NodeId self = properties.self(QuorateAutoConfiguration::hostName);
     EnvironmentOptions options =
         EnvironmentOptions.of(self, properties.cluster())
@@ -106,7 +111,8 @@ public class QuorateAutoConfiguration {
       options = options.withPeers(List.copyOf(properties.addresses().values()));
     }
     Environment node = Environment.real(zones.applyTo(options));
-    groups.noteNode();
+    groups.watch(node);
+    shutdown.noteNode();
     properties
         .addresses()
         .forEach(
@@ -129,7 +135,12 @@ public class QuorateAutoConfiguration {
   @Bean
   @Lazy
   MemberSettings quorateMembers(
-      Raft raft, QuorateProperties properties, GrowthProperties growth, ListableBeanFactory beans) {
+      Raft raft,
+      QuorateProperties properties,
+      GrowthProperties growth,
+      ListableBeanFactory beans,
+      WatchedGroups groups,
+      QuorateShutdown shutdown) {
     SortedSet<NodeId> members = new TreeSet<>(properties.addresses().keySet());
     if (members.isEmpty()) {
       members.add(raft.self());
@@ -139,7 +150,9 @@ public class QuorateAutoConfiguration {
     Coordination coordination = given.orElseGet(() -> Coordination.openOrShare(raft));
     Cluster cluster =
         Cluster.open(raft, coordination, initial.isEmpty() ? members : initial, members);
-    return new MemberSettings(cluster, members, initial, given.isEmpty());
+    groups.watch(raft.environment());
+    shutdown.noteCluster(cluster);
+    return new MemberSettings(cluster, members, given.isEmpty());
   }
 
   /** The application's own bean, if that has opened the group on this node. */
@@ -212,6 +225,11 @@ public class QuorateAutoConfiguration {
   @Bean
   static EagerBeans quorateEagerBeans(ConfigurableListableBeanFactory beans) {
     return new EagerBeans(beans);
+  }
+
+  @Bean
+  QuorateShutdown quorateShutdown(ApplicationContext context) {
+    return new QuorateShutdown(context);
   }
 
   /** A child context shares the node of its parent, and therefore its groups. */

@@ -7,11 +7,12 @@ import io.quorate.resilience.CircuitBreaker;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /**
- * The health of this node. The status is "down" if a group has failed, and "out of service" if a
- * group has no leader. Open breakers are listed but do not affect the status, since they indicate
- * the failure of another system.
+ * The health of this node. The status is "down" if a component has failed, and "out of service" if
+ * the node is not ready or a store has no quorum. Open breakers are listed but do not affect the
+ * status, since they indicate the failure of another system.
  */
 record QuorateHealth(WatchedGroups groups, List<BreakerRegistry> registries) {
   enum Condition {
@@ -20,11 +21,18 @@ record QuorateHealth(WatchedGroups groups, List<BreakerRegistry> registries) {
     DOWN
   }
 
-  Condition condition() {
-    if (groups.hasFailedGroup()) {
-      return Condition.DOWN;
+  /** The status of the indicator, and its details. */
+  record State(Condition condition, Map<String, Object> details) {}
+
+  /** Asks all nodes, and blocks for up to two seconds. */
+  State state() {
+    Optional<String> problem = groups.problem();
+    Map<String, Object> details = details();
+    problem.ifPresent(text -> details.put("problem", text));
+    if (groups.hasFailed()) {
+      return new State(Condition.DOWN, details);
     }
-    return groups.haveLeaders() ? Condition.UP : Condition.OUT_OF_SERVICE;
+    return new State(problem.isEmpty() ? Condition.UP : Condition.OUT_OF_SERVICE, details);
   }
 
   Map<String, Object> details() {

@@ -7,7 +7,7 @@ import org.springframework.boot.availability.ReadinessState;
 import org.springframework.context.ApplicationEventPublisher;
 import org.springframework.context.event.EventListener;
 
-/** Refuses traffic while a group of this node has no leader; otherwise the application decides. */
+/** Refuses traffic while this node is not ready; otherwise the application decides. */
 final class QuorateReadiness implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(QuorateReadiness.class);
 
@@ -45,7 +45,7 @@ final class QuorateReadiness implements AutoCloseable {
   }
 
   private synchronized void look() {
-    boolean refuse = accepting && !groups.haveLeaders();
+    boolean refuse = accepting && !groups.isReady();
     if (accepting && refuse != refusing) {
       refusing = refuse;
       try {

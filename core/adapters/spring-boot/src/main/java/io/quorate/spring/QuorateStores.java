@@ -2,17 +2,13 @@ package io.quorate.spring;
 
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.store.ConsistentStore;
-import io.quorate.core.Environment;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.storage.StorageException;
 import io.quorate.replication.eventual.EventualOptions;
 import io.quorate.replication.eventual.EventualStore;
 import io.quorate.replication.quorum.PlacementRegister;
 import io.quorate.replication.quorum.QuorumOptions;
 import io.quorate.replication.quorum.QuorumStore;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.beans.factory.ListableBeanFactory;
 
@@ -27,16 +23,14 @@ import org.springframework.beans.factory.ListableBeanFactory;
  * }</pre>
  */
 public final class QuorateStores {
-  private final Environment environment;
   private final MemberSettings members;
   private final WatchedGroups groups;
   private final ListableBeanFactory beans;
 
-  /** Null until a quorum store of a growing cluster needs it. Guarded by this. */
+  /** Null until a quorum store needs it. Guarded by this. */
   private Placements placements;
 
   QuorateStores(MemberSettings members, WatchedGroups groups, ListableBeanFactory beans) {
-    this.environment = members.cluster().environment();
     this.members = members;
     this.groups = groups;
     this.beans = beans;
@@ -68,34 +62,14 @@ public final class QuorateStores {
 
   /** As {@link #quorum(String, Codec, Codec)}, with settings of your own. */
   public <K, V> QuorumStore<K, V> quorum(QuorumOptions options, Codec<K> keys, Codec<V> values) {
-    String directory = options.local().directory();
-    if (!members.isPlanned()) {
-      try {
-        return opened(
-            QuorumStore.open(environment, Placements.on(members.members()), keys, values, options));
-      } catch (StorageException e) {
-        if (e.problem() != StorageException.Problem.OTHER) {
-          throw e;
-        }
-        throw new IllegalStateException(
-            "the store in "
-                + directory
-                + " cannot be opened; if members were added to it, quorate.initial-members must"
-                + " stay in the settings: "
-                + e.getMessage(),
-            e);
-      }
-    }
-    PlacementRegister register = placements().register(directory);
-    QuorumStore<K, V> store =
-        opened(QuorumStore.open(environment, register, keys, values, options));
-    placements().follow(directory, register, store);
-    return store;
+    PlacementRegister register = placements().register(options.local().directory());
+    return QuorumStore.open(members.cluster(), options.name(), keys, values, options, register);
   }
 
   private synchronized Placements placements() {
     if (placements == null) {
-      placements = new Placements(members, strong(Placements.GROUP, Codec.STRING, Codec.BYTES));
+      placements =
+          new Placements(members, () -> strong(Placements.GROUP, Codec.STRING, Codec.BYTES));
     }
     return placements;
   }
@@ -114,23 +88,12 @@ public final class QuorateStores {
   /** As {@link #eventual(String, Codec, Codec)}, with settings of your own. */
   public <K, V> EventualStore<K, V> eventual(
       EventualOptions options, Codec<K> keys, Codec<V> values) {
-    EventualStore<K, V> store =
-        opened(EventualStore.open(environment, members.members(), keys, values, options));
-    members.follow("eventual/" + options.local().directory(), store::changeMembersEverywhere);
-    return store;
+    return EventualStore.open(members.cluster(), options.name(), keys, values, options);
   }
 
   /** Counts the declared beans, because the order in which they are created may differ by node. */
   private boolean haveSeveral(Class<?> store) {
     return BeanFactoryUtils.beanNamesForTypeIncludingAncestors(beans, store, true, false).length
         > 1;
-  }
-
-  private static <T> T opened(CompletableFuture<T> store) {
-    try {
-      return store.join();
-    } catch (CompletionException e) {
-      throw e.getCause() instanceof RuntimeException cause ? cause : e;
-    }
   }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.coordination.NodeList;
 import io.quorate.consensus.coordination.SharedLimit;
@@ -16,6 +17,8 @@ import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.admin.Admin;
+import io.quorate.core.admin.Report;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
@@ -144,6 +147,7 @@ class QuorateAutoConfigurationTest {
         .run(
             context -> {
               assertThat(context).hasNotFailed();
+              context.getBean(Cluster.class).ready().get(1, TimeUnit.MINUTES);
               assertThat(quorumHints(context)).containsExactlyInAnyOrder("profiles", "carts");
             });
   }
@@ -408,8 +412,9 @@ class QuorateAutoConfigurationTest {
             });
     application.run(
         context ->
-            assertThatThrownBy(() -> profiles(context))
-                .hasMessageContaining("quorate.initial-members must stay"));
+            assertThat(profiles(context).placement().get(1, TimeUnit.MINUTES).nodes())
+                .as("without the settings of the grown cluster")
+                .hasSize(3));
   }
 
   @Test
@@ -426,6 +431,7 @@ class QuorateAutoConfigurationTest {
             context -> {
               QuorateStores stores = context.getBean(QuorateStores.class);
               stores.quorum("profiles", Codec.STRING, Codec.STRING);
+              context.getBean(Cluster.class).ready().get(1, TimeUnit.MINUTES);
               assertThat(quorumHints(context)).containsExactly("");
             });
   }
@@ -601,10 +607,46 @@ class QuorateAutoConfigurationTest {
           while (store.node().failure().isEmpty()) {
             Thread.onSpinWait();
           }
-          assertThat(context.getBean(Boot3Health.class).node().condition())
+          store.ended().get(1, TimeUnit.MINUTES);
+          context.getBean(Cluster.class).ready().get(1, TimeUnit.MINUTES);
+          assertThat(context.getBean(Boot3Health.class).node().state().condition())
               .isEqualTo(QuorateHealth.Condition.UP);
           assertThat(context.getBean(WatchedGroups.class).haveLeaders()).isTrue();
         });
+  }
+
+  @Test
+  void the_health_names_a_store_that_has_no_quorum() {
+    application.run(
+        context -> {
+          Cluster cluster = context.getBean(Cluster.class);
+          cluster.ready().get(1, TimeUnit.MINUTES);
+          Report alone =
+              Report.of("ready", true).with("spare", 1).with("members", List.of("local", "b", "c"));
+          Admin.of(cluster.environment())
+              .register("quorum", "features", () -> CompletableFuture.completedFuture(alone));
+
+          QuorateHealth.State state = context.getBean(Boot3Health.class).node().state();
+
+          assertThat(state.condition()).isEqualTo(QuorateHealth.Condition.OUT_OF_SERVICE);
+          assertThat(state.details()).containsEntry("problem", "quorum features has no quorum");
+        });
+  }
+
+  @Test
+  void the_hooks_of_the_environment_run_before_spring_closes_the_stores() {
+    CompletableFuture<Long> written = new CompletableFuture<>();
+    application.run(
+        context -> {
+          QuorumStore<String, String> store = profiles(context);
+          Cluster cluster = context.getBean(Cluster.class);
+          cluster.ready().get(1, TimeUnit.MINUTES);
+          cluster
+              .environment()
+              .onClose(() -> store.put("last", "words").thenRun(() -> written.complete(1L)));
+        });
+
+    assertThat(written).isCompleted();
   }
 
   @Test

@@ -1,0 +1,62 @@
+package io.quorate.spring;
+
+import io.quorate.consensus.cluster.Cluster;
+import org.springframework.context.ApplicationContext;
+import org.springframework.context.SmartLifecycle;
+import org.springframework.context.event.ContextClosedEvent;
+import org.springframework.context.event.EventListener;
+
+/**
+ * Lets the node's hooks and jobs finish after the web server has stopped, before any bean closes.
+ */
+final class QuorateShutdown implements SmartLifecycle {
+  private final ApplicationContext context;
+  private volatile boolean running;
+  private volatile boolean closing;
+  private volatile boolean ownsNode;
+
+  /** Null until the application needs the cluster. */
+  private volatile Cluster cluster;
+
+  QuorateShutdown(ApplicationContext context) {
+    this.context = context;
+  }
+
+  /** Records that this context has started the node; a child context shares that of its parent. */
+  void noteNode() {
+    ownsNode = true;
+  }
+
+  void noteCluster(Cluster opened) {
+    cluster = opened;
+  }
+
+  @EventListener
+  void onClosed(ContextClosedEvent event) {
+    closing |= event.getApplicationContext().equals(context);
+  }
+
+  @Override
+  public void start() {
+    running = true;
+  }
+
+  /** A context that only pauses keeps its jobs. */
+  @Override
+  public void stop() {
+    running = false;
+    if (closing && ownsNode && cluster != null) {
+      cluster.drain();
+    }
+  }
+
+  @Override
+  public boolean isRunning() {
+    return running;
+  }
+
+  @Override
+  public int getPhase() {
+    return Integer.MIN_VALUE;
+  }
+}
