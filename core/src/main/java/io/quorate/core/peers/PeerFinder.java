@@ -407,7 +407,7 @@ public final class PeerFinder {
     }
     if (directory.learn(heard, environment.clock().monotonicNanos())) {
       environment.transport().suggestPeer(heard.id(), heard.address());
-      log.info(
+      log.debug(
           "peer found node={} peer={} address={}", environment.self(), heard.id(), heard.address());
       departures.remove(heard.id());
       spread(news, heard);
@@ -423,7 +423,7 @@ public final class PeerFinder {
 
   private void departed(AnnouncedAddress left) {
     if (!left.id().equals(self.id()) && directory.forget(left)) {
-      log.info("peer has left node={} peer={}", environment.self(), left.id());
+      log.debug("peer has left node={} peer={}", environment.self(), left.id());
       environment.transport().forgetPeer(left.id());
       news.remove(left.id());
       spread(departures, left);

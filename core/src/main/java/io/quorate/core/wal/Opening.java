@@ -82,7 +82,7 @@ final class Opening {
         new Recovery(world.storage(), world.directory(), world.options(), nonce).run(world);
     opened.endWith(open);
     opened.start();
-    log.info(
+    log.debug(
         "write-ahead log opened directory={} durablePosition={} logs={} bytes={}",
         world.directory(),
         opened.durablePosition(),

@@ -367,7 +367,8 @@ final class SharedLog implements WriteAheadLog {
       }
       writing = false;
       idleNanos = scope.nowNanos();
-      finished = closing;
+      // The timer of a marker may run the writer once more after the files have closed.
+      finished = closing && !released;
       planMarker = unmarked && !markerPlanned;
       markerPlanned |= planMarker;
     } finally {

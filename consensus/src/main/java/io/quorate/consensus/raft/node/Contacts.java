@@ -108,7 +108,7 @@ public final class Contacts {
       return self
           + " waits to be added to group "
           + group
-          + "; call addMember on one of its members";
+          + ", or for its founders to begin it; see NodeList.add or RaftNode.addMember";
     }
     if (isStranger(members)) {
       return self + " is not a member of group " + group + "; the members are " + members.members();

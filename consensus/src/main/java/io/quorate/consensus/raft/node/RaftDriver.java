@@ -43,6 +43,9 @@ import org.slf4j.LoggerFactory;
  * cannot go on stops nothing but itself: the log and the vote of its node count as before.
  */
 public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Driver {
+  /** The entry in which the first leader records the directories of the founders. */
+  private static final long FOUNDING_INDEX = 2;
+
   private static final Logger log = LoggerFactory.getLogger(RaftDriver.class);
 
   public final CompletableFuture<Void> started = new CompletableFuture<>();
@@ -330,7 +333,7 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     sender.begin(core.member().birth());
     sender.reserveConnections(core.log().configuration());
     contacts.heard(core.member().id(), core.member().birth(), state.nowNanos());
-    log.info(
+    log.debug(
         "raft started group={} term={} lastIndex={}",
         group.name(),
         core.term(),
@@ -476,7 +479,8 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
       became(e);
     } else if (effect instanceof Effect.Reconfigured e) {
       sender.reserveConnections(core.log().configuration());
-      log.info(
+      logChange(
+          core.role() == Role.LEADER && e.index() > FOUNDING_INDEX,
           "raft members changed group={} index={} members={}",
           group.name(),
           e.index(),
@@ -505,8 +509,18 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
     }
   }
 
+  /** Only the leader logs a change at the level INFO, so that a cluster logs it once. */
+  private static void logChange(boolean byLeader, String format, Object... arguments) {
+    if (byLeader) {
+      log.info(format, arguments);
+    } else {
+      log.debug(format, arguments);
+    }
+  }
+
   private void became(Effect.Became now) {
-    log.info(
+    logChange(
+        now.role() == Role.LEADER,
         "raft became group={} role={} term={} leader={}",
         group.name(),
         now.role(),

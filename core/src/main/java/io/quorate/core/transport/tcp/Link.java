@@ -80,6 +80,9 @@ final class Link {
   /** True if the peer has said goodbye: then it is dialled only if there is something to send. */
   private boolean departed;
 
+  /** True from the peer's orderly end until the next connection. */
+  private boolean saidGoodbye;
+
   private enum State {
     IDLE,
     CONNECTING,
@@ -460,6 +463,7 @@ final class Link {
       return;
     }
     state = State.UP;
+    saidGoodbye = false;
     departed = false;
     level = established.level();
     connectedTo = established.context().channel().remoteAddress();
@@ -515,7 +519,7 @@ final class Link {
     if (!unreachable) {
       unreachable = true;
       redial.beginOutage();
-    } else if (redial.isWorthAWarning()) {
+    } else if (redial.isWorthAWarning(saidGoodbye)) {
       shared.warnings().unreachable(peer, addresses.address(), why);
     }
   }
@@ -578,6 +582,7 @@ final class Link {
 
   /** The peer closes and has not taken requests after {@code lastTakenId}. */
   void goodbye(long lastTakenId) {
+    saidGoodbye = true;
     departed = !addresses.isSet();
     for (OutgoingRequest request : pending.matching(each -> each.id > lastTakenId)) {
       end(request.id);

@@ -11,6 +11,8 @@ final class Redial {
   /** An outage of this length is worth a warning: the peer is not just starting. */
   private static final long WARN_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+  private static final long RESTART_NANOS = TimeUnit.MINUTES.toNanos(1);
+
   /** Longest delay between two attempts while there is nothing to send. */
   private static final long MAX_IDLE_DELAY_NANOS = TimeUnit.MINUTES.toNanos(10);
 
@@ -41,8 +43,9 @@ final class Redial {
     outageStartNanos = shared.clock().monotonicNanos();
   }
 
-  boolean isWorthAWarning() {
-    return outageNanos() >= WARN_NANOS;
+  /** {@code closed} is true if the peer has closed in order, and may be restarting. */
+  boolean isWorthAWarning(boolean closed) {
+    return outageNanos() >= (closed ? RESTART_NANOS : WARN_NANOS);
   }
 
   boolean isPeerGone() {
