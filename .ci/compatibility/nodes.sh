@@ -19,11 +19,30 @@ check_nodes() {
     cat "$work/$name.log"
   done
 
+  each gets_identity cluster separate
+  ! upgrade_in_one_process control cluster "${with_cluster[0]}" 20 ||
+    fail "control: nobody noticed that nodes without the upgrade have no id"
+  say "nodes: control: $(grep -m 1 BROKEN "$work/identity-control.log")"
+
   # A field that released nodes do not know, and log entries that they cannot read.
   early_field=$(changed consensus MessageCodec \
     's/varint(m.round());/varint(m.round()).int8(7);/; s/in.varint(), Entry.readAll(in)/in.varint() + 0 * in.uint8(), Entry.readAll(in)/')
   newer_commands=$(changed consensus StoreCommand 's/int VERSION = 1;/int VERSION = 2;/')
   each control_nodes "${chosen[@]}"
+}
+
+gets_identity() { # gets_identity cluster|separate: the way in which the nodes open their stores
+  upgrade_in_one_process "$1" "$1" "$work" || { tail -40 "$work/identity-$1.log"; fail "an upgrade of '$1' nodes"; }
+  say "nodes: upgrade under load, $1: $(grep '^one id' "$work/identity-$1.log")"
+}
+
+upgrade_in_one_process() { # upgrade_in_one_process NAME cluster|separate VERSION [PATIENCE]
+  local version paths=()
+  for version in "${with_cluster[0]}" "$3"; do
+    paths+=("$(printf '%s:' "$version"/{jars,lib}/*.jar)$work/cluster")
+  done
+  "${java_small[@]}" -Dpatience="${4:-90}" -cp "$work/cluster" io.quorate.compatibility.ClusterUpgrade \
+    "$work/identity-$1" "$2" "${paths[@]}" >"$work/identity-$1.log" 2>&1
 }
 
 control_nodes() { # control_nodes RELEASE
