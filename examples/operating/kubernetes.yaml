@@ -46,7 +46,16 @@ spec:
         prometheus.io/scrape: "true"
         prometheus.io/port: "8101"
     spec:
-      terminationGracePeriodSeconds: 30
+      # The pause before stopping, 30 s for hooks and jobs, and the hand-over.
+      terminationGracePeriodSeconds: 45
+      affinity:
+        # One machine must not take a majority with it.
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app: quorate
       securityContext:
         runAsUser: 1000
         runAsNonRoot: true
@@ -84,6 +93,11 @@ spec:
               containerPort: 7101
             - name: http
               containerPort: 8101
+          lifecycle:
+            # Services stop sending requests to a pod only some seconds after its deletion.
+            preStop:
+              sleep:
+                seconds: 5
           readinessProbe:
             httpGet:
               path: /ready

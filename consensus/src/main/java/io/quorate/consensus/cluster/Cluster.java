@@ -117,7 +117,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
         begun.thenCompose(member -> identity.begin()).thenCompose(agreed -> entries.begin());
     this.readiness = new Readiness(environment, scope, founding, joined);
     readiness.add("group/" + coordination.node().group(), coordination::ready);
-    FounderCalls calls = new FounderCalls(environment, scope, coordination.node(), start);
+    Registration calls = FounderCalls.start(environment, scope, coordination.node(), start);
     Registration report = Admin.of(environment).register("cluster", "cluster", () -> report(start));
     closeInOrder(
         () -> {
@@ -231,7 +231,9 @@ public final class Cluster implements ClusterNode, Lifecycle {
     Admin.of(environment).listen(cluster::followUnlessAdopted);
     options
         .removalAfter()
-        .ifPresent(silence -> SilentNodes.removeAfter(silence, coordination, cluster.scope));
+        .ifPresent(
+            silence ->
+                SilentNodes.removeAfter(silence, coordination, cluster.entries, cluster.scope));
     return cluster;
   }
 
@@ -327,7 +329,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
     Objects.requireNonNull(options, "options");
     ShardedStore<K, V> store = ShardedStore.open(raft, name, agreed(name), keys, values, stores);
     end.await(store.ended());
-    adopt("sharded", name, new ClusterShards(store, name, options, founding));
+    adopt("sharded", name, new ClusterShards(store, name, options, founding, entries::latest));
     return store;
   }
 

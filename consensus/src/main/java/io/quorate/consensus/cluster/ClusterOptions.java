@@ -30,7 +30,8 @@ import java.util.stream.Stream;
  *
  * @param founders the nodes with which the cluster begins; the same on all nodes, for ever
  * @param removalAfter the time after which a silent node is removed, so that its shards and keys
- *     are rebuilt on other nodes; three nodes always stay. Empty to remove no node
+ *     are rebuilt on other nodes; three nodes always stay, and so does a zone that is silent as a
+ *     whole. Empty to remove no node
  * @param stores the settings of this node's strong and sharded stores
  * @param addresses the addresses of the founders, which always belong to the node's peers
  */

@@ -4,18 +4,27 @@ import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.core.AgreedValue;
+import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Scope;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
-/** A sharded store as a component of its cluster, which forms the store if it is new. */
+/**
+ * A sharded store as a component of its cluster, which forms the store if it is new. Shards cannot
+ * move to a dead node, so a layout leaves out a minority that would block it. Such a node asks for
+ * its shards when it returns. Thread-safe.
+ */
 final class ClusterShards implements ClusterNode.Component {
   private static final Duration PATIENCE = Duration.ofSeconds(20);
+  private static final long RETURN_NANOS = 30_000_000_000L;
 
   private final ShardedStore<?, ?> store;
   private final String name;
@@ -24,8 +33,17 @@ final class ClusterShards implements ClusterNode.Component {
   private final Founding founding;
   private final AgreedValue<byte[]> layout;
   private final CompletableFuture<Void> formed;
+  private final Scope scope;
 
-  ClusterShards(ShardedStore<?, ?> store, String name, ShardOptions options, Founding founding) {
+  /** The nodes that were silent at the last attempt of a change that is not complete. */
+  private volatile List<NodeId> silentBefore = List.of();
+
+  ClusterShards(
+      ShardedStore<?, ?> store,
+      String name,
+      ShardOptions options,
+      Founding founding,
+      Supplier<List<ListedNode>> listed) {
     this.store = store;
     this.name = name;
     this.options = options;
@@ -39,6 +57,20 @@ final class ClusterShards implements ClusterNode.Component {
                 layout
                     .read()
                     .thenCompose(found -> found.isPresent() ? CompletableFuture.allOf() : form()));
+    Environment environment = coordination.all().environment();
+    this.scope =
+        new Scope(environment.eventLoop(Cluster.LOOP), environment.clock(), "store " + name);
+    scope.every(RETURN_NANOS, () -> askForShards(environment.self(), listed.get()));
+  }
+
+  private void askForShards(NodeId self, List<ListedNode> listed) {
+    if (!store.members().isEmpty()
+        && !store.members().contains(self)
+        && listed.stream().anyMatch(node -> node.id().equals(self))
+        && coordination.node().status().leader().isPresent()) {
+      // The next round repeats a request that fails.
+      scope.then(coordination.nodes().reapply(), (stored, failure) -> {});
+    }
   }
 
   private CompletableFuture<Void> form() {
@@ -50,13 +82,9 @@ final class ClusterShards implements ClusterNode.Component {
                 throw new RefusedException(
                     "it begins once " + openers.missing() + " have opened it");
               }
-              if (2 * openers.silent().size() < Math.min(options.replicas(), members.size())) {
-                return store.form(members, options, PATIENCE);
-              }
-              // Some shards would have no majority. The silent nodes get theirs when they return.
-              return store
-                  .form(openers.opened(), options, PATIENCE)
-                  .thenCompose(done -> coordination.nodes().reapply());
+              boolean quorate =
+                  2 * openers.silent().size() < Math.min(options.replicas(), members.size());
+              return store.form(quorate ? members : openers.opened(), options, PATIENCE);
             });
   }
 
@@ -65,9 +93,23 @@ final class ClusterShards implements ClusterNode.Component {
     List<NodeId> ids = nodes.stream().map(ListedNode::id).toList();
     return layout
         .read()
+        .thenCompose(found -> found.isPresent() ? change(ids) : CompletableFuture.allOf());
+  }
+
+  private CompletableFuture<Void> change(List<NodeId> ids) {
+    return Openers.of(coordination.all().environment(), ids, "sharded/" + name)
         .thenCompose(
-            found ->
-                found.isPresent() ? store.changeNodes(ids, PATIENCE) : CompletableFuture.allOf());
+            openers -> {
+              List<NodeId> dead = new ArrayList<>(openers.silent());
+              dead.removeIf(id -> store.members().contains(id) && !silentBefore.contains(id));
+              silentBefore = openers.silent();
+              List<NodeId> next = new ArrayList<>(ids);
+              if (2 * dead.size() < ids.size()) {
+                next.removeAll(dead);
+              }
+              return store.changeNodes(next, PATIENCE);
+            })
+        .thenRun(() -> silentBefore = List.of());
   }
 
   @Override
@@ -82,6 +124,7 @@ final class ClusterShards implements ClusterNode.Component {
 
   @Override
   public void close() {
+    scope.close();
     store.close();
   }
 }

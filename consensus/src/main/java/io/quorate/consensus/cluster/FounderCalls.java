@@ -4,6 +4,7 @@ import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.Registration;
 import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.identity.Identity;
@@ -15,6 +16,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * Calls founders that are not connected, so that a founder with an empty disk learns of its cluster
@@ -41,7 +43,7 @@ final class FounderCalls implements Handler {
 
   private final SortedSet<NodeId> calling = new TreeSet<>();
 
-  FounderCalls(
+  private FounderCalls(
       Environment environment, Scope scope, RaftNode<?, ?, ?> group, Founding.Start start) {
     this.environment = environment;
     this.scope = scope;
@@ -52,6 +54,24 @@ final class FounderCalls implements Handler {
         environment.transport().open(SERVICE, environment.eventLoop(Cluster.LOOP), this);
     reached.add(environment.self());
     scope.every(ROUND_NANOS, this::round);
+  }
+
+  /** Starts the calls, unless another cluster object on this environment makes them. */
+  static Registration start(
+      Environment environment, Scope scope, RaftNode<?, ?, ?> group, Founding.Start start) {
+    AtomicBoolean running = environment.shared(Running.class, Running::new).flag;
+    if (!running.compareAndSet(false, true)) {
+      return () -> {};
+    }
+    FounderCalls calls = new FounderCalls(environment, scope, group, start);
+    return () -> {
+      calls.endpoint.close();
+      running.set(false);
+    };
+  }
+
+  private static final class Running {
+    final AtomicBoolean flag = new AtomicBoolean();
   }
 
   private void round() {
@@ -90,9 +110,5 @@ final class FounderCalls implements Handler {
   @Override
   public void onDisconnected(NodeId peer) {
     scope.execute(() -> reached.remove(peer));
-  }
-
-  void close() {
-    endpoint.close();
   }
 }

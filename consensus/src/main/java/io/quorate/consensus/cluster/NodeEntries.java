@@ -187,6 +187,13 @@ final class NodeEntries {
           .thenRunAsync(() -> publish(ids, all), scope);
     }
     publish(ids, all);
+    if (coordination.node().status().role() != Role.LEADER) {
+      return CompletableFuture.completedFuture(null);
+    }
+    if (!all.keySet().containsAll(ids)) {
+      // A silent node must not delay this read. The next read repeats an attempt that fails.
+      scope.then(describe(ids), (described, failure) -> {});
+    }
     return deleteFormer(ids, all.keySet());
   }
 
@@ -220,10 +227,9 @@ final class NodeEntries {
 
   /** A node that is leaving keeps its entry, since components still use it. */
   private CompletableFuture<?> deleteFormer(SortedSet<NodeId> ids, Collection<NodeId> described) {
-    boolean leads = coordination.node().status().role() == Role.LEADER;
     return CompletableFuture.allOf(
         described.stream()
-            .filter(id -> leads && !ids.contains(id) && !founding.members().contains(id))
+            .filter(id -> !ids.contains(id) && !founding.members().contains(id))
             .map(id -> store.delete(id.value()))
             .toArray(CompletableFuture<?>[]::new));
   }

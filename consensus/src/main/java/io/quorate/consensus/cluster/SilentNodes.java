@@ -7,15 +7,21 @@ import io.quorate.consensus.raft.client.NodeQueries;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.cluster.ListedNode;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Removes nodes that stay silent, one at a time, while this node leads. Owned by the scope. */
+/**
+ * Removes nodes that stay silent, one at a time, while this node leads. A zone that is silent as a
+ * whole stays: it may be cut off, and still accept local writes. Owned by the scope.
+ */
 final class SilentNodes {
   private static final Logger log = LoggerFactory.getLogger(Cluster.class);
   private static final long ROUND_NANOS = 5_000_000_000L;
@@ -24,6 +30,7 @@ final class SilentNodes {
 
   private final Duration limit;
   private final Coordination coordination;
+  private final NodeEntries entries;
   private final Scope scope;
   private final NodeQueries queries;
 
@@ -32,15 +39,17 @@ final class SilentNodes {
 
   private boolean removing;
 
-  private SilentNodes(Duration limit, Coordination coordination, Scope scope) {
+  private SilentNodes(Duration limit, Coordination coordination, NodeEntries entries, Scope scope) {
     this.limit = limit;
     this.coordination = coordination;
+    this.entries = entries;
     this.scope = scope;
     this.queries = new NodeQueries(coordination.all().environment());
   }
 
-  static void removeAfter(Duration limit, Coordination coordination, Scope scope) {
-    scope.every(ROUND_NANOS, new SilentNodes(limit, coordination, scope)::probe);
+  static void removeAfter(
+      Duration limit, Coordination coordination, NodeEntries entries, Scope scope) {
+    scope.every(ROUND_NANOS, new SilentNodes(limit, coordination, entries, scope)::probe);
   }
 
   private SortedSet<NodeId> members() {
@@ -67,12 +76,23 @@ final class SilentNodes {
     long sinceNanos = silentSinceNanos.computeIfAbsent(node, first -> scope.nowNanos());
     if (Duration.ofNanos(scope.nowNanos() - sinceNanos).compareTo(limit) >= 0
         && !removing
+        && !isZoneSilent(node)
         && !scope.isClosed()
         && members().size() > MIN_NODES) {
       removing = true;
       scope.then(
           coordination.nodes().current().thenCompose(now -> remove(node, now)), this::removed);
     }
+  }
+
+  private boolean isZoneSilent(NodeId node) {
+    List<ListedNode> all = entries.latest();
+    Optional<String> zone =
+        all.stream().filter(each -> each.id().equals(node)).findAny().flatMap(ListedNode::zone);
+    return zone.isPresent()
+        && all.stream()
+            .filter(each -> each.zone().equals(zone))
+            .allMatch(each -> silentSinceNanos.containsKey(each.id()));
   }
 
   /** The members of the group lag behind the list while an earlier removal is incomplete. */

@@ -109,11 +109,6 @@ class FirstProgramsTest {
   }
 
   @Test
-  void a_service_uses_all_modules() throws Exception {
-    assertThat(run(WholeService.class)).containsExactly("LONDON");
-  }
-
-  @Test
   void processes_share_a_quota_and_a_daily_job() throws Exception {
     assertThat(run(SharedQuota.class)).containsExactly("100 calls", "the daily job ran");
   }

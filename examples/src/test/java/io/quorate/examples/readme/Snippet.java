@@ -49,7 +49,15 @@ final class Snippet {
 
   /** The guide combines modules, so its snippets may use these packages too. */
   private static final List<String> GUIDE =
-      List.of("consensus.coordination", "consensus.raft", "consensus.store", "replication.quorum");
+      List.of(
+          "consensus.cluster",
+          "consensus.coordination",
+          "consensus.raft",
+          "consensus.store",
+          "replication.checkpoint",
+          "replication.eventual",
+          "replication.quorum",
+          "resilience.balance");
 
   private static final JavaCompiler COMPILER = ToolProvider.getSystemJavaCompiler();
 

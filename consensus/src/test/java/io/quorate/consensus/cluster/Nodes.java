@@ -1,0 +1,133 @@
+package io.quorate.consensus.cluster;
+
+import io.quorate.consensus.sharded.ShardOptions;
+import io.quorate.consensus.sharded.ShardedStore;
+import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.core.NodeId;
+import io.quorate.core.admin.Admin;
+import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.SimNode;
+import io.quorate.core.sim.Simulation;
+import io.quorate.core.sim.SimulationOptions;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Simulated nodes of one cluster, by name. */
+final class Nodes implements AutoCloseable {
+  static final Duration LONG = Duration.ofMinutes(5);
+
+  final Simulation simulation;
+  ClusterOptions options;
+
+  /** Opens the components of each node that starts from now on. */
+  Consumer<Cluster> application = cluster -> {};
+
+  private final Map<String, SimNode<Cluster>> nodes = new TreeMap<>();
+  private final Map<NodeId, ShardedStore<String, byte[]>> files = new TreeMap<>();
+
+  Nodes(long seed, String... founders) {
+    this.simulation = Simulation.of(SimulationOptions.seeded(seed).withBuggify(false));
+    this.options =
+        ClusterOptions.of(
+            founders[0],
+            Stream.of(founders)
+                .map(name -> name + "=" + SimNode.addressOf(NodeId.of(name)))
+                .collect(Collectors.joining(",")));
+  }
+
+  void start(String... names) {
+    for (String name : names) {
+      if (nodes.containsKey(name)) {
+        node(name).restart();
+      } else {
+        nodes.put(
+            name,
+            simulation.node(
+                NodeId.of(name),
+                environment -> {
+                  Cluster cluster = Cluster.open(environment, options);
+                  application.accept(cluster);
+                  return cluster;
+                }));
+      }
+    }
+  }
+
+  /** Starts the nodes, and waits until they are ready. */
+  void run(String... names) {
+    start(names);
+    Stream.of(names).forEach(name -> await(on(name).ready()));
+  }
+
+  void add(String via, String... names) {
+    for (String name : names) {
+      start(name);
+      await(on(via).nodes().add(NodeId.of(name), LONG));
+    }
+  }
+
+  void zone(String zone, String... names) {
+    Stream.of(names).forEach(name -> simulation.network().zone(zone, NodeId.of(name)));
+  }
+
+  SimNode<Cluster> node(String name) {
+    return nodes.get(name);
+  }
+
+  Cluster on(String name) {
+    return node(name).service();
+  }
+
+  ConsistentStore<String, Long> prices(String name) {
+    return on(name).store("prices", Codec.STRING, Codec.LONG);
+  }
+
+  long price(String name, String key) {
+    return await(prices(name).get(key)).orElseThrow().value();
+  }
+
+  /** Opens a sharded store; use it as the {@link #application}. */
+  void openFiles(Cluster cluster) {
+    ShardOptions layout = new ShardOptions(4, 3, Optional.empty());
+    files.put(
+        cluster.environment().self(), cluster.sharded("files", Codec.STRING, Codec.BYTES, layout));
+  }
+
+  ShardedStore<String, byte[]> files(String name) {
+    return files.get(NodeId.of(name));
+  }
+
+  List<String> voters(String name) {
+    return on(name).coordination().node().status().configuration().voters().stream()
+        .map(NodeId::value)
+        .toList();
+  }
+
+  int readyPage(String name) {
+    return await(Admin.of(node(name).environment()).page("/ready")).status();
+  }
+
+  <T> T await(CompletableFuture<T> future) {
+    return simulation.await(future, LONG.multipliedBy(2));
+  }
+
+  boolean succeeds(CompletableFuture<?> future) {
+    return await(future.handle((value, failure) -> failure == null));
+  }
+
+  void pass(int seconds) {
+    simulation.run(Duration.ofSeconds(seconds));
+  }
+
+  @Override
+  public void close() {
+    simulation.close();
+  }
+}

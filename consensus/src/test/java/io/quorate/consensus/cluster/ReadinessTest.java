@@ -1,0 +1,121 @@
+package io.quorate.consensus.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.consensus.store.StoreOptions;
+import io.quorate.core.NodeId;
+import io.quorate.core.codec.Codec;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+class ReadinessTest {
+  private static final String[] ALL = {"n1", "n2", "n3"};
+
+  private final Nodes nodes = new Nodes(1, ALL);
+
+  @AfterEach
+  void close() {
+    nodes.close();
+  }
+
+  @Test
+  void disks_are_replaced_one_after_the_other_as_soon_as_the_page_answers() {
+    nodes.application = nodes::openFiles;
+    nodes.run(ALL);
+    for (int i = 0; i < 20; i++) {
+      nodes.await(nodes.files("n1").put("k" + i, new byte[1]));
+    }
+
+    for (String name : ALL) {
+      nodes.node(name).wipe();
+      nodes.start(name);
+      for (int probe = 0; nodes.readyPage(name) != 200; probe++) {
+        assertThat(probe).isLessThan(600);
+        nodes.simulation.run(Duration.ofMillis(100));
+      }
+    }
+
+    for (int i = 0; i < 20; i++) {
+      assertThat(nodes.await(nodes.files("n1").get("k" + i))).isPresent();
+    }
+  }
+
+  @Test
+  void a_rolling_update_adds_a_sharded_store_and_a_group() {
+    nodes.run(ALL);
+    nodes.application =
+        cluster -> {
+          nodes.openFiles(cluster);
+          cluster.follow(
+              ConsistentStore.open(cluster.raft(), "own", List.of(), Codec.STRING, Codec.LONG)
+                  .node());
+        };
+
+    for (String name : ALL) {
+      nodes.node(name).stop();
+      nodes.run(name);
+      assertThat(nodes.readyPage(name)).as(name).isEqualTo(200);
+    }
+
+    nodes.await(nodes.files("n1").put("kept", new byte[1]));
+  }
+
+  @Test
+  void a_store_that_has_begun_counts_although_other_nodes_lack_it() {
+    nodes.application = nodes::openFiles;
+    nodes.run(ALL);
+    nodes.application = cluster -> {};
+    for (String name : List.of("n2", "n3")) {
+      nodes.node(name).stop();
+      nodes.run(name);
+    }
+    nodes.application = nodes::openFiles;
+    nodes.node("n1").stop();
+    nodes.start("n1");
+
+    CompletableFuture<Void> ready = nodes.on("n1").ready();
+    nodes.pass(60);
+
+    assertThat(ready).isNotDone();
+    assertThat(nodes.readyPage("n1")).isEqualTo(503);
+  }
+
+  @Test
+  void a_node_that_waits_to_be_added_is_not_ready_and_a_removed_one_fails() {
+    nodes.run(ALL);
+    nodes.start("n4");
+    nodes.pass(20);
+    assertThat(nodes.readyPage("n4")).isEqualTo(503);
+
+    nodes.add("n1", "n4");
+    nodes.await(nodes.on("n4").ready());
+    assertThat(nodes.readyPage("n4")).isEqualTo(200);
+
+    nodes.await(nodes.on("n1").nodes().remove(NodeId.of("n3"), Nodes.LONG));
+    nodes.node("n3").stop();
+    nodes.start("n3");
+    assertThatThrownBy(() -> nodes.await(nodes.on("n3").ready())).hasMessageContaining("member");
+  }
+
+  @Test
+  void stores_on_disk_survive_a_restart_of_all_nodes() {
+    nodes.options = nodes.options.withStores(StoreOptions.defaults().withOnDisk(true));
+    nodes.application = nodes::openFiles;
+    nodes.run(ALL);
+    nodes.await(nodes.prices("n1").put("mug", 250L));
+    nodes.await(nodes.files("n1").put("kept", new byte[1]));
+    nodes.await(nodes.on("n2").coordination().node().snapshot());
+
+    Stream.of(ALL).forEach(name -> nodes.node(name).crash());
+    nodes.run(ALL);
+
+    assertThat(nodes.price("n2", "mug")).isEqualTo(250);
+    assertThat(nodes.await(nodes.files("n3").get("kept"))).isPresent();
+  }
+}
