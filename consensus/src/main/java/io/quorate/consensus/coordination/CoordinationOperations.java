@@ -20,6 +20,7 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -74,7 +75,10 @@ final class CoordinationOperations implements Operable {
   @Override
   public CompletableFuture<Report> report() {
     return CompletableFuture.completedFuture(
-        Report.of("group", Coordination.GROUP).with("backup", true).with("jobs", jobs.report()));
+        Report.of("group", Coordination.GROUP)
+            .with("backup", true)
+            .with("selects", true)
+            .with("jobs", jobs.report()));
   }
 
   @Override
@@ -194,7 +198,14 @@ final class CoordinationOperations implements Operable {
   }
 
   @Override
-  public CompletableFuture<Long> restore(InputStream in) {
-    return new Backup(access).read(in);
+  public CompletableFuture<Long> restore(InputStream in, Report arguments) {
+    List<String> only = arguments.texts("only");
+    return new Backup(access)
+        .read(in, key -> only.isEmpty() || only.stream().anyMatch(name -> isIn(name, key)));
+  }
+
+  private static boolean isIn(String store, byte[] key) {
+    byte[] prefix = Codec.STRING.encode("store/" + store + "/");
+    return Arrays.equals(key, 0, Math.min(key.length, prefix.length), prefix, 0, prefix.length);
   }
 }

@@ -469,7 +469,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
 
   /**
    * Puts all items of a {@linkplain #backup backup}, with new versions and what they had left to
-   * live. Items under other keys stay; who wants the store as it was restores into a new one.
+   * live. Other keys stay, and so does a present {@linkplain #item item}.
    *
    * @param in may block; is not closed
    * @return how many items; fails with an {@link java.io.IOException} if {@code in} ends early or is

@@ -93,6 +93,19 @@ final class RaftBroker implements Broker {
         : admission.admit(command, submission);
   }
 
+  /** See {@link Releases#requireRestores}. */
+  CompletableFuture<Void> requireRestores() {
+    return releases.requireRestores();
+  }
+
+  /** Submits a command of a restore, without asking the members again. */
+  CompletableFuture<List<Outcome>> load(BrokerCommand command) {
+    if (command instanceof BrokerCommand.Schedule && !knowsTime) {
+      return clock.tell().thenRun(() -> knowsTime = true).thenCompose(told -> submit(command));
+    }
+    return command instanceof BrokerCommand.Schedule ? submit(command) : submitNow(command);
+  }
+
   private CompletableFuture<Void> requireSupport(BrokerCommand command) {
     return node.read(machine -> machine.core().level(), Read.LOCAL)
         .thenCompose(

@@ -43,6 +43,9 @@ final class Releases implements AutoCloseable {
   /** Supports the restore of backups, and the moving of groups. */
   private static final int REPAIRS = 4;
 
+  /** Supports restores that keep the sequences of messages; 4aa5a810 does not. */
+  private static final int SEQUENCES = 5;
+
   private static final Duration SHORT_PATIENCE = Duration.ofSeconds(1);
 
   private static final Duration PATIENCE = Duration.ofSeconds(5);
@@ -70,7 +73,7 @@ final class Releases implements AutoCloseable {
                   public void onRequest(Request request) {
                     request.respond(
                         new ByteWriter(1 + Long.BYTES)
-                            .int8(REPAIRS)
+                            .int8(SEQUENCES)
                             .int64(clock.wallMillis())
                             .toByteArray());
                   }
@@ -88,6 +91,9 @@ final class Releases implements AutoCloseable {
   }
 
   private static int levelOf(BrokerCommand command) {
+    if (command instanceof BrokerCommand.Load load && !load.sequences().isEmpty()) {
+      return SEQUENCES;
+    }
     if (command instanceof BrokerCommand.Load || command instanceof BrokerCommand.Seek) {
       return REPAIRS;
     }
@@ -119,14 +125,31 @@ final class Releases implements AutoCloseable {
 
   /** Completes if all members support {@code command}; fails with a refusal if one may not. */
   CompletableFuture<Void> requireAll(BrokerCommand command) {
-    int level = levelOf(command);
+    return requireAll(levelOf(command), true);
+  }
+
+  /**
+   * Completes unless a member is known not to support restores. An emergency cannot wait for a
+   * silent member: if its release is older, it stops at the restore until it is upgraded.
+   */
+  CompletableFuture<Void> requireRestores() {
+    return requireAll(SEQUENCES, false);
+  }
+
+  private CompletableFuture<Void> requireAll(int level, boolean silentToo) {
     List<CompletableFuture<Void>> answers = new ArrayList<>();
     for (NodeId member : others()) {
       boolean confirmed = levels.getOrDefault(member, 0) >= level;
       answers.add(
           endpoint
               .request(member, new byte[0], confirmed ? SHORT_PATIENCE : PATIENCE)
-              .handle((answer, failure) -> requireLevel(level, member, answer, failure)));
+              .handle(
+                  (answer, failure) ->
+                      silentToo
+                              || failure == null
+                              || Failures.cause(failure) instanceof NoServiceException
+                          ? requireLevel(level, member, answer, failure)
+                          : null));
     }
     return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new));
   }
@@ -143,7 +166,7 @@ final class Releases implements AutoCloseable {
           switch (level) {
             case CHANGES -> "topics are changed and deleted";
             case MESSAGES_FOR_LATER -> "messages for later are accepted";
-            case REPAIRS -> "topics are restored and groups are moved";
+            case REPAIRS, SEQUENCES -> "topics are restored and groups are moved";
             default -> "lower size limits take effect at once";
           };
       throw new RefusedException(

@@ -170,7 +170,7 @@ public final class ReplicatedTopics extends TopicsBus {
         .replica()
         .closeWithGroup(
             Admin.of(environment)
-                .register("topics", name, new TopicOperations(node, broker)));
+                .register("topics", name, new TopicOperations(new TopicPages(environment, node, broker))));
     return new ReplicatedTopics(environment, node, broker, busOptions.apply(machine.replica()));
   }
 

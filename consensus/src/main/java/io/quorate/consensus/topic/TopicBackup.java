@@ -1,113 +1,188 @@
 package io.quorate.consensus.topic;
 
+import io.quorate.core.admin.Report;
 import io.quorate.core.codec.BlockStream;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerCore;
+import io.quorate.core.pubsub.GroupStatus;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.TopicStatus;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.OutputStream;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 
 /**
- * Writes topics with their groups and their messages for later, and restores them. The format is a
- * {@link BlockStream} of magic "QRT1". Each block is a {@link BrokerCommand}, and the last one is
- * empty. All methods block.
+ * Writes topics with their groups and their messages for later. The format is a {@link BlockStream}
+ * of magic "QRT2". Each block is a {@link BrokerCommand}, and the last one is empty. A {@code Seek}
+ * gives the positions of a group. "QRT1" had neither these nor the sequences of messages.
+ *
+ * <p>The positions are older than the stores of the same archive, and the messages are newer. So a
+ * group repeats all work whose results the stores lack, and no store names a sequence beyond the
+ * end of a topic.
  */
 final class TopicBackup {
-  private static final int MAGIC = 0x51525431;
-  private static final int MAX_BLOCK_BYTES = 64 << 20;
+  static final int MAGIC = 0x51525432;
 
   private final TopicPages pages;
   private final BlockStream.Writer blocks;
+
+  /** The positions to save, by {@link #key}; empty to save the present ones. */
+  private final Optional<Report> earlier;
+
   private long messages;
 
-  private TopicBackup(TopicPages pages, OutputStream out) {
+  TopicBackup(TopicPages pages, OutputStream out, Optional<Report> earlier) {
     this.pages = pages;
     this.blocks = new BlockStream.Writer(out, MAGIC);
+    this.earlier = earlier;
   }
 
-  /** Returns the number of messages. */
-  static long write(TopicPages pages, OutputStream out) throws IOException {
-    TopicBackup backup = new TopicBackup(pages, out);
-    List<TopicStatus> topics = deadLettersFirst(pages.status("**"));
+  /** The present positions of all groups, for a backup that is written later. */
+  static Report positions(List<TopicStatus> topics) {
+    Report all = Report.EMPTY;
     for (TopicStatus topic : topics) {
-      backup.add(new BrokerCommand.Create(topic.topic(), topic.options()));
+      for (Map.Entry<String, GroupStatus> group : topic.groups().entrySet()) {
+        all =
+            all.with(
+                key(topic, group.getKey()),
+                sequences(group.getValue()).stream().map(String::valueOf).toList());
+      }
     }
+    return all;
+  }
+
+  private static String key(TopicStatus topic, String group) {
+    return topic.topic() + " " + group;
+  }
+
+  static List<Long> sequences(GroupStatus group) {
+    return group.positions().stream().map(GroupStatus.Position::sequence).toList();
+  }
+
+  /** Completes with the number of messages. */
+  CompletableFuture<Long> write() {
+    return pages.then(
+        pages.then(pages.status("**"), this::addAll),
+        done -> {
+          blocks.write(new ByteWriter());
+          return CompletableFuture.completedFuture(messages);
+        });
+  }
+
+  private CompletableFuture<Void> addAll(List<TopicStatus> found) throws IOException {
+    // A topic creates its missing dead-letter topic with default options.
+    List<TopicStatus> topics =
+        found.stream()
+            .sorted(
+                Comparator.comparing(
+                    each -> each.options().redelivery().deadLetterTopic().isPresent()))
+            .toList();
     for (TopicStatus topic : topics) {
-      backup.add(topic);
+      add(new BrokerCommand.Create(topic.topic(), topic.options()));
     }
-    backup.blocks.write(new ByteWriter());
-    return backup.messages;
-  }
-
-  /** A topic creates its missing dead-letter topic with default options. */
-  private static List<TopicStatus> deadLettersFirst(List<TopicStatus> topics) {
-    return topics.stream()
-        .sorted(
-            Comparator.comparing(each -> each.options().redelivery().deadLetterTopic().isPresent()))
-        .toList();
-  }
-
-  private void addScheduled(String topic) throws IOException {
-    for (List<BrokerCore.Item> page = pages.page(topic, OptionalInt.empty(), 0);
-        !page.isEmpty();
-        page = pages.page(topic, OptionalInt.empty(), after(page))) {
-      add(new BrokerCommand.Schedule(topic, Optional.empty(), messagesOf(page)));
-    }
+    return pages.each(topics, this::add);
   }
 
   /**
    * A group skips settled messages only if they come first, so the messages for later follow them.
    * Those that became due meanwhile are found by reading the partitions further.
    */
-  private void add(TopicStatus topic) throws IOException {
-    add(new BrokerCommand.Load(topic.topic(), 0, List.copyOf(topic.groups().keySet()), List.of()));
+  private CompletableFuture<Void> add(TopicStatus topic) throws IOException {
+    SortedMap<String, List<Long>> groups = new TreeMap<>();
+    topic.groups().keySet().forEach(group -> groups.put(group, positionsOf(topic, group)));
+    add(new BrokerCommand.Load(topic.topic(), 0, List.copyOf(groups.keySet()), List.of()));
+    for (Map.Entry<String, List<Long>> group : groups.entrySet()) {
+      add(new BrokerCommand.Seek(topic.topic(), group.getKey(), group.getValue()));
+    }
     long[] next = new long[topic.partitions().size()];
-    addStored(topic, topic, next);
-    addScheduled(topic.topic());
-    for (TopicStatus later : pages.status(topic.topic())) {
-      addStored(topic, later, next);
-    }
+    return addStored(topic, groups, next)
+        .thenCompose(done -> pages.repeat(0L, from -> addScheduled(topic.topic(), from)))
+        .thenCompose(done -> pages.status(topic.topic()))
+        .thenCompose(later -> pages.each(later, extent -> addStored(extent, groups, next)));
   }
 
-  /** Adds the messages from {@code next} up to the ends in {@code extent}. */
-  private void addStored(TopicStatus topic, TopicStatus extent, long[] next) throws IOException {
+  /** A group that is newer than the earlier positions has settled nothing. */
+  private List<Long> positionsOf(TopicStatus topic, String group) {
+    List<Long> positions = new ArrayList<>(sequences(topic.groups().get(group)));
+    earlier.ifPresent(
+        all -> {
+          List<String> saved = all.texts(key(topic, group));
+          for (int i = 0; i < positions.size(); i++) {
+            positions.set(
+                i, Math.min(positions.get(i), i < saved.size() ? Long.parseLong(saved.get(i)) : 0));
+          }
+        });
+    return positions;
+  }
+
+  private CompletableFuture<Optional<Long>> addScheduled(String topic, long from) {
+    return pages.then(
+        pages.page(topic, OptionalInt.empty(), from),
+        page -> {
+          if (page.isEmpty()) {
+            return CompletableFuture.completedFuture(Optional.empty());
+          }
+          add(new BrokerCommand.Schedule(topic, Optional.empty(), messagesOf(page)));
+          return CompletableFuture.completedFuture(Optional.of(after(page)));
+        });
+  }
+
+  /** Adds the messages from {@code next} up to the ends in {@code topic}. */
+  private CompletableFuture<Void> addStored(
+      TopicStatus topic, Map<String, List<Long>> groups, long[] next) {
+    int partitions = Math.min(next.length, topic.partitions().size());
+    return pages.each(
+        IntStream.range(0, partitions).boxed().toList(),
+        first ->
+            pages.repeat(
+                first,
+                partition ->
+                    pages.then(
+                        pages.page(topic.topic(), OptionalInt.of(partition), next[partition]),
+                        page -> {
+                          long from = next[partition];
+                          next[partition] = addPage(topic, groups, partition, page).orElse(from);
+                          return CompletableFuture.completedFuture(
+                              Optional.of(partition).filter(any -> next[partition] > from));
+                        })));
+  }
+
+  /**
+   * Adds the first messages of {@code page} that the same groups have settled, and returns the
+   * sequence after them. Behind the last message, it adds the end of the partition.
+   */
+  private OptionalLong addPage(
+      TopicStatus topic, Map<String, List<Long>> groups, int partition, List<BrokerCore.Item> page)
+      throws IOException {
+    long stored = topic.partitions().get(partition).toSequence();
     // A compacted topic drops a value when its key is written again, so it is read to the end.
-    boolean compacted = topic.options().retention().compacted();
-    for (int partition = 0; partition < next.length; partition++) {
-      long end = compacted ? Long.MAX_VALUE : extent.partitions().get(partition).toSequence();
-      for (long before = -1; before < next[partition] && next[partition] < end; ) {
-        before = next[partition];
-        next[partition] = addPage(topic, partition, before, end);
-      }
-    }
-  }
-
-  /** Adds the next messages that the same groups have settled; returns the sequence after them. */
-  private long addPage(TopicStatus topic, int partition, long from, long end) throws IOException {
-    List<BrokerCore.Item> page = pages.page(topic.topic(), OptionalInt.of(partition), from);
+    long end = topic.options().retention().compacted() ? Long.MAX_VALUE : stored;
     if (page.isEmpty() || page.get(0).sequence() >= end) {
-      return from;
+      add(new BrokerCommand.Load(topic.topic(), partition, List.of(), List.of(), List.of(stored)));
+      return OptionalLong.empty();
     }
     List<String> settledBy =
-        topic.groups().keySet().stream()
-            .filter(group -> position(topic, group, partition) > page.get(0).sequence())
+        groups.keySet().stream()
+            .filter(group -> groups.get(group).get(partition) > page.get(0).sequence())
             .toList();
     long limit =
-        settledBy.stream().mapToLong(group -> position(topic, group, partition)).min().orElse(end);
+        settledBy.stream().mapToLong(group -> groups.get(group).get(partition)).min().orElse(end);
     List<BrokerCore.Item> part = page.stream().filter(item -> item.sequence() < limit).toList();
-    add(new BrokerCommand.Load(topic.topic(), partition, settledBy, messagesOf(part)));
-    return after(part);
-  }
-
-  private static long position(TopicStatus topic, String group, int partition) {
-    return topic.groups().get(group).positions().get(partition).sequence();
+    List<Long> sequences = new ArrayList<>(part.stream().map(BrokerCore.Item::sequence).toList());
+    sequences.add(after(part));
+    add(new BrokerCommand.Load(topic.topic(), partition, settledBy, messagesOf(part), sequences));
+    return OptionalLong.of(after(part));
   }
 
   private static long after(List<BrokerCore.Item> page) {
@@ -123,18 +198,5 @@ final class TopicBackup {
     BrokerCommand.CODEC.write(block, command);
     blocks.write(block);
     messages += command.messages().size();
-  }
-
-  /** Returns the number of messages. */
-  static long read(TopicPages pages, InputStream in) throws IOException {
-    BlockStream.Reader blocks =
-        new BlockStream.Reader(in, MAGIC, "backup of topics", MAX_BLOCK_BYTES);
-    long messages = 0;
-    for (byte[] block = blocks.next(); block.length > 0; block = blocks.next()) {
-      BrokerCommand command = BrokerCommand.CODEC.decode(block);
-      pages.submit(command);
-      messages += command.messages().size();
-    }
-    return messages;
   }
 }

@@ -1,13 +1,12 @@
 package io.quorate.consensus.topic;
 
-import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
-import io.quorate.core.pubsub.Broker;
+import io.quorate.core.callback.Failures;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerCore;
 import io.quorate.core.pubsub.DeadLetterReason;
@@ -16,7 +15,6 @@ import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.StartPosition;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
-import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.time.Duration;
@@ -29,6 +27,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentSkipListSet;
 
 /** The report and the actions of replicated topics. Actions block their callback thread. */
@@ -44,14 +43,14 @@ final class TopicOperations implements Operable {
   /** The topics whose letters are being sent; the work goes on if its operator leaves. */
   private final Set<String> resending = new ConcurrentSkipListSet<>();
 
-  TopicOperations(RaftNode<TopicCommand, TopicResult, TopicMachine> node, Broker broker) {
-    this.pages = new TopicPages(node, broker);
+  TopicOperations(TopicPages pages) {
+    this.pages = pages;
   }
 
   @Override
   public CompletableFuture<Report> report() {
     return CompletableFuture.completedFuture(
-        Report.of("group", pages.node().group()).with("backup", true));
+        Report.of("group", pages.node().group()).with("backup", true).with("selects", true));
   }
 
   @Override
@@ -61,6 +60,10 @@ final class TopicOperations implements Operable {
           .node()
           .read(machine -> describe(machine.core()), Read.LINEARIZABLE)
           .thenApply(topics -> Report.of("topics", topics));
+    } else if (action.equals("positions")) {
+      return pages
+          .status("**")
+          .thenApply(topics -> Report.of("positions", TopicBackup.positions(topics)));
     }
     return CompletableFuture.completedFuture(
         switch (action) {
@@ -96,7 +99,7 @@ final class TopicOperations implements Operable {
   private TopicStatus topic(Report arguments) {
     String name = arguments.text("topic");
     TopicPattern.requireTopic(name);
-    return pages.status(name).stream()
+    return pages.status(name).join().stream()
         .findFirst()
         .orElseThrow(() -> new RefusedException("there is no topic " + name));
   }
@@ -112,7 +115,8 @@ final class TopicOperations implements Operable {
     for (int partition = 0; partition < topic.partitions().size(); partition++) {
       long end = topic.partitions().get(partition).toSequence();
       long from = arguments.has("from") ? arguments.number("from") : Math.max(0, end - limit);
-      List<BrokerCore.Item> page = pages.page(topic.topic(), OptionalInt.of(partition), from);
+      List<BrokerCore.Item> page =
+          pages.page(topic.topic(), OptionalInt.of(partition), from).join();
       for (BrokerCore.Item item : page.subList(0, (int) Math.min(limit, page.size()))) {
         if (bytes > MAX_PEEK_BYTES) {
           return Report.of("messages", messages).with("more", true);
@@ -149,7 +153,7 @@ final class TopicOperations implements Operable {
       skipped += Math.max(0, sequences.get(partition) - position);
     }
     if (arguments.flag("execute")) {
-      pages.submit(new BrokerCommand.Seek(topic.topic(), name, sequences));
+      pages.submit(new BrokerCommand.Seek(topic.topic(), name, sequences)).join();
     }
     return Report.of("repeated", repeated).with("skipped", skipped);
   }
@@ -206,11 +210,14 @@ final class TopicOperations implements Operable {
     Map<String, Long> counts = new TreeMap<>();
     try {
       resend(letters, execute, positions, counts);
-    } catch (RefusedException e) {
-      if (!execute || counts.isEmpty()) {
+    } catch (CompletionException e) {
+      if (!execute
+          || counts.isEmpty()
+          || !(Failures.cause(e) instanceof RefusedException refused)) {
         throw e;
       }
-      throw new IndeterminateException("only the earlier letters were sent: " + e.getMessage(), e);
+      throw new IndeterminateException(
+          "only the earlier letters were sent: " + refused.getMessage(), refused);
     }
     List<Report> targets = new ArrayList<>();
     counts.forEach((topic, count) -> targets.add(Report.of("topic", topic).with("letters", count)));
@@ -220,13 +227,13 @@ final class TopicOperations implements Operable {
   private void resend(
       TopicStatus letters, boolean execute, List<Long> positions, Map<String, Long> counts) {
     Runnable record =
-        () -> pages.submit(new BrokerCommand.Seek(letters.topic(), RESENT, positions));
+        () -> pages.submit(new BrokerCommand.Seek(letters.topic(), RESENT, positions)).join();
     for (int partition = 0; partition < positions.size(); partition++) {
       // A letter that fails again comes after the end, and is left for the next call.
       long end = letters.partitions().get(partition).toSequence();
       while (positions.get(partition) < end) {
         List<BrokerCore.Item> page =
-            pages.page(letters.topic(), OptionalInt.of(partition), positions.get(partition));
+            pages.page(letters.topic(), OptionalInt.of(partition), positions.get(partition)).join();
         if (execute) {
           // No letter is sent unless its position can be recorded.
           record.run();
@@ -255,26 +262,22 @@ final class TopicOperations implements Operable {
       Map<String, String> headers = new TreeMap<>(letter.headers());
       headers.keySet().removeIf(header -> header.startsWith(REASON_HEADERS));
       Message original = Message.received(letter.key().orElse(""), headers, letter.bytes());
-      pages.submit(
-          new BrokerCommand.Publish(reason.get().topic(), Optional.empty(), List.of(original)));
+      pages
+          .submit(
+              new BrokerCommand.Publish(reason.get().topic(), Optional.empty(), List.of(original)))
+          .join();
     }
   }
 
   @Override
   public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
-    try {
-      return CompletableFuture.completedFuture(TopicBackup.write(pages, out));
-    } catch (IOException e) {
-      return CompletableFuture.failedFuture(e);
-    }
+    Optional<Report> earlier =
+        Optional.of(arguments.report("positions")).filter(any -> arguments.has("positions"));
+    return new TopicBackup(pages, out, earlier).write();
   }
 
   @Override
-  public CompletableFuture<Long> restore(InputStream in) {
-    try {
-      return CompletableFuture.completedFuture(TopicBackup.read(pages, in));
-    } catch (IOException e) {
-      return CompletableFuture.failedFuture(e);
-    }
+  public CompletableFuture<Long> restore(InputStream in, Report arguments) {
+    return new TopicRestore(pages, arguments.texts("only")).read(in);
   }
 }

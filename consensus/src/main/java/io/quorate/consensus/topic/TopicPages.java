@@ -2,35 +2,59 @@ package io.quorate.consensus.topic;
 
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
+import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
-import io.quorate.core.pubsub.Broker;
+import io.quorate.core.callback.Failures;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerCore;
 import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.Refusal;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
+import java.io.IOException;
+import java.util.Collection;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.concurrent.CompletableFuture;
 
-/** Reads and changes topics for an operator. All methods block, as do the operator's streams. */
-record TopicPages(RaftNode<TopicCommand, TopicResult, TopicMachine> node, Broker broker) {
+/** Reads and changes topics for an operator. */
+record TopicPages(
+    Environment environment,
+    RaftNode<TopicCommand, TopicResult, TopicMachine> node,
+    RaftBroker broker) {
   private static final int PAGE_BYTES = 128 << 10;
 
+  /** A step that reads or writes the operator's stream, and may block. */
+  interface Step<T, R> {
+    CompletableFuture<R> take(T input) throws IOException;
+  }
+
   /** The present status of the topics that match {@code pattern}. */
-  List<TopicStatus> status(String pattern) {
-    return broker.topics(TopicPattern.of(pattern)).join();
+  CompletableFuture<List<TopicStatus>> status(String pattern) {
+    return broker.topics(TopicPattern.of(pattern));
   }
 
   /** As {@link BrokerCore#read}. */
-  List<BrokerCore.Item> page(String topic, OptionalInt partition, long from) {
-    return node.read(machine -> machine.core().read(topic, partition, from, PAGE_BYTES), Read.LOCAL)
-        .join();
+  CompletableFuture<List<BrokerCore.Item>> page(String topic, OptionalInt partition, long from) {
+    return node.read(
+        machine -> machine.core().read(topic, partition, from, PAGE_BYTES), Read.LOCAL);
   }
 
-  /** Runs {@code command}, and throws if a part of it is refused. */
-  void submit(BrokerCommand command) {
-    for (Outcome outcome : broker.submit(command).join()) {
+  /** Runs {@code command}; fails if a part of it is refused. */
+  CompletableFuture<Void> submit(BrokerCommand command) {
+    return broker.submit(command).thenAccept(outcomes -> requireDone(command, outcomes));
+  }
+
+  /** As {@link #submit}, after {@link RaftBroker#requireRestores} has succeeded. */
+  CompletableFuture<Void> load(BrokerCommand command) {
+    return command instanceof BrokerCommand.Create
+        ? submit(command)
+        : broker.load(command).thenAccept(outcomes -> requireDone(command, outcomes));
+  }
+
+  private static void requireDone(BrokerCommand command, List<Outcome> outcomes) {
+    for (Outcome outcome : outcomes) {
       // The options with which the application has created a topic take precedence.
       if (outcome instanceof Outcome.Refused refused
           && !(command instanceof BrokerCommand.Create
@@ -38,5 +62,47 @@ record TopicPages(RaftNode<TopicCommand, TopicResult, TopicMachine> node, Broker
         throw new RefusedException(refused.refusal().text());
       }
     }
+  }
+
+  /** Takes {@code step} after {@code before}, on a thread that may block. */
+  <T, R> CompletableFuture<R> then(CompletableFuture<T> before, Step<T, R> step) {
+    return before.thenComposeAsync(
+        input -> {
+          try {
+            return step.take(input);
+          } catch (IOException e) {
+            return CompletableFuture.failedFuture(e);
+          }
+        },
+        environment.callbackExecutor());
+  }
+
+  /** Passes each result of {@code step} to it again, until the result is empty. */
+  <T> CompletableFuture<Void> repeat(T first, Step<T, Optional<T>> step) {
+    CompletableFuture<Void> end = new CompletableFuture<>();
+    repeat(first, step, end);
+    return end;
+  }
+
+  private <T> void repeat(T input, Step<T, Optional<T>> step, CompletableFuture<Void> end) {
+    then(CompletableFuture.completedFuture(input), step)
+        .thenAccept(
+            next -> next.ifPresentOrElse(more -> repeat(more, step, end), () -> end.complete(null)))
+        .whenComplete(
+            (done, failure) -> {
+              if (failure != null) {
+                end.completeExceptionally(Failures.cause(failure));
+              }
+            });
+  }
+
+  /** Takes {@code step} for one item after another. */
+  <T> CompletableFuture<Void> each(Collection<T> items, Step<T, Void> step) {
+    return repeat(
+        items.iterator(),
+        left ->
+            left.hasNext()
+                ? step.take(left.next()).thenApply(done -> Optional.of(left))
+                : CompletableFuture.completedFuture(Optional.empty()));
   }
 }

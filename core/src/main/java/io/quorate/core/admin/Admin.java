@@ -256,7 +256,7 @@ public final class Admin {
         Text.quote(request.text("kind") + "/" + request.text("name")));
     return switch (action) {
       case "backup" -> transfers.beginBackup(from, component, request);
-      case "restore" -> transfers.beginRestore(from, component);
+      case "restore" -> transfers.beginRestore(from, component, request);
       default -> components.call(() -> component.act(action, request.with("operator", from)));
     };
   }

@@ -52,6 +52,14 @@ public interface Operable {
     throw new RefusedException("the component has no backup");
   }
 
+  /**
+   * As {@link #restore(InputStream)}. A component that reports {@code selects} restores only the
+   * parts that the field {@code only} of {@code arguments} names, unless that list is empty.
+   */
+  default CompletableFuture<Long> restore(InputStream in, Report arguments) {
+    return restore(in);
+  }
+
   /** A component whose nodes the list of a cluster can change. */
   interface Movable extends Operable {
     /** Makes the component use exactly {@code nodes}; may be repeated, on any node. */

@@ -5,13 +5,17 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.InterruptedIOException;
 import java.io.OutputStream;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.function.BooleanSupplier;
 
 /**
  * Passes chunks from a producer to a consumer, one at a time. One side is a stream that blocks, and
- * the other side answers requests. An empty chunk is the end. Thread-safe.
+ * the other side answers requests. An empty chunk is the end. In a simulation no thread may block,
+ * so the stream holds all chunks. Thread-safe.
  */
 final class Pipe {
   static final int CHUNK_BYTES = 512 << 10;
@@ -78,6 +82,11 @@ final class Pipe {
   /** The producing side as a stream, for one thread at a time. */
   final class Output extends OutputStream {
     private final ByteArrayOutputStream chunk = new ByteArrayOutputStream();
+    private final BooleanSupplier mayBlock;
+
+    Output(BooleanSupplier mayBlock) {
+      this.mayBlock = mayBlock;
+    }
 
     @Override
     public void write(int value) throws IOException {
@@ -100,7 +109,10 @@ final class Pipe {
     @Override
     public void flush() throws IOException {
       if (chunk.size() > 0) {
-        await(give(chunk.toByteArray()));
+        CompletableFuture<Void> taken = give(chunk.toByteArray());
+        if (mayBlock.getAsBoolean() || taken.isDone()) {
+          await(taken);
+        }
         chunk.reset();
       }
     }
@@ -118,6 +130,17 @@ final class Pipe {
     private byte[] chunk = new byte[0];
     private int position;
     private boolean ended;
+    private final Deque<byte[]> gathered = new ArrayDeque<>();
+
+    /** Takes all chunks, after which this stream never blocks. */
+    CompletableFuture<Void> gather() {
+      return take()
+          .thenCompose(
+              next -> {
+                gathered.add(next);
+                return next.length == 0 ? CompletableFuture.completedFuture(null) : gather();
+              });
+    }
 
     @Override
     public int read() throws IOException {
@@ -140,7 +163,7 @@ final class Pipe {
 
     private boolean isAtEnd() throws IOException {
       if (position == chunk.length && !ended) {
-        chunk = await(take());
+        chunk = gathered.isEmpty() ? await(take()) : gathered.remove();
         position = 0;
         ended = chunk.length == 0;
       }

@@ -5,6 +5,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.callback.Waits;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -82,7 +83,7 @@ final class Transfers {
 
   CompletableFuture<Report> beginBackup(NodeId operator, Operable component, Report arguments) {
     Transfer transfer = open(operator);
-    Pipe.Output out = transfer.pipe.new Output();
+    Pipe.Output out = transfer.pipe.new Output(() -> Waits.areAllowed(environment));
     return run(
         transfer,
         () ->
@@ -91,9 +92,17 @@ final class Transfers {
                 .thenCompose(items -> out.end().thenApply(taken -> items)));
   }
 
-  CompletableFuture<Report> beginRestore(NodeId operator, Operable component) {
+  CompletableFuture<Report> beginRestore(NodeId operator, Operable component, Report arguments) {
     Transfer transfer = open(operator);
-    return run(transfer, () -> component.restore(transfer.pipe.new Input()));
+    Pipe.Input in = transfer.pipe.new Input();
+    return run(
+        transfer,
+        () ->
+            Waits.areAllowed(environment)
+                ? component.restore(in, arguments)
+                : in.gather()
+                    .thenComposeAsync(
+                        all -> component.restore(in, arguments), environment.callbackExecutor()));
   }
 
   private Transfer open(NodeId operator) {

@@ -59,6 +59,7 @@ public final class BlockStream {
     private final int maxBytes;
     private long offset;
     private long block;
+    private boolean acceptsOlder;
 
     /**
      * Reads {@code in} from its current position.
@@ -101,11 +102,17 @@ public final class BlockStream {
       return new IOException("damaged " + what + ", at offset " + block + ": " + problem, cause);
     }
 
+    /** Lets this reader accept the earlier versions of its format too, and returns it. */
+    public Reader orOlder() {
+      acceptsOlder = true;
+      return this;
+    }
+
     private void checkMagic(int found) throws IOException {
       if (found >>> Byte.SIZE != magic >>> Byte.SIZE) {
         throw new IOException("not a " + what);
       }
-      if (found != magic) {
+      if (acceptsOlder ? found > magic : found != magic) {
         throw new IOException(
             "a "
                 + what

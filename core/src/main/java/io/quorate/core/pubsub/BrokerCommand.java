@@ -61,10 +61,28 @@ public sealed interface BrokerCommand {
    * @param partition the partition of messages without a key, modulo the number of partitions
    * @param settledBy groups that skip these messages, unless they have earlier ones to receive.
    *     Missing groups are created
+   * @param sequences the former sequence of each message, and then that of the next one; empty if
+   *     they are unknown. No message gets a lower sequence, and a message that is still at its
+   *     sequence is not appended again
    */
-  record Load(String topic, int partition, List<String> settledBy, List<Message> messages)
+  record Load(
+      String topic,
+      int partition,
+      List<String> settledBy,
+      List<Message> messages,
+      List<Long> sequences)
       implements BrokerCommand {
+    /** Messages whose former sequences are unknown. */
+    public Load(String topic, int partition, List<String> settledBy, List<Message> messages) {
+      this(topic, partition, settledBy, messages, List.of());
+    }
+
     public Load {
+      sequences = List.copyOf(sequences);
+      if (!sequences.isEmpty() && sequences.size() != messages.size() + 1) {
+        throw new IllegalArgumentException(
+            "sequences must be one more than the " + messages.size() + " messages, were " + sequences.size());
+      }
       TopicPattern.requireTopic(topic);
       if (partition < 0) {
         throw new IllegalArgumentException("partition must not be negative, was " + partition);

@@ -7,14 +7,18 @@ import io.quorate.core.codec.MalformedException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 
 /**
- * The file with the backup of a cluster: a {@link BlockStream} of magic "QRA1". Each block begins
+ * The file with the backup of a cluster: a {@link BlockStream} of magic "QRA2". Each block begins
  * with its number, so that a missing or repeated block is noticed.
  *
  * <pre>
- * varint number | 0 | text cluster | int64 millis    the header
+ * varint number | 0 | text cluster | int64 millis    the header, which ends here in "QRA1"
+ *   | text identity | varint omissions | text*
  * varint number | 1 | text title                     a section begins
  * varint number | 2 | bytes                          a chunk of the component's own format
  * varint number | 3 | varint items                   the section ends
@@ -22,7 +26,7 @@ import java.util.Optional;
  * </pre>
  */
 final class Archive {
-  private static final int MAGIC = 0x51524131;
+  private static final int MAGIC = 0x51524132;
   private static final int MAX_BLOCK_BYTES = 1 << 20;
   private static final int HEADER = 0;
   private static final int SECTION = 1;
@@ -32,13 +36,42 @@ final class Archive {
 
   private Archive() {}
 
+  /**
+   * The origin of an archive.
+   *
+   * @param identity empty if the cluster had none
+   * @param omissions sentences that name the data which the archive lacks
+   */
+  record Header(String cluster, long millis, String identity, List<String> omissions) {
+    String origin() {
+      return "cluster " + cluster + (identity.isEmpty() ? "" : " (" + identity + ")");
+    }
+  }
+
+  /** Returns whether {@code file} stands for the standard input or output. */
+  static boolean isStream(Path file) {
+    return file.toString().equals("-");
+  }
+
+  /** The identity of the surveyed cluster; empty if it has none. */
+  static String identityOf(Survey survey) {
+    return survey.up().stream()
+        .map(node -> node.text("cluster"))
+        .filter(id -> !id.isEmpty())
+        .findFirst()
+        .orElse("");
+  }
+
   static final class Writer {
     private final BlockStream.Writer blocks;
     private long number;
 
-    Writer(OutputStream out, String cluster, long millis) throws IOException {
+    Writer(OutputStream out, Header header) throws IOException {
       this.blocks = new BlockStream.Writer(out, MAGIC);
-      blocks.write(block(HEADER).text(cluster).int64(millis));
+      ByteWriter first = block(HEADER).text(header.cluster()).int64(header.millis());
+      first.text(header.identity()).varint(header.omissions().size());
+      header.omissions().forEach(first::text);
+      blocks.write(first);
     }
 
     void beginSection(String title) throws IOException {
@@ -67,24 +100,34 @@ final class Archive {
     private final InputStream in;
     private final BlockStream.Reader blocks;
     private long number;
-    private String cluster;
-    private long millis;
+    private Header header;
     private String title;
     private byte[] chunk;
     private long items;
 
     Reader(InputStream in) throws IOException {
       this.in = in;
-      this.blocks = new BlockStream.Reader(in, MAGIC, "backup of a cluster", MAX_BLOCK_BYTES);
+      this.blocks =
+          new BlockStream.Reader(in, MAGIC, "backup of a cluster", MAX_BLOCK_BYTES).orOlder();
       next(HEADER, HEADER);
     }
 
-    String cluster() {
-      return cluster;
+    Header header() {
+      return header;
     }
 
-    long millis() {
-      return millis;
+    private static Header readHeader(ByteReader block) {
+      String cluster = block.text();
+      long millis = block.int64();
+      if (block.remaining() == 0) {
+        return new Header(cluster, millis, "", List.of());
+      }
+      String identity = block.text();
+      List<String> omissions = new ArrayList<>();
+      for (int left = block.count(1, "omissions"); left > 0; left--) {
+        omissions.add(block.text());
+      }
+      return new Header(cluster, millis, identity, omissions);
     }
 
     /** The title of the next section; empty at the end of the archive. */
@@ -115,10 +158,7 @@ final class Archive {
           throw block.malformed("block " + found + " of type " + type + " is out of order");
         }
         switch (type) {
-          case HEADER -> {
-            cluster = block.text();
-            millis = block.int64();
-          }
+          case HEADER -> header = readHeader(block);
           case SECTION -> title = block.text();
           case CHUNK -> chunk = block.bytes(block.remaining());
           case SECTION_END -> items = block.varint();

@@ -23,11 +23,16 @@ import picocli.CommandLine.Parameters;
 /** Writes all components of a running cluster to one archive. */
 @Command(name = "backup", description = "Save all stores and topics in one archive, under load.")
 final class Backup extends Operation {
-  @Parameters(paramLabel = "FILE", description = "The new archive.")
+  /** The kinds of components that have no data of their own, or are named as groups. */
+  private static final List<String> WITHOUT_DATA =
+      List.of("node", "cluster", "list", "view", "group");
+
+  @Parameters(paramLabel = "FILE", description = "The new archive, or - for the standard output.")
   private Path file;
 
   private final List<Transfer> open = new ArrayList<>();
   private Tally tally;
+  private List<String> omissions;
 
   Backup(Context context) {
     super(context);
@@ -36,50 +41,97 @@ final class Backup extends Operation {
   @Override
   public Integer call() throws IOException {
     Path folder = file.toAbsolutePath().getParent();
-    if (Files.exists(file) || !Files.isDirectory(folder)) {
+    if (Archive.isStream(file)) {
+      out.leaveOutput();
+      write(host().out());
+    } else if (Files.exists(file) || !Files.isDirectory(folder)) {
       throw new IllegalArgumentException("FILE must be new, in an existing folder, was " + file);
+    } else {
+      writeFile(folder);
     }
-    Survey survey = session().survey();
-    tally = new Tally(out, "saving");
+    tally.print(tally.titles());
+    omissions.forEach(out::say);
+    out.say(
+        Archive.isStream(file)
+            ? "Saved."
+            : "Saved " + Units.bytes(Files.size(file)) + " in " + file + ".");
+    return Main.DONE;
+  }
+
+  private void writeFile(Path folder) throws IOException {
     // Only its owner can read a temporary file, and only a complete archive gets the name.
     Path partial = Files.createTempFile(folder, file.getFileName() + ".", ".partial");
     partial.toFile().deleteOnExit();
     try {
-      write(survey, partial);
+      try (FileChannel channel = FileChannel.open(partial, StandardOpenOption.WRITE)) {
+        write(Channels.newOutputStream(channel));
+        channel.force(true);
+      }
       Files.move(partial, file);
       try (FileChannel directory = FileChannel.open(folder)) {
         directory.force(true);
       }
     } finally {
-      open.forEach(Transfer::close);
       Files.deleteIfExists(partial);
     }
-    tally.print(tally.titles());
-    noteOmissions(survey);
-    out.say("Saved " + Units.bytes(Files.size(file)) + " in " + file + ".");
-    return Main.DONE;
   }
 
-  private void write(Survey survey, Path partial) throws IOException {
-    try (FileChannel channel = FileChannel.open(partial, StandardOpenOption.WRITE)) {
-      OutputStream bytes = new BufferedOutputStream(Channels.newOutputStream(channel));
-      Archive.Writer archive =
-          new Archive.Writer(bytes, session().cluster(), session().nowMillis());
-      for (List<Part> parts : survey.components(any -> true)) {
+  /**
+   * Notes the positions of the topics' groups first, then saves the stores, and the messages last.
+   * So a restore repeats work, but loses none.
+   */
+  private void write(OutputStream target) throws IOException {
+    Survey survey = session().survey();
+    tally = new Tally(out, session(), "saving");
+    omissions = omissions(survey);
+    OutputStream bytes = new BufferedOutputStream(target);
+    Archive.Writer archive =
+        new Archive.Writer(
+            bytes,
+            new Archive.Header(
+                session().cluster(), session().nowMillis(), Archive.identityOf(survey), omissions));
+    Map<Part, Report> topics = new LinkedHashMap<>();
+    try {
+      for (List<Part> parts : survey.ofKind("topics")) {
         Part part = survey.best(parts);
-        if (parts.stream().allMatch(each -> each.report().has("unreported"))) {
-          throw new RefusedException(part.title() + ": " + part.report().text("unreported"));
-        } else if (part.kind().equals("sharded")) {
-          saveShards(survey, parts, archive);
-        } else if (parts.stream().anyMatch(each -> each.report().flag("backup"))) {
-          Transfer transfer = opened(part, session().act(part, "backup", Report.EMPTY));
-          save(transfer, awaitChunk(transfer, transfer.read()), archive);
+        if (part.report().flag("selects")) {
+          topics.put(part, session().act(part, "positions", Report.EMPTY));
+        } else {
+          // 4aa5a810 saves the positions with the messages.
+          save(survey, parts, archive);
         }
       }
-      archive.end();
-      bytes.flush();
-      channel.force(true);
+      for (List<Part> parts : survey.components(part -> !part.kind().equals("topics"))) {
+        save(survey, parts, archive);
+      }
+      for (Map.Entry<Part, Report> each : topics.entrySet()) {
+        save(each.getKey(), each.getValue(), archive);
+      }
+    } finally {
+      open.forEach(Transfer::close);
     }
+    archive.end();
+    bytes.flush();
+  }
+
+  private void save(Survey survey, List<Part> parts, Archive.Writer archive) throws IOException {
+    Part part = survey.best(parts);
+    if (parts.stream().allMatch(each -> each.report().has("unreported"))) {
+      throw new RefusedException(part.title() + ": " + part.report().text("unreported"));
+    } else if (part.kind().equals("sharded")) {
+      saveShards(survey, parts, archive);
+    } else if (isSaved(parts)) {
+      save(part, Report.EMPTY, archive);
+    }
+  }
+
+  private static boolean isSaved(List<Part> parts) {
+    return parts.stream().anyMatch(each -> each.report().flag("backup"));
+  }
+
+  private void save(Part part, Report arguments, Archive.Writer archive) throws IOException {
+    Transfer transfer = opened(part, session().act(part, "backup", arguments));
+    save(transfer, awaitChunk(transfer, transfer.read()), archive);
   }
 
   private Transfer opened(Part part, Report id) {
@@ -165,27 +217,31 @@ final class Backup extends Operation {
     return session().await(chunk);
   }
 
-  private void noteOmissions(Survey survey) {
+  private static List<String> omissions(Survey survey) {
     List<String> covered =
         survey.components(part -> part.report().flag("backup")).stream()
             .map(parts -> parts.get(0).report().text("group"))
             .toList();
-    List<String> omitted =
-        survey.groups().stream()
-            .filter(group -> survey.storeOf(group).isEmpty() && !covered.contains(group.name()))
-            .map(Group::name)
-            .toList();
+    List<String> omitted = new ArrayList<>();
+    survey.groups().stream()
+        .filter(group -> survey.storeOf(group).isEmpty() && !covered.contains(group.name()))
+        .forEach(group -> omitted.add("group/" + group.name()));
+    survey.components(part -> !WITHOUT_DATA.contains(part.kind())).stream()
+        .filter(parts -> !isSaved(parts))
+        .forEach(parts -> omitted.add(parts.get(0).title()));
     List<String> unheard = new ArrayList<>(survey.nodesThatAre("silent"));
     unheard.addAll(survey.nodesThatAre("older"));
+    List<String> sentences = new ArrayList<>();
     if (!unheard.isEmpty()) {
-      out.say(
+      sentences.add(
           "No report from "
               + Units.names(unheard)
-              + ". The archive lacks stores, and writes to eventual stores, that no other node"
-              + " has.");
+              + ". The archive lacks stores, and writes at weak levels, that no other node has.");
     }
     if (!omitted.isEmpty()) {
-      out.say("Not saved, for lack of a backup function: groups " + Units.names(omitted) + ".");
+      sentences.add(
+          "Not saved, for lack of a backup function: " + String.join(", ", omitted) + ".");
     }
+    return sentences;
   }
 }

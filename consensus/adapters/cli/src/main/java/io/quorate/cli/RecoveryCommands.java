@@ -121,10 +121,12 @@ final class RecoveryCommands {
       if (confirm(
           "Make "
               + name
-              + " the only voter of these groups. Acknowledged writes after each last index are"
-              + " lost: those that only "
+              + " the only voter of those of these groups that have no majority ten seconds after"
+              + " its start. Their acknowledged writes after each last index are lost: those that"
+              + " only "
               + Units.names(others)
-              + " stored. Recover each group on one node only, and never start the lost nodes with"
+              + " stored. Sequences of lost messages are used again, and components may disagree."
+              + " Recover each group on one node only, and never start the lost nodes with"
               + " their old directories.")) {
         files.await(node.orderRecovery(chosen));
         out.say(

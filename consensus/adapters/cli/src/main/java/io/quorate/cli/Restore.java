@@ -7,15 +7,14 @@ import io.quorate.core.admin.Report;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -23,21 +22,24 @@ import picocli.CommandLine.Parameters;
 /** Checks an archive and its target, then writes its contents to a running cluster. */
 @Command(name = "restore", description = "Check an archive, and write it to a running cluster.")
 final class Restore extends Operation.Planned {
-  @Parameters(paramLabel = "FILE", description = "The archive.")
+  @Parameters(paramLabel = "FILE", description = "The archive, or - for the standard input.")
   private Path file;
 
   @Option(
       names = "--only",
       split = ",",
-      paramLabel = "KIND/NAME",
-      description = "Restore only these components.")
+      paramLabel = "NAME",
+      description = "Restore only these stores, components (KIND/NAME) or topics (topic/NAME).")
   private List<String> only = new ArrayList<>();
 
   @Option(
       names = "--from-cluster",
       paramLabel = "NAME",
-      description = "Accept the archive of a cluster with this other name.")
+      description = "Accept the archive of another cluster, which has this name or identity.")
   private String origin = "";
+
+  /** The component that was written last; empty before the first write. */
+  private String reached = "";
 
   Restore(Context context) {
     super(context);
@@ -45,123 +47,143 @@ final class Restore extends Operation.Planned {
 
   @Override
   public Integer call() throws IOException {
-    if (!Files.isRegularFile(file)) {
-      throw new IllegalArgumentException("FILE must be a file, was " + file);
+    if (!Archive.isStream(file)) {
+      if (!Files.isRegularFile(file)) {
+        throw new IllegalArgumentException("FILE must be a file, was " + file);
+      }
+      return restore(file);
     }
-    Tally contents = new Tally(out, "checking");
-    Instant taken = check(contents);
-    if (!contents.titles().containsAll(only)) {
-      throw new IllegalArgumentException(
-          "--only must name some of " + contents.titles() + ", was " + only);
+    // The whole archive is checked before the first write. Only its owner can read this copy.
+    Path copy = Files.createTempFile("quorate-", ".backup");
+    copy.toFile().deleteOnExit();
+    try {
+      try (OutputStream bytes = Files.newOutputStream(copy)) {
+        host().in().transferTo(bytes);
+      }
+      return restore(copy);
+    } finally {
+      Files.delete(copy);
     }
+  }
+
+  private int restore(Path source) throws IOException {
+    Tally contents = new Tally(out, session(), "checking");
+    Archive.Header header = check(source, contents);
     Survey survey = session().survey();
-    List<String> titles =
-        contents.titles().stream()
-            .filter(this::isChosen)
-            .filter(title -> !contents.isEmpty(title) || has(survey, title))
-            .toList();
-    Map<String, Part> targets = targets(survey, titles);
-    contents.print(titles);
+    RestoreTargets targets = new RestoreTargets(survey, contents, only);
+    requireOrigin(header, survey, targets);
+    contents.print(targets.titles());
+    out.field("cluster", header.cluster());
+    out.field("identity", header.identity());
+    out.field("millis", header.millis());
+    header.omissions().forEach(out::say);
     if (confirm(
-        "Restore the backup of "
-            + taken.truncatedTo(ChronoUnit.SECONDS)
-            + ". Its keys overwrite present ones, and other keys stay. Its messages are appended"
-            + " to their topics.")) {
-      restore(targets);
+        "Restore "
+            + (only.isEmpty() ? "" : Units.names(only) + " from ")
+            + "the backup of "
+            + header.origin()
+            + " of "
+            + Instant.ofEpochMilli(header.millis()).truncatedTo(ChronoUnit.SECONDS)
+            + ". Its keys overwrite present ones, and other keys stay."
+            + (targets.haveTopics()
+                ? " Topics get the messages that they lack, and groups repeat the work since then."
+                : ""))) {
+      write(source, targets);
       out.say("Done.");
     }
     return Main.DONE;
   }
 
-  private static boolean has(Survey survey, String title) {
-    return !survey.components(part -> part.title().equals(title)).isEmpty();
-  }
-
-  private boolean isChosen(String title) {
-    return only.isEmpty() || only.contains(title);
-  }
-
-  /** Reads the whole archive; returns the time of the backup. */
-  private Instant check(Tally contents) {
-    try (InputStream in = new BufferedInputStream(Files.newInputStream(file))) {
+  /** Reads the whole archive. */
+  private Archive.Header check(Path source, Tally contents) {
+    try (InputStream in = new BufferedInputStream(Files.newInputStream(source))) {
       Archive.Reader archive = new Archive.Reader(in);
-      if (!archive.cluster().equals(origin.isEmpty() ? session().cluster() : origin)) {
-        throw new RefusedException(
-            file + " is from cluster " + archive.cluster() + "; see --from-cluster");
-      }
       for (var title = archive.nextSection(); title.isPresent(); title = archive.nextSection()) {
         for (var chunk = archive.nextChunk(); chunk.isPresent(); chunk = archive.nextChunk()) {
           contents.add(title.get(), 0, chunk.get().length);
         }
         contents.add(title.get(), archive.items(), 0);
       }
-      return Instant.ofEpochMilli(archive.millis());
+      return archive.header();
     } catch (IOException e) {
       throw new RefusedException(file + ": " + Main.reason(e) + "; nothing was restored", e);
     }
   }
 
-  private static Map<String, Part> targets(Survey survey, List<String> titles) {
-    Map<String, Part> targets = new TreeMap<>();
-    survey
-        .components(part -> titles.contains(part.title()))
-        .forEach(parts -> targets.put(parts.get(0).title(), survey.best(parts)));
-    List<String> missing = titles.stream().filter(title -> !targets.containsKey(title)).toList();
-    if (!missing.isEmpty()) {
+  /** Archives and clusters of 4aa5a810 have no identity, and are compared by name. */
+  private void requireOrigin(Archive.Header header, Survey survey, RestoreTargets targets) {
+    String identity = Archive.identityOf(survey);
+    boolean own =
+        header.cluster().equals(session().cluster())
+            && (header.identity().isEmpty()
+                || identity.isEmpty()
+                || header.identity().equals(identity));
+    boolean named =
+        !origin.isEmpty() && List.of(header.cluster(), header.identity()).contains(origin);
+    if (!origin.isEmpty() && !named) {
       throw new RefusedException(
-          "the application has not opened " + Units.names(missing) + "; see --only");
-    } else if (!survey.nodesThatAre("older").isEmpty()) {
-      throw new RefusedException("a restore needs this release on " + survey.nodesThatAre("older"));
-    } else if (survey.groups().stream().anyMatch(group -> group.leaderName().isEmpty())) {
-      throw new RefusedException("a group has no leader; see quorate doctor");
+          file + " is from " + header.origin() + ", but --from-cluster names " + origin);
+    } else if (!own && !named) {
+      Optional<String> used = targets.firstWithData(session());
+      if (used.isPresent()) {
+        throw new RefusedException(
+            file
+                + " is from "
+                + header.origin()
+                + ", which is not this one, and "
+                + used.get()
+                + " has data. To overwrite it, add --from-cluster "
+                + header.cluster());
+      }
     }
-    return targets;
   }
 
-  private void restore(Map<String, Part> targets) throws IOException {
-    Tally progress = new Tally(out, "restoring");
-    boolean begun = false;
-    try (InputStream in = new BufferedInputStream(Files.newInputStream(file))) {
-      Archive.Reader archive = new Archive.Reader(in);
-      for (var title = archive.nextSection(); title.isPresent(); title = archive.nextSection()) {
-        Part part = targets.get(title.get());
-        if (part == null) {
-          skip(archive, title.get(), progress);
-          continue;
-        }
-        try (Transfer transfer =
-            new Transfer(session(), part, session().act(part, "restore", Report.EMPTY))) {
-          begun = true;
-          send(archive, transfer, progress);
-        }
+  /** Topics come last, so that restored keys never overwrite the results of repeated work. */
+  private void write(Path source, RestoreTargets targets) throws IOException {
+    try {
+      write(source, targets, part -> !part.kind().equals("topics"));
+      if (targets.haveTopics()) {
+        write(source, targets, part -> part.kind().equals("topics"));
       }
-    } catch (OperationException | IOException e) {
-      if (!begun) {
+    } catch (OperationException | IOException | IllegalArgumentException e) {
+      if (reached.isEmpty()) {
         throw e;
       }
-      List<String> reached = progress.titles();
       throw new IndeterminateException(
-          "the restore has stopped"
-              + (reached.isEmpty() ? "" : " in " + reached.get(reached.size() - 1))
-              + ": "
-              + e.getMessage()
-              + ". Stores may be restored again; topics would get their messages twice",
+          "the restore has stopped in " + reached + ": " + e.getMessage() + ". It may be repeated",
           e);
     }
   }
 
-  private static void skip(Archive.Reader archive, String title, Tally progress)
-      throws IOException {
-    while (archive.nextChunk().isPresent()) {
-      progress.add(title, 0, 0);
+  private void write(Path source, RestoreTargets targets, Predicate<Part> due) throws IOException {
+    Tally progress = new Tally(out, session(), "restoring");
+    try (InputStream in = new BufferedInputStream(Files.newInputStream(source))) {
+      Archive.Reader archive = new Archive.Reader(in);
+      for (var title = archive.nextSection(); title.isPresent(); title = archive.nextSection()) {
+        Optional<Part> part = targets.of(title.get()).filter(due);
+        if (part.isEmpty()) {
+          skip(archive);
+          continue;
+        }
+        Report id = session().act(part.get(), "restore", targets.arguments(title.get()));
+        try (Transfer transfer = new Transfer(session(), part.get(), id)) {
+          reached = title.get();
+          send(archive, transfer, progress);
+        }
+      }
     }
+  }
+
+  private static void skip(Archive.Reader archive) throws IOException {
+    Optional<byte[]> chunk;
+    do {
+      chunk = archive.nextChunk();
+    } while (chunk.isPresent());
   }
 
   private static void send(Archive.Reader archive, Transfer transfer, Tally progress)
       throws IOException {
-    for (Optional<byte[]> chunk = archive.nextChunk();
-        chunk.isPresent();
-        chunk = archive.nextChunk()) {
+    for (var chunk = archive.nextChunk(); chunk.isPresent(); chunk = archive.nextChunk()) {
       progress.add(transfer.part().title(), 0, chunk.get().length);
       transfer.write(chunk.get());
     }

@@ -1,5 +1,6 @@
 package io.quorate.cli;
 
+import io.quorate.core.Clock;
 import io.quorate.core.admin.Report;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -12,9 +13,12 @@ final class Tally {
   private final Terminal out;
   private final String verb;
   private final Map<String, Report> rows = new LinkedHashMap<>();
-  private long shownNanos = System.nanoTime();
+  private final Clock clock;
+  private long shownNanos;
 
-  Tally(Terminal out, String verb) {
+  Tally(Terminal out, Session session, String verb) {
+    this.clock = session.environment().clock();
+    this.shownNanos = clock.monotonicNanos();
     this.out = out;
     this.verb = verb;
   }
@@ -24,10 +28,10 @@ final class Tally {
     Report before = rows.getOrDefault(title, Report.of("component", title));
     long total = before.number("bytes") + bytes;
     rows.put(title, before.with("items", before.number("items") + items).with("bytes", total));
-    if (System.nanoTime() - shownNanos < PROGRESS_NANOS) {
+    if (clock.monotonicNanos() - shownNanos < PROGRESS_NANOS) {
       return false;
     }
-    shownNanos = System.nanoTime();
+    shownNanos = clock.monotonicNanos();
     out.progress(verb + " " + title + ": " + Units.bytes(total));
     return true;
   }

@@ -21,7 +21,7 @@ final class Terminal {
   private static final int GAP = 2;
   private static final int MIN_LAST_COLUMN = 30;
 
-  private final PrintWriter out;
+  private PrintWriter out;
   private final PrintWriter err;
   private final BooleanSupplier json;
   private final List<String> messages = new ArrayList<>();
@@ -33,6 +33,11 @@ final class Terminal {
     this.out = out;
     this.err = err;
     this.json = json;
+  }
+
+  /** Prints everything on the standard error from now on, since the output carries an archive. */
+  void leaveOutput() {
+    out = err;
   }
 
   /** Prints a sentence; in JSON, adds it to {@code messages}. */

@@ -3,6 +3,8 @@ package io.quorate.consensus.raft.admin;
 import io.quorate.consensus.raft.Configuration;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.RaftStatus;
+import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.node.GroupInspection;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
@@ -12,6 +14,8 @@ import io.quorate.core.Text;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.Repetition;
+import io.quorate.core.callback.Scope;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -25,6 +29,9 @@ import org.slf4j.LoggerFactory;
 /** The report and the actions of a Raft group on this node. Thread-safe. */
 public final class GroupOperations implements Operable {
   private static final Logger log = LoggerFactory.getLogger(RaftNode.class);
+
+  /** The time for which a group that is to be recovered may still find its majority. */
+  private static final long MAJORITY_NANOS = 9_000_000_000L;
 
   private final RaftNode<?, ?, ?> node;
   private final GroupInspection inspection;
@@ -58,6 +65,7 @@ public final class GroupOperations implements Operable {
     inspection.recoverIfOrdered(operations::recover).whenComplete(operations::recovered);
   }
 
+
   /** The open groups of a node, by name. */
   private static final class Open {
     final Map<String, GroupInspection> groups = new ConcurrentSkipListMap<>();
@@ -77,8 +85,27 @@ public final class GroupOperations implements Operable {
     return inspection.found(voters);
   }
 
-  /** The other members stay as learners, so that they follow this node when they return. */
+  
+  /**
+   * Forcing a group whose majority works would lose its latest writes, and stop its other nodes.
+   */
+
   private CompletableFuture<Void> recover() {
+    Scope scope =
+        new Scope(environment.eventLoop(ClientService.LOOP), environment.clock(), "the recovery");
+    long beganNanos = scope.nowNanos();
+    return scope
+        .repeat(
+            () -> node.read(machine -> true, Read.LINEARIZABLE),
+            Repetition.pausing(200_000_000L, 200_000_000L)
+                .after(failure -> scope.nowNanos() - beganNanos < MAJORITY_NANOS))
+        .thenAccept(
+            answered -> log.info("recovery not needed, a majority answers group={}", node.group()))
+        .exceptionallyCompose(silent -> force());
+  }
+
+  /** The other members stay as learners, so that they follow this node when they return. */
+  private CompletableFuture<Void> force() {
     SortedSet<NodeId> others = node.status().configuration().members();
     others.remove(environment.self());
     return node.unsafeForceMembers(Configuration.of(List.of(environment.self()), others));

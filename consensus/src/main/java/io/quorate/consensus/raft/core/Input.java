@@ -82,7 +82,7 @@ public sealed interface Input {
    * Replaces the configuration without asking anybody, after a majority is lost for good. May lose
    * acknowledged entries; never to be used while the lost majority may come back.
    */
-  record ForceConfiguration(Electorate target, long nowNanos) implements Input {}
+  record ForceConfiguration(Electorate target, long wallMillis, long nowNanos) implements Input {}
 
   /** Gives a node without log and members its initial members, as a restart with them would. */
   record Found(Electorate members, long nowNanos) implements Input {}

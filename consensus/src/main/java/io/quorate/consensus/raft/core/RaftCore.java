@@ -278,7 +278,7 @@ public final class RaftCore {
       }
       following.received(i.id(), i.mark());
     } else if (input instanceof Input.ForceConfiguration i) {
-      force(i.target());
+      force(i.target(), LogIds.firstTerm(i.wallMillis()));
     } else if (input instanceof Input.Found i) {
       found(i.members());
     } else if (input instanceof Input.Rest i) {
@@ -553,10 +553,11 @@ public final class RaftCore {
 
   /**
    * Takes a new term, so that nothing of the lost majority counts any more. Entries that only the
-   * others had are lost, so the log is another one from here on.
+   * others had are lost, so the log is another one from here on. Its terms follow the present time,
+   * since fencing tokens must exceed those of all lost entries.
    */
-  private void force(Electorate target) {
-    follow(LogIds.parted(state.term, state.firstTerm), null);
+  private void force(Electorate target, long firstTerm) {
+    follow(LogIds.parted(state.term, Math.max(state.firstTerm, firstTerm)), null);
     SortedMap<NodeId, Long> births = new TreeMap<>(state.log.configuration().births());
     births.put(state.self, state.member.birth());
     Electorate alone = target.settled().withBirths(births);

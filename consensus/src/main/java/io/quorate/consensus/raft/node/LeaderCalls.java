@@ -97,7 +97,8 @@ public final class LeaderCalls {
         "raft members forced, entries that only other members had are lost group={} members={}",
         state.name(),
         target);
-    state.step(new Input.ForceConfiguration(target, state.nowNanos()));
+    long wallMillis = state.node().environment().clock().wallMillis();
+    state.step(new Input.ForceConfiguration(target, wallMillis, state.nowNanos()));
     awaitCommit(state.log().configurationIndex(), reply);
   }
 

@@ -1,6 +1,7 @@
 package io.quorate.consensus.store.access;
 
 import io.quorate.consensus.store.state.Change;
+import io.quorate.consensus.store.state.Condition;
 import io.quorate.consensus.store.state.Range;
 import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.core.Environment;
@@ -22,6 +23,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -154,7 +156,31 @@ public final class Backup {
   }
 
   public CompletableFuture<Long> read(InputStream in) {
-    return read(access.environment(), in, this::put);
+    return read(in, key -> true);
+  }
+
+  /** Restores the items whose keys are {@code wanted}; completes with the number of all items. */
+  public CompletableFuture<Long> read(InputStream in, Predicate<byte[]> wanted) {
+    return read(
+        access.environment(),
+        in,
+        block -> restore(block.stream().filter(item -> wanted.test(item.key())).toList()));
+  }
+
+  /** A value on which the nodes agree, such as a placement, describes the present and must stay. */
+  private CompletableFuture<Void> restore(List<Change> items) {
+    List<Change> others = new ArrayList<>();
+    CompletableFuture<Void> agreed = CompletableFuture.completedFuture(null);
+    for (Change item : items) {
+      if (access instanceof LocalAccess own && own.isAgreed(item.key())) {
+        List<Condition> absent = List.of(new Condition(item.key(), Condition.Kind.ABSENT, 0));
+        StoreCommand command = new StoreCommand(absent, List.of(item), List.of());
+        agreed = agreed.thenCompose(before -> access.submitInternally(command).thenRun(() -> {}));
+      } else {
+        others.add(item);
+      }
+    }
+    return others.isEmpty() ? agreed : agreed.thenCompose(done -> put(others));
   }
 
   /** Passes the items of a backup to {@code put}, block by block. */

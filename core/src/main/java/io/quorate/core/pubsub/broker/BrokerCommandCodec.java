@@ -41,10 +41,11 @@ import java.util.function.Function;
  * 20 Trim        text topic
  * 21 Load        text topic | varint partition | varint groups | text* | varint messages | Message*
  * 22 Seek        text topic | text group | varint partitions | varint*
+ * 23 Load        as 21 | varint sequences | varint*
  * </pre>
  *
  * <p>16 and 17 are unknown to 0.1, 18 and 19 to all releases up to 8c4e70f, and 20 to 22 to those up
- * to e35e56a9: their replicas stop at them. 12 was a Settle without counts, each of one delivery;
+ * to e35e56a9: their replicas stop at them, as those of 4aa5a810 do at 23. 12 was a Settle without counts, each of one delivery;
  * it is still read.
  */
 public final class BrokerCommandCodec implements Codec<BrokerCommand> {
@@ -73,7 +74,7 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
    */
   public static boolean storesMessages(byte[] bytes) {
     int kind = bytes.length > 1 ? bytes[1] : 0;
-    return kind == 3 || kind == 4 || kind == 18 || kind == 21;
+    return kind == 3 || kind == 4 || kind == 18 || kind == 21 || kind == 23;
   }
 
   @Override
@@ -145,10 +146,15 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
     } else if (command instanceof BrokerCommand.Trim trim) {
       out.int8(20).text(trim.topic());
     } else if (command instanceof BrokerCommand.Load load) {
-      out.int8(21).text(load.topic()).varint(load.partition()).varint(load.settledBy().size());
+      out.int8(load.sequences().isEmpty() ? 21 : 23);
+      out.text(load.topic()).varint(load.partition()).varint(load.settledBy().size());
       load.settledBy().forEach(out::text);
       out.varint(load.messages().size());
       load.messages().forEach(message -> messages.write(out, message));
+      if (!load.sequences().isEmpty()) {
+        out.varint(load.sequences().size());
+        load.sequences().forEach(out::varint);
+      }
     } else if (command instanceof BrokerCommand.Seek seek) {
       out.int8(22).text(seek.topic()).text(seek.group()).varint(seek.sequences().size());
       seek.sequences().forEach(out::varint);
@@ -204,9 +210,13 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
       case 18 -> new BrokerCommand.Schedule(Fields.name(in), Fields.producer(in), scheduled(in));
       case 19 -> new BrokerCommand.Clock(in.varint());
       case 20 -> new BrokerCommand.Trim(Fields.name(in));
-      case 21 ->
+      case 21, 23 ->
           new BrokerCommand.Load(
-              Fields.name(in), Fields.number(in), list(in, Fields::name), several(in));
+              Fields.name(in),
+              Fields.number(in),
+              list(in, Fields::name),
+              several(in),
+              kind == 21 ? List.of() : list(in, ByteReader::varint));
       case 22 ->
           new BrokerCommand.Seek(Fields.name(in), Fields.name(in), list(in, ByteReader::varint));
       default -> throw in.malformed("no broker command " + kind);

@@ -95,7 +95,7 @@ final class PartitionLog {
     return bytes;
   }
 
-  /** Of a log without entries: where it begins. */
+  /** Sets the range of sequences, which must include those of all entries. */
   void reset(long start, long end) {
     this.start = start;
     this.end = end;

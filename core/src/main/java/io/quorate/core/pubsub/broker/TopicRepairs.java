@@ -60,21 +60,61 @@ final class TopicRepairs {
       return noTopic(load.topic());
     }
     List<Group> settled = load.settledBy().stream().map(name -> group(topic, name)).toList();
-    for (Message message : load.messages()) {
-      topic.roundRobin = load.partition() % topic.partitions.size();
+    List<Long> sequences = load.sequences();
+    int partition = load.partition() % topic.partitions.size();
+    for (int i = 0; i < load.messages().size(); i++) {
+      Message message = load.messages().get(i);
+      topic.roundRobin = partition;
+      int target = topic.partitionOf(message);
+      if (!sequences.isEmpty()) {
+        Entry present = topic.partitions.get(target).log.get(sequences.get(i));
+        if (present != null && present.message().equals(turn.messages.asStored(message))) {
+          continue;
+        }
+        advance(topic, target, sequences.get(i));
+      }
       Outcome outcome = topic.store(message, null, null);
       if (!(outcome instanceof Outcome.Stored stored)) {
         return outcome;
       }
       Receipt place = stored.receipt();
-      for (Group group : settled) {
+      for (Group group : topic.groups.values()) {
         Cursor cursor = group.cursors.get(place.partition());
-        if (cursor.next == place.sequence()) {
+        boolean skips =
+            settled.contains(group) || !sequences.isEmpty() && beginsAfter(group, place.sequence());
+        if (skips && cursor.next == place.sequence()) {
           cursor.next++;
         }
       }
     }
+    if (!sequences.isEmpty()) {
+      advance(topic, partition, sequences.get(sequences.size() - 1));
+    }
     return Outcome.DONE;
+  }
+
+  /**
+   * Returns whether {@code group} is a single subscriber that has asked only for later messages.
+   */
+  private static boolean beginsAfter(Group group, long sequence) {
+    if (group.isNamed() || group.members.isEmpty()) {
+      return false;
+    }
+    StartPosition start = group.members.first().wish.start();
+    return start instanceof StartPosition.Latest
+        || start instanceof StartPosition.FromSequence from && sequence < from.sequence();
+  }
+
+  /** Gives the next message at least {@code sequence}. Groups at the end miss nothing by that. */
+  private static void advance(Topic topic, int partition, long sequence) {
+    PartitionLog log = topic.partitions.get(partition).log;
+    if (sequence > log.end()) {
+      for (Group group : topic.groups.values()) {
+        Cursor cursor = group.cursors.get(partition);
+        cursor.next = cursor.next == log.end() ? sequence : cursor.next;
+      }
+      log.reset(log.isEmpty() && !log.isCompacted() ? sequence : log.start(), sequence);
+    }
   }
 
   Outcome seek(BrokerCommand.Seek seek) {
