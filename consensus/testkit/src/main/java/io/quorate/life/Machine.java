@@ -68,14 +68,12 @@ final class Machine<S> {
     node.kill();
   }
 
-  static List<NodeId> founders;
-
   /** Runs nothing unless the service is wanted, so that a command can use the files. */
   private Environment boot(Environment environment) {
     process = null;
     if (wanted) {
       Process started = new Process(environment);
-      Machine.founders = program.founders();
+
       String founders =
           program.founders().stream().map(Machine::entry).collect(Collectors.joining(","));
       started.cluster = Cluster.open(environment, ClusterOptions.of(entry(id), founders));

@@ -53,19 +53,19 @@ final class LocksWorkload {
           .coordination()
           .daily(
               "job" + second, START.plusSeconds(second), ZoneOffset.UTC, run -> bill(shop, second));
-      if (life.simulation().nowNanos() == 0) {
-        life.simulation().at(Duration.ofSeconds(4), () -> noteJoined(second));
-      }
     }
+    shop.cluster
+        .ready()
+        .thenRun(() -> life.simulation().at(Duration.ofSeconds(1), this::noteJoined));
   }
 
-  private void noteJoined(int job) {
-    if (life.isCalmSince(0) && life.era() == 0 && ready) {
-      owedJobs.add(job);
+  private void noteJoined() {
+    if (life.isCalmSince(0)) {
+      JOB_SECONDS.stream()
+          .filter(job -> life.simulation().nowNanos() < (job - 2) * 1_000_000_000L)
+          .forEach(owedJobs::add);
     }
   }
-
-  private boolean ready;
 
   /** A run that takes a while, and needs the stores at its end. */
   private void bill(Shop shop, int job) {
@@ -90,7 +90,7 @@ final class LocksWorkload {
     }
 
     void compete() {
-      ready |= life.simulation().nowNanos() < 2_000_000_000L;
+
       Retry.until(
           shop.cluster.environment(),
           () ->

@@ -226,7 +226,9 @@ final class SimEnvironment implements Environment {
         () -> {
           OwnedComponents.Ending ending = components.endNewest().orElseThrow();
           ending.ended().whenComplete((done, failure) -> over.complete(null));
-          long endNanos = simulation.nowNanos() + COMPONENT_NANOS;
+          long endNanos =
+              simulation.nowNanos()
+                  + (ending.work() ? OwnedComponents.WORK_NANOS / 2 : COMPONENT_NANOS);
           simulation.schedule(endNanos, this, Event.Kind.TIMER, () -> over.complete(null));
         });
   }

@@ -65,7 +65,6 @@ public final class GroupOperations implements Operable {
     inspection.recoverIfOrdered(operations::recover).whenComplete(operations::recovered);
   }
 
-
   /** The open groups of a node, by name. */
   private static final class Open {
     final Map<String, GroupInspection> groups = new ConcurrentSkipListMap<>();
@@ -85,11 +84,9 @@ public final class GroupOperations implements Operable {
     return inspection.found(voters);
   }
 
-  
   /**
    * Forcing a group whose majority works would lose its latest writes, and stop its other nodes.
    */
-
   private CompletableFuture<Void> recover() {
     Scope scope =
         new Scope(environment.eventLoop(ClientService.LOOP), environment.clock(), "the recovery");
