@@ -5,6 +5,7 @@ import io.quorate.partitioning.Member;
 import io.quorate.partitioning.Partitioner;
 import io.quorate.replication.quorum.core.Partitioned;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -14,6 +15,9 @@ import java.util.Set;
 final class PartitionerPlacement implements Placement, Partitioned {
   private final Partitioner<NodeId> partitioner;
   private final List<NodeId> nodes;
+
+  /** Null until first needed. Each report of a store reads them. */
+  private volatile List<List<NodeId>> sets;
 
   PartitionerPlacement(Partitioner<NodeId> partitioner) {
     if (partitioner.missingReplicas() > 0) {
@@ -60,11 +64,20 @@ final class PartitionerPlacement implements Placement, Partitioned {
   }
 
   private static List<NodeId> sorted(List<NodeId> owners) {
-    return owners.stream().sorted().toList();
+    NodeId[] sorted = owners.toArray(NodeId[]::new);
+    Arrays.sort(sorted);
+    return List.of(sorted);
   }
 
   @Override
   public List<List<NodeId>> sets() {
+    if (sets == null) {
+      sets = findSets();
+    }
+    return sets;
+  }
+
+  private List<List<NodeId>> findSets() {
     Set<List<NodeId>> sets = new LinkedHashSet<>();
     if (partitioner.rangeOf(0).isEmpty()) {
       choose(partitioner.replicas(), 0, new ArrayList<>(), sets);

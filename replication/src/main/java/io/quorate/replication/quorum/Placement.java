@@ -23,7 +23,7 @@ public sealed interface Placement permits EverywherePlacement, PartitionerPlacem
   List<NodeId> replicasOf(byte[] key);
 
   /**
-   * The different lists that {@link #replicasOf} gives, computed by each call. Replicas compare
+   * The different lists that {@link #replicasOf} gives. Replicas compare
    * themselves set by set, so fewer sets make repair cheaper.
    */
   List<List<NodeId>> sets();

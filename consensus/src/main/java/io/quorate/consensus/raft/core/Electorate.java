@@ -133,6 +133,13 @@ public final class Electorate {
         || outgoing().contains(member.id()) && counts(outgoingBirths(), member);
   }
 
+  /** Returns whether {@code member} is a voter, and counts in each half in which it has a seat. */
+  boolean votesFully(Member member) {
+    return votes(member.id())
+        && (!voters().contains(member.id()) || counts(births(), member))
+        && (!outgoing().contains(member.id()) || counts(outgoingBirths(), member));
+  }
+
   private static boolean counts(SortedMap<NodeId, Long> births, Member member) {
     return counts(birth(births, member.id()), member.birth());
   }

@@ -104,9 +104,9 @@ public final class RaftCore {
     return state.member;
   }
 
-  /** Returns whether this node's vote counts, with its present directory. */
+  /** Returns whether this node's vote counts in every majority, with its present directory. */
   public boolean votes() {
-    return state.log.configuration().votes(state.member);
+    return state.log.configuration().votesFully(state.member);
   }
 
   /** The time for which this node has been waiting for its disk. */
