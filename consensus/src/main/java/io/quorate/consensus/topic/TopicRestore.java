@@ -41,9 +41,9 @@ final class TopicRestore {
         .thenCompose(supported -> pages.repeat(blocks, this::readBlock))
         .thenApply(
             done -> {
-              if (!found.containsAll(only)) {
-                throw new IllegalArgumentException(
-                    "the archive has only " + found + " of the topics " + only);
+              List<String> missing = only.stream().filter(topic -> !found.contains(topic)).toList();
+              if (!missing.isEmpty()) {
+                throw new IllegalArgumentException("the archive lacks the topics " + missing);
               }
               return messages;
             });

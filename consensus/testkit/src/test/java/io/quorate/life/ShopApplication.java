@@ -1,6 +1,7 @@
 package io.quorate.life;
 
 import io.quorate.consensus.cluster.Cluster;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
 
@@ -11,11 +12,15 @@ final class ShopApplication implements Application<Shop> {
   private final OrdersWorkload orders;
   private final LocksWorkload locks;
 
+  /** Present in one of four lives. */
+  private final Optional<TrainingWorkload> training;
+
   ShopApplication(Life life) {
     this.life = life;
     this.stores = new StoresWorkload(life);
     this.orders = new OrdersWorkload(life);
     this.locks = new LocksWorkload(life);
+    this.training = Optional.of(new TrainingWorkload(life)).filter(any -> life.seed() % 4 == 1);
   }
 
   @Override
@@ -23,6 +28,7 @@ final class ShopApplication implements Application<Shop> {
     Shop shop = new Shop(cluster, life.seed(), life.version(cluster.environment().self()));
     locks.open(shop, end -> orders.read(shop, end));
     cluster.ready().thenRun(() -> orders.open(shop));
+    training.ifPresent(job -> job.open(cluster));
     return shop;
   }
 
@@ -43,6 +49,9 @@ final class ShopApplication implements Application<Shop> {
   @Override
   public CompletableFuture<?> check(Shop shop) {
     locks.check();
-    return CompletableFuture.allOf(stores.check(shop), orders.check(shop));
+    return CompletableFuture.allOf(
+        stores.check(shop),
+        orders.check(shop),
+        training.isPresent() ? training.get().check(shop.cluster) : CompletableFuture.allOf());
   }
 }

@@ -54,6 +54,12 @@ final class CatchUp {
   private final Set<NodeId> known = new TreeSet<>();
   /** Those that were compared with, serving or not. */
   private final Set<NodeId> examined = new TreeSet<>();
+  /** The peers whose last question has failed because they cannot be reached. */
+  private final Set<NodeId> unreachable = new TreeSet<>();
+
+  /** The nodes that an operator has given up, until they answer again. Outlasts a topology. */
+  private final Set<NodeId> abandoned = new TreeSet<>();
+
   private Topology topology;
 
   /** The sets of sources that include this node. */
@@ -111,6 +117,7 @@ final class CatchUp {
     compared.clear();
     known.clear();
     examined.clear();
+    unreachable.clear();
     received = false;
   }
 
@@ -157,6 +164,7 @@ final class CatchUp {
    * @param isNeighbour whether reads within a zone rely on this replica in the place of the peer
    */
   void failed(NodeId peer, boolean isUnreachable, boolean isNeighbour, long nowNanos) {
+    mark(unreachable, peer, isUnreachable);
     long patienceNanos = FAILING_NANOS;
     if (isUnreachable && topology.isLeaving(peer)) {
       patienceNanos = LEAVING_NANOS;
@@ -196,6 +204,8 @@ final class CatchUp {
     mark(serving, peer, standing.serving());
     mark(unused, peer, !standing.used());
     known.add(peer);
+    unreachable.remove(peer);
+    abandoned.remove(peer);
     if (!standing.serving()) {
       givers.remove(peer);
     }
@@ -266,7 +276,8 @@ final class CatchUp {
     }
     if (topology.isMoving() && concernsSelf() && !received && (caughtUp || !isSource(self))) {
       received =
-          allHave(arriving, compared, quorums::move)
+          arriving.stream()
+                  .allMatch(set -> allHave(List.of(set), compared, quorums::move) || hasRest(set))
               || acceptsLoss && peers().stream().noneMatch(this::isToBeCompared);
       caughtUp |= received;
     }
@@ -285,8 +296,40 @@ final class CatchUp {
     acceptsLoss = true;
   }
 
+  /** Lets moves go on without {@code nodes}, as decided by an operator. */
+  void abandon(Collection<NodeId> nodes) {
+    abandoned.addAll(nodes);
+  }
+
+  /** Returns whether {@code set} has lost nodes, and this replica has all that the others serve. */
+  private boolean hasRest(List<NodeId> set) {
+    return count(abandoned, set) > 0
+        && set.stream()
+            .filter(peer -> !peer.equals(self) && !abandoned.contains(peer))
+            .allMatch(peer -> compared.contains(peer) || isEmptyHanded(peer));
+  }
+
+  private boolean isEmptyHanded(NodeId peer) {
+    return known.contains(peer) && !serving.contains(peer);
+  }
+
+  /** Returns whether too few replicas of some keys can give them to this replica. */
+  boolean lacksSources() {
+    if (!caughtUp && !isOldCopy && lacksSources(own, quorums::catchUp)) {
+      return true;
+    }
+    return topology.isMoving() && !received && lacksSources(arriving, quorums::move);
+  }
+
+  private boolean lacksSources(List<List<NodeId>> sets, IntUnaryOperator needed) {
+    Set<NodeId> possible = new TreeSet<>(topology.nodes());
+    possible.removeIf(peer -> peer.equals(self) || unreachable.contains(peer) || isEmptyHanded(peer));
+    return (knowsUsedDisk() || !unreachable.isEmpty()) && !allHave(sets, possible, needed);
+  }
+
   private boolean hasCaughtUpIn(List<NodeId> set, boolean used) {
-    if (isOldCopy) {
+    // An empty copy has no keys that could come back, so it also catches up like a new disk.
+    if (isOldCopy && (used || hasCopyCaughtUpIn(set))) {
       return hasCopyCaughtUpIn(set);
     }
     boolean isNew =
@@ -300,7 +343,9 @@ final class CatchUp {
     // If all were compared with there is nobody left who could know better.
     return set.size() == 1
         || usedOnes == set.size() - 1
-        || (needed == 0 ? usedOnes > 0 : count(compared, set) >= needed);
+        || (needed == 0
+            ? usedOnes > 0 || count(examined, set) == set.size() - 1
+            : count(compared, set) >= needed);
   }
 
   /**

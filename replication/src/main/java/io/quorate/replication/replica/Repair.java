@@ -9,6 +9,7 @@ import io.quorate.core.transport.Endpoint;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -401,6 +402,22 @@ public final class Repair implements AutoCloseable {
     log.warn("data of lost disks abandoned node={} service={}", self, options.service());
     catchUp.acceptLoss();
     consider();
+  }
+
+  /** Returns whether this replica has not caught up with keys that it held before any move. */
+  public boolean awaitsOwnKeys() {
+    return !catchUp.hasCaughtUp() && catchUp.isSource(self);
+  }
+
+  /** Lets moves go on without {@code nodes}, whose keys are given up. */
+  public void abandon(Collection<NodeId> nodes) {
+    catchUp.abandon(nodes);
+    consider();
+  }
+
+  /** Returns whether this replica waits for nodes that are unreachable or have lost their disks. */
+  public boolean lacksSources() {
+    return catchUp.lacksSources();
   }
 
   /**

@@ -9,7 +9,6 @@ import java.nio.file.NoSuchFileException;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.function.Function;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -63,18 +62,10 @@ public final class Main {
                 System.getProperties().putIfAbsent("org.slf4j.simpleLogger." + name, value));
     System.exit(
         run(
-            options -> options.connect(System.getenv()),
+            Host.real(options -> options.connect(System.getenv())),
             new PrintWriter(System.out, true, StandardCharsets.UTF_8),
             new PrintWriter(System.err, true, StandardCharsets.UTF_8),
             arguments));
-  }
-
-  static int run(
-      Function<ConnectionOptions, Session> connect,
-      PrintWriter out,
-      PrintWriter err,
-      String... arguments) {
-    return run(Host.real(connect), out, err, arguments);
   }
 
   static int run(Host host, PrintWriter out, PrintWriter err, String... arguments) {

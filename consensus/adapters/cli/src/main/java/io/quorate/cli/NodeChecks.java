@@ -107,7 +107,38 @@ final class NodeChecks {
     }
   }
 
+  /** Returns whether keys wait for a quorum that silent nodes and new disks cannot form. */
+  private boolean checkLoss(List<Part> parts) {
+    List<String> silent = RecoveryCommands.silentMembers(now, parts);
+    boolean stuck =
+        parts.stream()
+            .anyMatch(
+                part ->
+                    persists(
+                        part,
+                        report ->
+                            report.flag("lacksSources")
+                                || report.flag("moving")
+                                    && silent.size() > report.number("spare")));
+    if (stuck && !silent.isEmpty()) {
+      String store = parts.get(0).name();
+      findings.add(
+          new Finding(
+                  "Keys of " + store + " cannot reach their new replicas.",
+                  "Most of their replicas are silent, or have new disks. Silent: "
+                      + Units.names(silent)
+                      + ".",
+                  "Start these nodes. If they are gone for good, give up the writes that only they"
+                      + " have:")
+              .run("accept-loss", store));
+    }
+    return stuck && !silent.isEmpty();
+  }
+
   private void checkQuorum(List<Part> parts) {
+    if (checkLoss(parts)) {
+      return;
+    }
     List<String> waiting =
         parts.stream()
             .filter(

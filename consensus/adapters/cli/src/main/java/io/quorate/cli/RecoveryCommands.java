@@ -28,6 +28,14 @@ final class RecoveryCommands {
     }
   }
 
+  /** The nodes of a quorum store that do not answer. */
+  static List<String> silentMembers(Survey survey, List<Part> parts) {
+    return survey.nodesThatAre("silent").stream()
+        .filter(
+            node -> parts.stream().anyMatch(part -> part.report().texts("members").contains(node)))
+        .toList();
+  }
+
   private static void print(Terminal out, List<Report> groups) {
     out.table(
         "groups",
@@ -152,9 +160,12 @@ final class RecoveryCommands {
     public Integer call() {
       Survey survey = session().survey();
       String title = survey.find("quorum store", List.of("quorum"), store).title();
+      List<Part> parts = survey.components(part -> part.title().equals(title)).get(0);
+      List<String> silent = silentMembers(survey, parts);
       List<Part> waiting =
-          survey.components(part -> part.title().equals(title)).get(0).stream()
-              .filter(part -> !part.report().flag("caughtUp") || part.report().flag("receiving"))
+          parts.stream()
+              .filter(part -> part.report().has("keys"))
+              .filter(part -> !silent.isEmpty() || !part.report().flag("caughtUp"))
               .toList();
       if (waiting.isEmpty()) {
         out.say("All replicas of " + store + " have caught up.");
@@ -162,9 +173,10 @@ final class RecoveryCommands {
           "Let "
               + Units.names(waiting.stream().map(Part::node).toList())
               + " serve with the keys that they get from the other nodes. Writes that only the lost"
-              + " disks stored are lost.")) {
+              + " disks stored are lost."
+              + (silent.isEmpty() ? "" : " Keys may move without " + Units.names(silent) + "."))) {
         for (Part part : waiting) {
-          session().act(part, "accept-loss", Report.EMPTY);
+          session().act(part, "accept-loss", Report.of("nodes", silent));
           out.stepDone("accepted on " + part.node());
         }
         out.say("Done.");

@@ -80,7 +80,9 @@ class BackupTest {
       workers.forEach(CompletableFuture::join);
 
       for (int round = 0; round < 3; round++) {
-        target.quorate("restore", file("backup" + round), "--execute").text();
+        target
+            .quorate("restore", file("backup" + round), "--from-cluster=quorate", "--execute")
+            .text();
         List<Long> balances = balances(target.first().accounts());
         assertThat(balances).hasSize(ACCOUNTS).anyMatch(balance -> balance != 100);
         assertThat(total(balances)).isEqualTo(100L * ACCOUNTS);

@@ -9,9 +9,13 @@ import java.util.function.Function;
 /** The result of one command. */
 record Output(int code, String out, String err) {
   static Output of(Function<ConnectionOptions, Session> connect, String... arguments) {
+    return of(Host.real(connect), arguments);
+  }
+
+  static Output of(Host host, String... arguments) {
     StringWriter out = new StringWriter();
     StringWriter err = new StringWriter();
-    int code = Main.run(connect, new PrintWriter(out), new PrintWriter(err), arguments);
+    int code = Main.run(host, new PrintWriter(out), new PrintWriter(err), arguments);
     return new Output(code, out.toString(), err.toString());
   }
 

@@ -17,6 +17,8 @@ import io.quorate.replication.quorum.Placement;
 import io.quorate.replication.quorum.PlacementRegister;
 import io.quorate.replication.quorum.QuorumOptions;
 import io.quorate.replication.quorum.QuorumStore;
+import java.io.InputStream;
+import java.io.OutputStream;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -32,6 +34,7 @@ final class Simulated implements AutoCloseable {
   final Simulation simulation;
   private final List<SimNode<Service>> nodes;
   private int commands;
+  private boolean maintenance;
 
   record Service(
       Cluster cluster,
@@ -51,7 +54,10 @@ final class Simulated implements AutoCloseable {
     ClusterOptions options = ClusterOptions.of("n1", founders);
     this.nodes =
         ids.stream()
-            .map(id -> simulation.node(id, environment -> boot(environment, options, more)))
+            .map(
+                id ->
+                    simulation.node(
+                        id, environment -> maintenance ? null : boot(environment, options, more)))
             .toList();
     simulation.run(Duration.ofMillis(1));
     await(on(1).cluster().ready());
@@ -105,17 +111,32 @@ final class Simulated implements AutoCloseable {
 
   /** Runs a command through the first node that runs. */
   Output quorate(String line) {
+    return quorate(line, InputStream.nullInputStream(), OutputStream.nullOutputStream());
+  }
+
+  /** As above, with the streams for archives. */
+  Output quorate(String line, InputStream in, OutputStream out) {
     NodeId contact = nodes.stream().filter(SimNode::isRunning).findFirst().orElseThrow().id();
     Environment operator = simulation.environment(NodeId.of("operator" + commands++));
+    Consumer<CompletableFuture<?>> waiter = future -> simulation.runUntil(future::isDone, LIMIT);
     return Output.of(
-        options ->
-            new Session(
-                operator,
-                "quorate",
-                List.of(contact),
-                Duration.ofMillis(1_500),
-                future -> simulation.runUntil(future::isDone, LIMIT)),
+        new Host(
+            options ->
+                new Session(
+                    operator, "quorate", List.of(contact), Duration.ofMillis(1_500), waiter),
+            directory -> Session.alone(shell(directory.toString()), waiter),
+            in,
+            out),
         line.split(" "));
+  }
+
+  /** A process without the service, on the files of a stopped node. */
+  private Environment shell(String name) {
+    SimNode<?> node = simulation.node(NodeId.of(name));
+    maintenance = true;
+    node.restart();
+    maintenance = false;
+    return node.environment();
   }
 
   @Override

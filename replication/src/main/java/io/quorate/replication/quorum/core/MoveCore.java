@@ -42,6 +42,10 @@ public final class MoveCore {
   private final Map<NodeId, Long> silentSinceNanos = new TreeMap<>();
 
   private final SortedMap<NodeId, MoveMessage.Report> reports = new TreeMap<>();
+
+  /** The nodes that an operator has given up, until they answer again. */
+  private final Set<NodeId> abandoned = new TreeSet<>();
+
   private long rounds;
 
   /** The time since which every node has used the settled placement; empty if unknown. */
@@ -107,6 +111,12 @@ public final class MoveCore {
   public void answered(NodeId node, MoveMessage.Report report) {
     reports.put(node, report);
     silentSinceNanos.remove(node);
+    abandoned.remove(node);
+  }
+
+  /** Lets changes settle without {@code nodes}, even if some keys have no quorum then. */
+  public void abandon(Collection<NodeId> nodes) {
+    abandoned.addAll(nodes);
   }
 
   /** Records that a node has not answered yet, but may only need more time. */
@@ -178,7 +188,8 @@ public final class MoveCore {
     }
     for (List<NodeId> set : topology.moves().targets()) {
       long held = set.stream().filter(node -> !missing.contains(node)).count();
-      if (held < Math.max(Quota.majority(set.size()), sizes.move(set.size()))) {
+      boolean givenUp = set.stream().filter(missing::contains).allMatch(abandoned::contains);
+      if (!givenUp && held < Math.max(Quota.majority(set.size()), sizes.move(set.size()))) {
         return false;
       }
     }

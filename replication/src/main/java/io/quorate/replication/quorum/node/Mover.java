@@ -106,6 +106,12 @@ final class Mover implements Handler, AutoCloseable {
     listeners.add(listener);
   }
 
+  /** See {@link MoveCore#abandon}. */
+  void abandon(List<NodeId> nodes) {
+    core.abandon(nodes);
+    repair.abandon(nodes);
+  }
+
   void forget(Consumer<MoveProgress> listener) {
     listeners.remove(listener);
   }

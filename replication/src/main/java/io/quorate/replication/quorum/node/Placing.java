@@ -106,6 +106,10 @@ final class Placing implements PlacementFollower.Steps, AutoCloseable {
     return ((PlacementTopology) table.topology()).state();
   }
 
+  Mover mover() {
+    return mover;
+  }
+
   Changes changes() {
     return changes;
   }

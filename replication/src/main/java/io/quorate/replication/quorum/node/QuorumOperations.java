@@ -46,6 +46,7 @@ final class QuorumOperations<K, V> extends KeyValueActions<K, V> {
 
   private static Report readiness(QuorumNode node) {
     return Report.of("ready", node.hasData())
+        .with("lacksSources", node.repair().lacksSources())
         .with("receiving", node.repair().isReceiving())
         .with("problem", Optional.of(Readiness.problemOf(node)).filter(any -> !node.hasData()));
   }
@@ -80,7 +81,9 @@ final class QuorumOperations<K, V> extends KeyValueActions<K, V> {
   @Override
   public CompletableFuture<Report> act(String action, Report arguments) {
     return action.equals("accept-loss")
-        ? store.acceptLoss().thenApply(done -> Report.EMPTY)
+        ? store
+            .acceptLoss(arguments.texts("nodes").stream().map(NodeId::of).toList())
+            .thenApply(done -> Report.EMPTY)
         : super.act(action, arguments);
   }
 }

@@ -366,6 +366,20 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
         });
   }
 
+  /**
+   * As {@link #acceptLoss()}, and lets this and later moves go on without the {@code silent} nodes.
+   */
+  CompletableFuture<Void> acceptLoss(List<NodeId> silent) {
+    return onLoop(
+        () -> {
+          node.placing().mover().abandon(silent);
+          if (silent.isEmpty() || node.repair().awaitsOwnKeys()) {
+            node.repair().acceptLoss();
+          }
+          return CompletableFuture.completedFuture(null);
+        });
+  }
+
   @Override
   public CompletableFuture<ReplicaStatus> status() {
     return onLoop(() -> CompletableFuture.completedFuture(node.status()));
