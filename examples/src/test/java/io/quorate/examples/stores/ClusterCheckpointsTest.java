@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checkpoints that are opened on a cluster. */
@@ -101,6 +102,7 @@ class ClusterCheckpointsTest {
   }
 
   @Test
+  @Tag("slow")
   void the_copies_of_dead_nodes_are_made_again_but_not_those_of_collected_checkpoints() {
     try (var fleet = fleet(4, "a b c d e").ready()) {
       List<CheckpointInfo> saved =

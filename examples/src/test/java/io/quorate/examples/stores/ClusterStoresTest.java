@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
@@ -28,7 +29,9 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Quorum, eventual and merging stores that are opened on a cluster. */
@@ -178,6 +181,12 @@ class ClusterStoresTest {
       fleet.run(20);
       fleet.sim.network().heal();
       fleet.node("c").disk().freeBytes(0);
+      fleet
+          .sim
+          .network()
+          .zone("near", NodeId.of("a"), NodeId.of("b"), NodeId.of("d"))
+          .zone("far", NodeId.of("c"));
+      fleet.sim.network().roundTrip("near", "far", Duration.ofMillis(400));
       fleet.replace("c", "d");
 
       assertThat(found(fleet, "a", 100, Consistency.ALL)).isEqualTo(100);
@@ -227,6 +236,7 @@ class ClusterStoresTest {
   }
 
   @Test
+  @Tag("slow")
   void a_node_that_was_down_while_its_keys_moved_hands_them_over_when_it_returns() {
     try (var fleet = new Fleet<>(8, "a b c", ClusterStoresTest::withoutRepair).ready()) {
       fleet.cutOff("c");
@@ -243,6 +253,7 @@ class ClusterStoresTest {
   }
 
   @Test
+  @Tag("slow")
   void local_writes_are_found_after_their_replica_restarts_while_a_node_is_added() {
     try (var fleet = new Fleet<>(9, "eu-1 us-1 ap-1", ClusterStoresTest::withoutRepair).ready()) {
       fleet.cutOff("us-1");
@@ -295,6 +306,7 @@ class ClusterStoresTest {
   }
 
   @Test
+  @Tag("slow")
   void a_dead_minority_blocks_no_change() {
     try (var fleet =
         new Fleet<>(
@@ -313,6 +325,7 @@ class ClusterStoresTest {
   }
 
   @Test
+  @Tag("slow")
   void the_removal_of_two_replicas_of_a_key_waits_until_their_loss_is_accepted() {
     try (var fleet = new Fleet<>(17, "a b c d e", ClusterStoresTest::quorum).ready()) {
       fleet.await(fleet.on("a").putAll(items(50), WriteOptions.at(Consistency.ALL)));
@@ -357,6 +370,28 @@ class ClusterStoresTest {
       fleet.node("ap-1").restart();
       fleet.run(1);
       assertThat(found(fleet, "ap-1", 20, Consistency.LOCAL_QUORUM)).isEqualTo(20);
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void a_zone_that_is_cut_off_is_not_removed_and_its_local_writes_return() {
+    UnaryOperator<ClusterOptions> removing =
+        options -> options.withRemovalAfter(Duration.ofMinutes(1));
+    try (var fleet =
+        new Fleet<>(18, "eu-1 eu-2 us-1 us-2 ap-1", removing, ClusterStoresTest::quorum).ready()) {
+      fleet.cutOff("ap-1");
+      fleet.run(100);
+      fleet.await(fleet.on("ap-1").putAll(items(20), LOCAL));
+      fleet.sim.network().heal();
+      fleet.run(20);
+      assertThat(found(fleet, "eu-1", 20, Consistency.QUORUM)).isEqualTo(20);
+
+      fleet.node("us-2").crash();
+      fleet.run(100);
+      assertThat(fleet.await(fleet.cluster("eu-1").nodes().current()))
+          .extracting(NodeId::value)
+          .containsExactly("ap-1", "eu-1", "eu-2", "us-1");
     }
   }
 

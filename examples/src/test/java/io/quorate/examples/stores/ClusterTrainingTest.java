@@ -31,6 +31,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Training jobs and their tables, opened on a cluster. */
@@ -163,6 +164,7 @@ class ClusterTrainingTest {
   }
 
   @Test
+  @Tag("slow")
   void the_rows_of_a_finished_job_move_to_the_successors_of_all_founders() {
     Function<Cluster, Node> open =
         cluster -> withTables(cluster, cluster.environment().self().value().compareTo("d") < 0);
@@ -197,6 +199,7 @@ class ClusterTrainingTest {
   }
 
   @Test
+  @Tag("slow")
   void a_job_with_tables_continues_when_its_master_is_removed_and_a_zone_is_lost() {
     String founders = "ap-1 ap-2 eu-1 eu-2 us-1 us-2";
     float[] expected;

@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 
 /** A simulated cluster whose nodes all open the same components. A name such as eu-1 has a zone. */
@@ -26,11 +27,21 @@ final class Fleet<T> implements AutoCloseable {
 
   final Simulation sim;
   private final String founders;
+  private final UnaryOperator<ClusterOptions> options;
   private final Function<Cluster, T> open;
   private final Map<String, SimNode<Service<T>>> nodes = new TreeMap<>();
 
   /** Starts the founders, which are separated by blanks. */
   Fleet(long seed, String founders, Function<Cluster, T> open) {
+    this(seed, founders, options -> options, open);
+  }
+
+  Fleet(
+      long seed,
+      String founders,
+      UnaryOperator<ClusterOptions> options,
+      Function<Cluster, T> open) {
+    this.options = options;
     this.sim = Simulation.of(SimulationOptions.seeded(seed).withBuggify(false));
     this.open = open;
     this.founders = names(founders).stream().map(Fleet::entry).collect(Collectors.joining(","));
@@ -54,7 +65,9 @@ final class Fleet<T> implements AutoCloseable {
         sim.node(
             NodeId.of(name),
             environment -> {
-              Cluster cluster = Cluster.open(environment, ClusterOptions.of(entry(name), founders));
+              Cluster cluster =
+                  Cluster.open(
+                      environment, options.apply(ClusterOptions.of(entry(name), founders)));
               return new Service<>(cluster, open.apply(cluster));
             }));
   }
