@@ -1,6 +1,8 @@
 package io.quorate.life;
 
 import io.quorate.consensus.cluster.Cluster;
+import io.quorate.core.OperationException;
+import io.quorate.core.storage.StorageException;
 import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
 
@@ -15,7 +17,10 @@ public interface Application<S> {
   /** Opens the service, at each start of a node. The node serves once the cluster is ready. */
   S open(Cluster cluster);
 
-  /** Begins one request. An {@link OperationException} is an expected result during faults. */
+  /**
+   * Begins one request. Faults may cause an {@link OperationException} or a {@link
+   * StorageException}.
+   */
   CompletableFuture<?> work(S service, RandomGenerator random);
 
   /** Begins a request that fails unless the node has all that it needs to serve. */

@@ -52,6 +52,7 @@ final class Backups<S> {
     } else {
       // Keys go back to their earlier values, and other keys stay.
       site.story.tell("the operator restores the archive into the running cluster");
+      site.life.merged = true;
       load(Long.MAX_VALUE);
     }
   }

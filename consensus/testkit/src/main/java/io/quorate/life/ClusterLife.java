@@ -60,8 +60,8 @@ public final class ClusterLife<S> {
    *
    * @param open as {@link Application#open}
    * @param work as {@link Application#work}
-   * @param invariant as {@link Application#check}. It is not checked after a forced recovery, which
-   *     may keep only a part of a transaction
+   * @param invariant as {@link Application#check}. It is not checked after a forced recovery or a
+   *     restore into the running cluster, which mix data of different times
    */
   public static <S> ClusterLife<S> of(
       Function<Cluster, S> open,
@@ -85,7 +85,7 @@ public final class ClusterLife<S> {
 
               @Override
               public CompletableFuture<?> check(S service) {
-                return life.wasForced()
+                return life.wasForced() || life.merged
                     ? CompletableFuture.completedFuture(null)
                     : invariant.apply(service);
               }

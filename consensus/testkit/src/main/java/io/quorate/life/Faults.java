@@ -166,6 +166,7 @@ final class Faults<S> {
     long millis = random.nextLong(200, 4_000);
     Machine<S> target = Site.pick(site.members, random);
     Runnable request = random.nextBoolean() ? site::request : () -> site.request(target);
+    site.burstNanos = site.simulation.nowNanos();
     site.story.tell("a burst of " + requests + " requests in " + millis + " ms");
     for (int i = 0; i < requests; i++) {
       site.simulation.at(Duration.ofMillis(random.nextLong(millis)), request);

@@ -14,6 +14,9 @@ public final class Life {
   /** The version of each node that has been updated. */
   final Map<NodeId, Integer> versions = new TreeMap<>();
 
+  /** True once an archive has been restored over present data. */
+  boolean merged;
+
   /** The first violation; null if there is none. */
   Violation violation;
 

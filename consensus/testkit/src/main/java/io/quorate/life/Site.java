@@ -6,6 +6,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
+import io.quorate.core.storage.StorageException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -46,6 +47,9 @@ final class Site<S> implements AutoCloseable {
 
   /** False while the application's clients are stopped. */
   boolean loaded = true;
+
+  /** The beginning of the last burst of requests; 0 if there was none. */
+  long burstNanos;
 
   private final RandomGenerator requests;
 
@@ -140,7 +144,10 @@ final class Site<S> implements AutoCloseable {
           .call(service -> application.work(service, requests).thenRun(() -> {}))
           .whenComplete(
               (done, failure) -> {
-                if (failure != null && !(Failures.cause(failure) instanceof OperationException)) {
+                Throwable cause = Failures.cause(failure);
+                if (cause != null
+                    && !(cause instanceof OperationException
+                        || cause instanceof StorageException)) {
                   life.fail(Violation.of(failure, Check.PROGRESS));
                 }
               });
@@ -151,7 +158,12 @@ final class Site<S> implements AutoCloseable {
    * The reason why one of {@code nodes} fails every probe for {@code seconds}; empty if none does.
    */
   Optional<String> outage(List<Machine<S>> nodes, int seconds) {
-    return failure(nodes, seconds, service -> application.probe(service, requests))
+    // Requests may wait for their turn behind a burst for up to two minutes.
+    boolean backlog = burstNanos > 0 && simulation.nowNanos() - burstNanos < 120_000_000_000L;
+    return failure(
+            nodes,
+            backlog ? seconds + 120 : seconds,
+            service -> application.probe(service, requests))
         .map(failure -> failure.getKey() + ": " + Failures.reason(failure.getValue()));
   }
 

@@ -10,7 +10,7 @@ import java.util.TreeMap;
 /** The events of a life, for people, and the number of times that each kind occurred. */
 final class Story {
   static final int MAX_LINES = 30;
-  private static final int MAX_WIDTH = 220;
+  private static final int MAX_WIDTH = 160;
 
   private final Simulation simulation;
   private final List<String> lines = new ArrayList<>();
@@ -25,7 +25,12 @@ final class Story {
   void tell(String event) {
     if (!event.equals(last)) {
       last = event;
-      lines.add(String.format(Locale.ROOT, "%6.1f s  %s", simulation.nowNanos() / 1e9, event));
+      lines.add(
+          String.format(
+              Locale.ROOT,
+              "%6.1f s  %s",
+              simulation.nowNanos() / 1e9,
+              event.replaceAll("\\s+", " ")));
     }
   }
 

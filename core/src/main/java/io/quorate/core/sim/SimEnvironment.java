@@ -20,6 +20,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 
@@ -218,18 +219,20 @@ final class SimEnvironment implements Environment {
       endInOrder();
       return;
     }
-    CompletableFuture<Void> over = new CompletableFuture<>();
-    over.thenRun(
-        () -> simulation.schedule(simulation.stampNanos(), this, Event.Kind.WORK, this::endNext));
+    AtomicBoolean over = new AtomicBoolean();
+    Runnable next =
+        () -> {
+          if (!over.getAndSet(true)) {
+            simulation.schedule(simulation.stampNanos(), this, Event.Kind.WORK, this::endNext);
+          }
+        };
     simulation.runBlocking(
         this,
         () -> {
           OwnedComponents.Ending ending = components.endNewest().orElseThrow();
-          ending.ended().whenComplete((done, failure) -> over.complete(null));
-          long endNanos =
-              simulation.nowNanos()
-                  + (ending.work() ? OwnedComponents.WORK_NANOS / 2 : COMPONENT_NANOS);
-          simulation.schedule(endNanos, this, Event.Kind.TIMER, () -> over.complete(null));
+          ending.ended().whenComplete((done, failure) -> next.run());
+          long nanos = ending.work() ? OwnedComponents.WORK_NANOS / 2 : COMPONENT_NANOS;
+          simulation.schedule(simulation.nowNanos() + nanos, this, Event.Kind.TIMER, next);
         });
   }
 

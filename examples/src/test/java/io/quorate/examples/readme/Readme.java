@@ -60,7 +60,7 @@ record Readme(String path, List<String> lines) {
    * Returns whether its snippets need what only their own module's tests have on the class path.
    */
   boolean isOfAdapter() {
-    return path.contains("/adapters/") || path.endsWith("RECIPES.md");
+    return path.contains("/adapters/") || path.contains("/testkit/") || path.endsWith("RECIPES.md");
   }
 
   static Readme read(Path path) {

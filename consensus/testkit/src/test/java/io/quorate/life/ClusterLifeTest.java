@@ -1,0 +1,125 @@
+package io.quorate.life;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.core.RefusedException;
+import io.quorate.core.codec.Codec;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Lives of the library's own service, and controls for the simulation itself. */
+class ClusterLifeTest {
+  private final ClusterLife<Shop> lives = ClusterLife.of(ShopApplication::new);
+
+  private static Plan plan(int founders, Step... steps) {
+    return new Plan(
+        2, founders, 0, 0, Stream.of(steps).map(step -> new Plan.Move(step, 1)).toList());
+  }
+
+  @Test
+  void a_few_lives_keep_all_promises() {
+    assertThat(lives.check(1, 3)).isNotEmpty();
+  }
+
+  @Test
+  void a_life_replays_from_its_plan() {
+    Plan plan = plan(3, Step.PARTITION, Step.BACKUP, Step.REPLACE);
+    ClusterLife.Outcome first = lives.run(plan);
+    assertThat(first.occurrences()).containsKeys("partition", "backup", "replace");
+    assertThat(ClusterLife.of(ShopApplication::new).run(plan)).isEqualTo(first);
+  }
+
+  @Test
+  void every_step_is_in_many_plans() {
+    Map<Step, Long> counts =
+        LongStream.range(0, 2_000)
+            .boxed()
+            .flatMap(seed -> Plan.of(seed).moves().stream())
+            .collect(Collectors.groupingBy(Plan.Move::step, Collectors.counting()));
+    assertThat(counts)
+        .containsOnlyKeys(Step.values())
+        .allSatisfy((step, count) -> assertThat(count).isGreaterThan(150));
+  }
+
+  @Test
+  void a_long_story_keeps_its_beginning_and_its_end() {
+    List<String> story =
+        Story.abridge(IntStream.range(0, 100).mapToObj(i -> "event " + i).toList());
+    assertThat(story)
+        .hasSize(30)
+        .startsWith("event 0")
+        .endsWith("event 99")
+        .anyMatch(line -> line.contains("71 more"));
+  }
+
+  @Test
+  void a_service_that_cannot_serve_makes_the_verdict_of_doctor_a_lie() {
+    ClusterLife<Cluster> refusing =
+        ClusterLife.of(
+            cluster -> cluster,
+            (cluster, random) ->
+                CompletableFuture.failedFuture(new RefusedException("out of order")),
+            cluster -> CompletableFuture.allOf());
+    assertThat(refusing.run(plan(1)).violated()).contains(Check.HONESTY);
+  }
+
+  @Test
+  void traffic_that_a_fresh_cluster_lacks_is_noticed() {
+    ClusterLife<Cluster> chatty =
+        ClusterLife.of(
+            life ->
+                new Application<Cluster>() {
+                  @Override
+                  public Cluster open(Cluster cluster) {
+                    if (life.simulation().nowNanos() > 0) {
+                      chatter(cluster);
+                    }
+                    return cluster;
+                  }
+
+                  @Override
+                  public CompletableFuture<?> work(Cluster cluster, RandomGenerator random) {
+                    return cluster
+                        .store("notes", Codec.STRING, Codec.BYTES)
+                        .put("key", new byte[10_000]);
+                  }
+
+                  private void chatter(Cluster cluster) {
+                    work(cluster, null)
+                        .whenComplete(
+                            (done, failure) ->
+                                Retry.later(cluster.environment(), 1_000, () -> chatter(cluster)));
+                  }
+
+                  @Override
+                  public CompletableFuture<?> check(Cluster cluster) {
+                    return CompletableFuture.allOf();
+                  }
+                });
+    assertThat(chatty.run(plan(2)).violated()).isEmpty();
+    assertThat(chatty.run(plan(2, Step.RESTART_ALL)).violated()).contains(Check.REST);
+  }
+
+  /** {@code -Dlife.first} is the first seed, and {@code -Dlife.seconds} the time for the search. */
+  @Test
+  @Tag("campaign")
+  void further_lives_keep_all_promises() {
+    long endNanos = System.nanoTime() + Long.getLong("life.seconds", 60) * 1_000_000_000L;
+    long first = Long.getLong("life.first", 100);
+    long seed = first;
+    do {
+      lives.check(seed++, 1);
+    } while (System.nanoTime() - endNanos < 0);
+    System.out.println(
+        "the lives of the seeds " + first + " to " + (seed - 1) + " kept all promises");
+  }
+}
