@@ -57,6 +57,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   private final Endpoint endpoint;
   /** As the options say, or as much as the transport takes. */
   private final int chunkBytes;
+
   /** The fetches in progress; a second copy into the same files would break them. */
   private final Map<CheckpointId, CompletableFuture<CheckpointInfo>> fetching = new TreeMap<>();
 
@@ -160,7 +161,8 @@ final class CheckpointPeers implements Handler, AutoCloseable {
             holder ->
                 holder.isEmpty()
                     ? CompletableFuture.completedFuture(null)
-                    : ask(peer, new CheckpointMessage.Pin(id, holder.get()), options.copyTimeout()).thenRun(() -> {}));
+                    : ask(peer, new CheckpointMessage.Pin(id, holder.get()), options.copyTimeout())
+                        .thenRun(() -> {}));
   }
 
   private CompletableFuture<CheckpointInfo> fetchNow(NodeId peer, CheckpointId id) {
@@ -198,7 +200,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     if (message instanceof CheckpointMessage.Begin begin) {
       heard.accept(begin.id());
       expireReceived();
- receivedNanos.put(begin.id(), scope.nowNanos());
+      receivedNanos.put(begin.id(), scope.nowNanos());
       if (fetching.containsKey(begin.id())) {
         turn = fetching.get(begin.id()).handle((fetched, failure) -> null);
       }
@@ -212,7 +214,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
                 request.respond(answer);
               } else {
                 request.refuse(String.valueOf(Failures.cause(failure).getMessage()));
- }
+              }
             });
   }
 

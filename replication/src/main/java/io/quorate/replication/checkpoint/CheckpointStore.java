@@ -27,9 +27,9 @@ public interface CheckpointStore extends Lifecycle {
    * Opens the checkpoints called {@code name} on this node of a cluster, in the directory {@code
    * name}. Waits only for the local disk: not to be called on an event loop.
    *
-   * <p>A save completes once a majority of the listed nodes, and three at most, hold the checkpoint.
-   * Lost copies are made again, and a node that is removed hands its checkpoints over. On a node
-   * that does not know the list yet, saves and {@link #latest} wait for up to a minute.
+   * <p>A save completes once a majority of the listed nodes, and three at most, hold the
+   * checkpoint. Lost copies are made again, and a node that is removed hands its checkpoints over.
+   * On a node that does not know the list yet, saves and {@link #latest} wait for up to a minute.
    *
    * @param name 1 to 40 of the characters {@code a-z A-Z 0-9 . _ -}; the same on all nodes
    * @throws io.quorate.core.storage.StorageException if the directory cannot be used
@@ -46,12 +46,14 @@ public interface CheckpointStore extends Lifecycle {
    */
   static CheckpointStore open(ClusterNode cluster, String name, CheckpointOptions options) {
     return ReplicatedCheckpointStore.open(
-        required("cluster", cluster), required("options", options).withName(name), Optional.empty());
+        required("cluster", cluster),
+        required("options", options).withName(name),
+        Optional.empty());
   }
 
   /**
-   * As {@link #open(ClusterNode, String, CheckpointOptions)}, with an {@linkplain #open(Environment,
-   * CheckpointOptions, CheckpointArchive) archive}.
+   * As {@link #open(ClusterNode, String, CheckpointOptions)}, with an {@linkplain
+   * #open(Environment, CheckpointOptions, CheckpointArchive) archive}.
    */
   static CheckpointStore open(
       ClusterNode cluster, String name, CheckpointOptions options, CheckpointArchive archive) {
@@ -60,6 +62,7 @@ public interface CheckpointStore extends Lifecycle {
         required("options", options).withName(name),
         Optional.of(required("archive", archive)));
   }
+
   /**
    * Opens the checkpoints in {@code options.directory()} and removes what unfinished saves left.
    * Waits for the disk: not to be called on an event loop. Saves that another store has under way

@@ -62,7 +62,10 @@ final class Copies implements AutoCloseable {
     this.loop = new Scope(loop, environment.clock(), "the checkpoint store");
     this.busy = files.busy();
     this.heardOf = heardOf;
-    this.keepers = followsList ? new Keepers(List.of(), 1, true) : new Keepers(options.peers(), options.copies(), false);
+    this.keepers =
+        followsList
+            ? new Keepers(List.of(), 1, true)
+            : new Keepers(options.peers(), options.copies(), false);
     if (!followsList && options.peers().isEmpty()) {
       this.peers = null;
       this.spread = null;
@@ -72,7 +75,8 @@ final class Copies implements AutoCloseable {
     this.peers = new CheckpointPeers(environment, files, options, loop, disk, heardOf);
     String service = new StoreName(options.name()).service("checkpoint-zones");
     this.spread = new Spread(self, this::keepers, new Zones(environment, service, loop));
-    this.upkeep = new Upkeep(self, this.loop, files, peers, spread, this::keepers, options.keepLast());
+    this.upkeep =
+        new Upkeep(self, this.loop, files, peers, spread, this::keepers, options.keepLast());
     if (!followsList) {
       loop.execute(upkeep::restoreSoon);
     }
@@ -144,7 +148,8 @@ final class Copies implements AutoCloseable {
       NodeId peer = unused.poll();
       if (peer != null) {
         busy.hold(info.id());
-        push(peer, info, PUSH_ATTEMPTS).whenCompleteAsync((done, failure) -> pushed(peer, failure), loop);
+        push(peer, info, PUSH_ATTEMPTS)
+            .whenCompleteAsync((done, failure) -> pushed(peer, failure), loop);
       }
     }
 
@@ -233,7 +238,9 @@ final class Copies implements AutoCloseable {
             holders -> {
               spread.requireWitnesses(holders.answered());
               Deque<Source> sources = new ArrayDeque<>();
-              holders.byId().forEach((id, nodes) -> nodes.forEach(n -> sources.add(new Source(id, n))));
+              holders
+                  .byId()
+                  .forEach((id, nodes) -> nodes.forEach(n -> sources.add(new Source(id, n))));
               sources.removeIf(s -> local.isPresent() && s.id.compareTo(local.get().id()) <= 0);
               return fetchFirst(sources, job).thenApply(found -> found.or(() -> local));
             });
@@ -249,19 +256,30 @@ final class Copies implements AutoCloseable {
       return CompletableFuture.completedFuture(Optional.empty());
     }
     CompletableFuture<Boolean> isWanted =
-        job.map(name -> peers.describe(source.peer, source.id).thenApply(info -> Retention.jobOf(info).equals(name)))
+        job.map(
+                name ->
+                    peers
+                        .describe(source.peer, source.id)
+                        .thenApply(info -> Retention.jobOf(info).equals(name)))
             .orElse(CompletableFuture.completedFuture(true));
     return isWanted
         .thenCompose(
-            wanted -> wanted ? peers.fetch(source.peer, source.id) : CompletableFuture.completedFuture(null))
+            wanted ->
+                wanted
+                    ? peers.fetch(source.peer, source.id)
+                    : CompletableFuture.completedFuture(null))
         .handleAsync(
             (info, failure) -> {
               if (failure != null) {
                 log.warn(
                     "checkpoint not fetched id={} peer={} reason={}",
-                    source.id, source.peer, reason(failure));
+                    source.id,
+                    source.peer,
+                    reason(failure));
               }
-              return info == null ? fetchFirst(sources, job) : CompletableFuture.completedFuture(Optional.of(info));
+              return info == null
+                  ? fetchFirst(sources, job)
+                  : CompletableFuture.completedFuture(Optional.of(info));
             },
             loop)
         .thenCompose(found -> found);

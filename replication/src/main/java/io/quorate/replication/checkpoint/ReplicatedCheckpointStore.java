@@ -196,7 +196,9 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   @Override
   public CompletableFuture<Void> ready() {
-    return followsList ? Reply.of(environment, operations.hasData()) : CheckpointStore.super.ready();
+    return followsList
+        ? Reply.of(environment, operations.hasData())
+        : CheckpointStore.super.ready();
   }
 
   private void requireWritable() {
@@ -342,7 +344,8 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     Newest local = new Newest(files, readOnly);
     return whenFormed(
         () ->
-            scope.blocking(directory, () -> job.map(local::findOf).orElseGet(local::find))
+            scope
+                .blocking(directory, () -> job.map(local::findOf).orElseGet(local::find))
                 .thenCompose(
                     here ->
                         copies

@@ -146,7 +146,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
     }
     hasLeft = !first.members().contains(environment.self());
 
-  table.store().onFailure(outcome::completeExceptionally);
+    table.store().onFailure(outcome::completeExceptionally);
     this.environmentEnd = ClosingStage.COMPONENTS.add(environment, this::shutdown);
     calls.explainLateness(
         () -> table.store().isWritable() ? "" : ": the disk of this node is full or has failed");
@@ -196,7 +196,8 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
               .thenCompose(
                   kept ->
                       kept.map(CompletableFuture::completedFuture)
-                          .orElseGet(() -> first.get().thenApply(its -> new Listing(Tag.NONE, its))))
+                          .orElseGet(
+                              () -> first.get().thenApply(its -> new Listing(Tag.NONE, its))))
               .thenCompose(listing -> over(environment, loop, options, kind, file, listing));
         });
   }
@@ -276,7 +277,10 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
                 result));
   }
 
-  /** Follows the list of a cluster: also waits for new members, and leaves out nodes without the store. */
+  /**
+   * Follows the list of a cluster: also waits for new members, and leaves out nodes without the
+   * store.
+   */
   CompletableFuture<Void> follow(Collection<NodeId> members, List<NodeId> former) {
     return calls.begin(
         Calls.NO_LIMIT,
@@ -320,7 +324,10 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
     CompletableFuture<Void> left = goOverTo(Everywhere.among(listing.members()));
     // No node asks for the hand-over if this one was unreachable during the change.
     Supplier<CompletableFuture<Void>> step =
-        () -> agreed.newest() == listing && hasLeft ? leave() : CompletableFuture.completedFuture(null);
+        () ->
+            agreed.newest() == listing && hasLeft
+                ? leave()
+                : CompletableFuture.completedFuture(null);
     Background.watch(scope, "hand writes over", scope.repeat(step, INSISTING));
     return left;
   }

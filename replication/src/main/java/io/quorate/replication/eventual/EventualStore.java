@@ -55,6 +55,7 @@ public interface EventualStore<K, V> extends KeyValue<K, V>, Lifecycle {
       ClusterNode cluster, String name, Codec<K> keys, Codec<V> values, EventualOptions options) {
     return LastWriterStore.open(cluster, keys, values, required("options", options).withName(name));
   }
+
   /**
    * Opens this node's copy. The future completes once its disk has been read, on the store's event
    * loop; it does not wait for other nodes. Fails with {@link
@@ -146,8 +147,8 @@ public interface EventualStore<K, V> extends KeyValue<K, V>, Lifecycle {
    * refuses writes from then on. Each node stores the change, so it may be opened with the same
    * members as before.
    *
-   * <p>Fails with {@link io.quorate.core.RefusedException}, and nothing has changed, if a member
-   * is up and has not opened the store, or runs release 0.1: then call {@link #changeMembers} on each.
+   * <p>Fails with {@link io.quorate.core.RefusedException}, and nothing has changed, if a member is
+   * up and has not opened the store, or runs release 0.1: then call {@link #changeMembers} on each.
    *
    * @param members all nodes of the store, without those that are to go
    */

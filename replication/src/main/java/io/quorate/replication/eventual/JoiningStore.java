@@ -113,22 +113,22 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
   public CompletableFuture<V> get(K key) {
     Key its = values.keyOf(key);
     return begin(
-EventualNode.TIMEOUT,
-0,
-result ->
-                node.table()
-                    .read(its)
-                    .whenComplete(
-                        Calls.guarding(
-                            result,
-                            (cell, failure) -> {
-                              if (failure != null) {
-                                result.completeExceptionally(damaged(failure));
-                              } else {
-                                Calls.pipe(
-                                    aside(EventualNode.TIMEOUT, () -> valueOf(its, cell)), result);
-                              }
-                            })));
+        EventualNode.TIMEOUT,
+        0,
+        result ->
+            node.table()
+                .read(its)
+                .whenComplete(
+                    Calls.guarding(
+                        result,
+                        (cell, failure) -> {
+                          if (failure != null) {
+                            result.completeExceptionally(damaged(failure));
+                          } else {
+                            Calls.pipe(
+                                aside(EventualNode.TIMEOUT, () -> valueOf(its, cell)), result);
+                          }
+                        })));
   }
 
   private <T> CompletableFuture<T> aside(Duration timeout, Callable<T> work) {
@@ -154,41 +154,40 @@ result ->
   private CompletableFuture<V> update(
       Key key, Change<V> change, Duration timeout, Optional<Duration> timeToLive) {
     return begin(
-timeout,
-0,
-result ->
-                whenUnderstood(
-                    timeToLive.isPresent(),
-                    result,
-                    () ->
-                        inTurn(key, result, end -> change(key, change, timeToLive, result, end))));
+        timeout,
+        0,
+        result ->
+            whenUnderstood(
+                timeToLive.isPresent(),
+                result,
+                () -> inTurn(key, result, end -> change(key, change, timeToLive, result, end))));
   }
 
   @Override
   public CompletableFuture<Boolean> delete(K key) {
     Key its = values.keyOf(key);
     return begin(
-EventualNode.TIMEOUT,
-0,
-result ->
-                whenUnderstood(
-                    true,
-                    result,
-                    () ->
-                        inTurn(
-                            its,
-                            result,
-                            end -> {
-                              long nowMillis = node.clock().wallMillis();
-                              boolean isThere =
-                                  node.table()
-                                      .find(its)
-                                      .map(held -> !held.isAbsentAt(nowMillis))
-                                      .orElse(false);
-                              Cell cell = Cell.tombstone(node.deletionTag(its));
-                              Calls.orFail(result, () -> write(its, cell, result, isThere));
-                              end.run();
-                            })));
+        EventualNode.TIMEOUT,
+        0,
+        result ->
+            whenUnderstood(
+                true,
+                result,
+                () ->
+                    inTurn(
+                        its,
+                        result,
+                        end -> {
+                          long nowMillis = node.clock().wallMillis();
+                          boolean isThere =
+                              node.table()
+                                  .find(its)
+                                  .map(held -> !held.isAbsentAt(nowMillis))
+                                  .orElse(false);
+                          Cell cell = Cell.tombstone(node.deletionTag(its));
+                          Calls.orFail(result, () -> write(its, cell, result, isThere));
+                          end.run();
+                        })));
   }
 
   /** Does {@code work} once no member is known to be of a release that cannot read the outcome. */
@@ -415,25 +414,29 @@ result ->
   @Override
   public CompletableFuture<Long> forEach(BiConsumer<? super K, ? super V> visitor) {
     required("visitor", visitor);
-    return whenOpen(() -> scan()
-        .forEach(
-            found -> {
-              K key = values.read(found.key());
-              V value = values.read(found.key(), found.cell().value());
-              return () -> visitor.accept(key, value);
-            }));
+    return whenOpen(
+        () ->
+            scan()
+                .forEach(
+                    found -> {
+                      K key = values.read(found.key());
+                      V value = values.read(found.key(), found.cell().value());
+                      return () -> visitor.accept(key, value);
+                    }));
   }
 
   @Override
   public CompletableFuture<Long> restore(InputStream in) {
     required("in", in);
-return whenOpen(() -> node.restore(
-            (key, value, timeToLive) ->
-                update(
-                    key,
-                    (old, its) -> merge.merge(old, values.read(key, value)),
-                    EventualNode.TIMEOUT,
-                    timeToLive))
-        .from(in));
+    return whenOpen(
+        () ->
+            node.restore(
+                    (key, value, timeToLive) ->
+                        update(
+                            key,
+                            (old, its) -> merge.merge(old, values.read(key, value)),
+                            EventualNode.TIMEOUT,
+                            timeToLive))
+                .from(in));
   }
 }

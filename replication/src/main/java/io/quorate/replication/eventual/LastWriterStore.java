@@ -40,7 +40,8 @@ final class LastWriterStore<K, V> extends MemberStore<K, V> implements EventualS
     return EventualNode.open(environment, members, options, KIND)
         .thenApply(
             node -> {
-              LastWriterStore<K, V> store = new LastWriterStore<>(environment, keys, values, options);
+              LastWriterStore<K, V> store =
+                  new LastWriterStore<>(environment, keys, values, options);
               store.serve(node, new EventualOperations.LastWriter<>(store, keys, values));
               return store;
             });
@@ -69,21 +70,21 @@ final class LastWriterStore<K, V> extends MemberStore<K, V> implements EventualS
   private CompletableFuture<Versioned<V>> get(K key, Duration timeout) {
     Key its = values.keyOf(key);
     return begin(
-timeout,
-0,
-result ->
-                node.table()
-                    .read(its)
-                    .whenComplete(
-                        Calls.guarding(
-                            result,
-                            (cell, failure) -> {
-                              if (failure != null) {
-                                result.completeExceptionally(damaged(failure));
-                              } else {
-                                read(its, cell.orElse(Cell.NONE), timeout, result);
-                              }
-                            })));
+        timeout,
+        0,
+        result ->
+            node.table()
+                .read(its)
+                .whenComplete(
+                    Calls.guarding(
+                        result,
+                        (cell, failure) -> {
+                          if (failure != null) {
+                            result.completeExceptionally(damaged(failure));
+                          } else {
+                            read(its, cell.orElse(Cell.NONE), timeout, result);
+                          }
+                        })));
   }
 
   private void read(Key key, Cell cell, Duration timeout, CompletableFuture<Versioned<V>> result) {
@@ -118,15 +119,15 @@ result ->
   private CompletableFuture<Tag> put(
       Key key, byte[] value, Duration timeout, Optional<Duration> timeToLive) {
     return begin(
-            timeout,
-            value.length,
-            result -> {
-              values.requireCarried(key, value);
-              long expiryMillis =
-                  timeToLive.map(ttl -> node.clock().wallMillis() + Calls.millisOf(ttl)).orElse(0L);
-              Cell cell = Cell.value(node.newTag(key), expiryMillis, value);
-              write(key, cell, result, cell.tag());
-            });
+        timeout,
+        value.length,
+        result -> {
+          values.requireCarried(key, value);
+          long expiryMillis =
+              timeToLive.map(ttl -> node.clock().wallMillis() + Calls.millisOf(ttl)).orElse(0L);
+          Cell cell = Cell.value(node.newTag(key), expiryMillis, value);
+          write(key, cell, result, cell.tag());
+        });
   }
 
   @Override
@@ -144,38 +145,42 @@ result ->
   private CompletableFuture<Optional<Tag>> delete(K key, Duration timeout) {
     Key its = values.keyOf(key);
     return begin(
-timeout,
-0,
-result -> {
-              boolean isAbsent =
-                  node.table()
-                      .find(its)
-                      .map(held -> held.isAbsentAt(node.clock().wallMillis()))
-                      .orElse(true);
-              // A value that this node does not know may be on its way: the tombstone is newer.
-              Cell cell = Cell.tombstone(node.deletionTag(its));
-              write(its, cell, result, isAbsent ? Optional.empty() : Optional.of(cell.tag()));
-            });
+        timeout,
+        0,
+        result -> {
+          boolean isAbsent =
+              node.table()
+                  .find(its)
+                  .map(held -> held.isAbsentAt(node.clock().wallMillis()))
+                  .orElse(true);
+          // A value that this node does not know may be on its way: the tombstone is newer.
+          Cell cell = Cell.tombstone(node.deletionTag(its));
+          write(its, cell, result, isAbsent ? Optional.empty() : Optional.of(cell.tag()));
+        });
   }
 
   @Override
   public CompletableFuture<Long> forEach(BiConsumer<? super K, ? super Versioned<V>> visitor) {
     required("visitor", visitor);
-    return whenOpen(() -> scan()
-        .forEach(
-            found -> {
-              K key = values.read(found.key());
-              Versioned<V> value =
-                  values.versioned(found.key(), found.cell(), node.clock().wallMillis());
-              return () -> visitor.accept(key, value);
-            }));
+    return whenOpen(
+        () ->
+            scan()
+                .forEach(
+                    found -> {
+                      K key = values.read(found.key());
+                      Versioned<V> value =
+                          values.versioned(found.key(), found.cell(), node.clock().wallMillis());
+                      return () -> visitor.accept(key, value);
+                    }));
   }
 
   @Override
   public CompletableFuture<Long> restore(InputStream in) {
     required("in", in);
-return whenOpen(() -> node.restore(
-            (key, value, timeToLive) -> put(key, value, EventualNode.TIMEOUT, timeToLive))
-        .from(in));
+    return whenOpen(
+        () ->
+            node.restore(
+                    (key, value, timeToLive) -> put(key, value, EventualNode.TIMEOUT, timeToLive))
+                .from(in));
   }
 }

@@ -58,6 +58,7 @@ public interface MergingStore<K, V> extends Lifecycle {
     EventualOptions named = required("options", options).withName(name);
     return JoiningStore.open(cluster, keys, values, empty, merge, named);
   }
+
   /**
    * Opens this node's copy, as an {@link EventualStore} with members does.
    *
@@ -136,8 +137,8 @@ public interface MergingStore<K, V> extends Lifecycle {
    * refuses writes from then on. Each node stores the change, so it may be opened with the same
    * members as before.
    *
-   * <p>Fails with {@link io.quorate.core.RefusedException}, and nothing has changed, if a member
-   * is up and has not opened the store, or runs release 0.1: then call {@link #changeMembers} on each.
+   * <p>Fails with {@link io.quorate.core.RefusedException}, and nothing has changed, if a member is
+   * up and has not opened the store, or runs release 0.1: then call {@link #changeMembers} on each.
    *
    * @param members all nodes of the store, without those that are to go
    */

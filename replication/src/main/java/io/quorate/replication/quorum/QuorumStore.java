@@ -39,9 +39,9 @@ public interface QuorumStore<K, V> extends KeyValue<K, V>, Lifecycle {
    * Opens the store called {@code name} on this node of a cluster, in the directory {@code name}.
    * Returns at once; calls wait within their time-out until the store is formed.
    *
-   * <p>Each key has three replicas, in distinct zones as far as possible, and the keys move with the
-   * list of nodes. A new store serves once all listed nodes have opened it. If the directory cannot
-   * be used, {@link #ended} fails.
+   * <p>Each key has three replicas, in distinct zones as far as possible, and the keys move with
+   * the list of nodes. A new store serves once all listed nodes have opened it. If the directory
+   * cannot be used, {@link #ended} fails.
    *
    * @param name 1 to 40 of the characters {@code a-z A-Z 0-9 . _ -}; the same on all nodes
    * @param keys must give every key at least one byte
@@ -63,9 +63,9 @@ public interface QuorumStore<K, V> extends KeyValue<K, V>, Lifecycle {
   }
 
   /**
-   * As {@link #open(ClusterNode, String, Codec, Codec, QuorumOptions)}, with the placement in {@code
-   * register}: for a store that has used this register so far, or that begins with a placement of
-   * your own.
+   * As {@link #open(ClusterNode, String, Codec, Codec, QuorumOptions)}, with the placement in
+   * {@code register}: for a store that has used this register so far, or that begins with a
+   * placement of your own.
    */
   static <K, V> QuorumStore<K, V> open(
       ClusterNode cluster,
@@ -78,6 +78,7 @@ public interface QuorumStore<K, V> extends KeyValue<K, V>, Lifecycle {
     return TypedQuorumStore.open(
         cluster, keys, values, named, Optional.of(required("register", register)));
   }
+
   /**
    * Opens this node's replica and begins to serve. The future completes once its disk has been
    * read, on the store's event loop; it does not wait for other nodes. Fails with {@link
@@ -169,8 +170,8 @@ public interface QuorumStore<K, V> extends KeyValue<K, V>, Lifecycle {
    * Gives up what only lost disks held: this node's replica answers quorums from now on with what
    * it has, though it may lack writes that were acknowledged. For when so many disks were lost at
    * once that the replicas wait for each other for ever, and there is no other copy: call it on the
-   * nodes with new disks, once they have received what the others have. A change that waits for dead
-   * replicas ends once this was called on the nodes that receive keys.
+   * nodes with new disks, once they have received what the others have. A change that waits for
+   * dead replicas ends once this was called on the nodes that receive keys.
    */
   CompletableFuture<Void> acceptLoss();
 

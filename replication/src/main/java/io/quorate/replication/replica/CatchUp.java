@@ -28,8 +28,8 @@ import java.util.function.IntUnaryOperator;
  * knows what was forgotten by so many sources that none can have forgotten more. And it <em>has
  * received</em> its keys once it has compared itself with so many serving sources of each of them,
  * all of the new epoch, that every quorum of the epoch before had one of them: then it holds all
- * that was acknowledged under that epoch, and nothing can be any more. Keys that stay where they are
- * need no comparison.
+ * that was acknowledged under that epoch, and nothing can be any more. Keys that stay where they
+ * are need no comparison.
  *
  * <p>A write at a weaker level may be on one source alone. So the move <em>is complete</em> here
  * only once this replica has also compared itself with every source that gives up keys, unless that
@@ -83,6 +83,7 @@ final class CatchUp {
 
   /** True if the move in progress may end with the keys of the sources that still serve. */
   private boolean acceptsLoss;
+
   /** True if this disk is an old copy. */
   private boolean isOldCopy;
 

@@ -277,7 +277,9 @@ public final class Repair implements AutoCloseable {
     onNewerTopology = listener;
   }
 
-  /** Names the peers in this node's zone, whose writes a move must bring even after a short outage. */
+  /**
+   * Names the peers in this node's zone, whose writes a move must bring even after a short outage.
+   */
   public void neighbours(Predicate<NodeId> isNeighbour) {
     transfer.isNeighbour = isNeighbour;
   }
@@ -384,7 +386,9 @@ public final class Repair implements AutoCloseable {
     return table.topology().isReceiver(self) && !catchUp.hasReceived();
   }
 
-  /** Completes once the keys that belong to other replicas are on one of them; see {@link Strays}. */
+  /**
+   * Completes once the keys that belong to other replicas are on one of them; see {@link Strays}.
+   */
   public CompletableFuture<Void> giveStrays() {
     return strays.give();
   }

@@ -31,6 +31,7 @@ final class RepairServer implements Handler {
 
   /** Given the sender of a question, the node that must be in the question's set. */
   private final UnaryOperator<NodeId> member;
+
   private final Supplier<RepairMessage.Standing> standing;
   private final Function<NodeId, CompletableFuture<Void>> firstContact;
   private final BiPredicate<NodeId, List<NodeId>> mayGive;

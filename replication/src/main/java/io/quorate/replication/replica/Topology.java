@@ -33,7 +33,9 @@ public interface Topology {
    */
   List<List<NodeId>> sourcesFor(NodeId node);
 
-  /** The sources that may give up keys which {@code node} will hold. Empty unless keys are moving. */
+  /**
+   * The sources that may give up keys which {@code node} will hold. Empty unless keys are moving.
+   */
   default Set<NodeId> giversTo(NodeId node) {
     return Set.of();
   }

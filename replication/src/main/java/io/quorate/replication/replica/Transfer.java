@@ -50,6 +50,7 @@ final class Transfer {
 
   /** See {@link Repair#neighbours}. */
   Predicate<NodeId> isNeighbour = peer -> false;
+
   private String problem = "";
 
   /** Peers whose comparison is in progress. */
@@ -214,7 +215,8 @@ final class Transfer {
 
   /** Returns whether a peer has been running for a few seconds without opening the store. */
   boolean awaitsOpening() {
-    return unopenedSinceNanos.values().stream().anyMatch(since -> nowNanos() - since >= OPENING_NANOS);
+    return unopenedSinceNanos.values().stream()
+        .anyMatch(since -> nowNanos() - since >= OPENING_NANOS);
   }
 
   private long nowNanos() {
