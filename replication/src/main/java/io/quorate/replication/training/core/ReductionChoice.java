@@ -14,8 +14,11 @@ final class ReductionChoice {
   /** Shorter stalls come from threads and garbage collection, and say nothing about the links. */
   private static final long MIN_INTERVAL_NANOS = 50_000_000;
 
+  /** Saving so few transfers of a model, on a fast link, is not worth the additional messages. */
+  private static final int FEW_MODELS = 4;
+
   /** After a failure, the master reduces for this many times as long as the attempt has taken. */
-  private static final int PAUSE_FACTOR = 8;
+  private static final int PAUSE_FACTOR = 16;
 
   private static final int MAX_FIRST_PAUSE_STEPS = 16;
   private static final int MAX_DOUBLINGS = 3;
@@ -69,8 +72,13 @@ final class ReductionChoice {
     shardNanos = times.shardNanos().orElse(shardNanos);
     long computingNanos = shardNanos * ((shards - 1) / Math.max(1, lanes) + 1);
     masterStepNanos = computingNanos + (workers + shards) * modelNanos.orElse(0);
-    return modelNanos.isEmpty()
-        || computingNanos <= MAX_COMPUTING * 2L * workers * modelNanos.getAsLong();
+    if (modelNanos.isEmpty()) {
+      return true;
+    }
+    long nanos = modelNanos.getAsLong();
+    int savedModels = workers + shards - 2;
+    return (savedModels > FEW_MODELS || savedModels * nanos > MIN_INTERVAL_NANOS)
+        && computingNanos <= MAX_COMPUTING * 2L * workers * nanos;
   }
 
   void beginGathering(long nowNanos) {

@@ -8,12 +8,14 @@ import io.quorate.replication.training.core.MasterCore;
 import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.Segments;
 import io.quorate.replication.training.core.Slice;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 
 /**
- * Fetches the sum of one step from the owners of its segments. A piece of the window is a round,
- * with one segment of each owner, so that all links carry the same load. The core stops a gathering
- * that is too slow. Owned by the master's event loop.
+ * Fetches the sum of one step from the owners of its segments. The first owner's segments stand for
+ * their rounds in the window, which limits the open requests to each owner. The core stops a
+ * gathering that is too slow. Owned by the master's event loop.
  */
 final class Gathering {
   /** Receives the outcome. */
@@ -32,10 +34,14 @@ final class Gathering {
   private final Window window;
   private final Sink sink;
 
-  /** The index of the next segment to request. */
-  private int next;
+  /** The bytes of a round on each link between workers, which carries it once for each shard. */
+  private final int roundBytes;
 
-  private int flyingRounds;
+  /** For each owner, the index of its next segment, and the number of its open requests. */
+  private final int[] next;
+
+  private final int[] flying;
+
   private int missing;
   private boolean stopped;
 
@@ -52,44 +58,51 @@ final class Gathering {
     this.segments = segments;
     this.window = window;
     this.sink = sink;
+    this.roundBytes =
+        segments.roundBytes() * ((gather.holders().size() - 1) / segments.owners() + 1);
+    this.next = IntStream.range(0, segments.owners()).toArray();
+    this.flying = new int[next.length];
     this.missing = segments.count();
   }
 
   void begin() {
     channels.meet(gather.roster());
-    send();
+    // Round by round, so that all owners progress alike.
+    for (int round = 0; round < depth(); round++) {
+      IntStream.range(0, segments.owners()).forEach(this::askNext);
+    }
   }
 
   void stop() {
     stopped = true;
   }
 
-  private void send() {
-    while (!stopped
-        && next < segments.count()
-        && (flyingRounds < Segments.HOPS || window.hasRoom())) {
-      int first = next;
-      next = Math.min(segments.count(), first + segments.owners());
-      flyingRounds++;
-      // Each link between workers carries a round once for each shard of a worker.
-      int copies = (gather.holders().size() - 1) / segments.owners() + 1;
-      Window.Piece piece = window.sent(copies * segments.roundBytes(), scope.nowNanos());
-      CompletableFuture<?>[] round = new CompletableFuture<?>[next - first];
-      for (int owner = 0; owner < round.length; owner++) {
-        round[owner] = ask(owner, segments.get(gather.step(), first + owner));
-      }
-      CompletableFuture.allOf(round).whenComplete((all, failure) -> landed(piece, failure));
-    }
+  private long depth() {
+    return Math.max(Segments.HOPS, window.limitBytes() / roundBytes);
   }
 
-  private void landed(Window.Piece piece, Throwable failure) {
-    flyingRounds--;
-    if (failure == null) {
-      window.answered(piece, scope.nowNanos());
-    } else {
-      window.lost(piece);
+  private void askNext(int owner) {
+    int index = next[owner];
+    if (stopped || index >= segments.count() || flying[owner] >= depth()) {
+      return;
     }
-    send();
+    next[owner] += segments.owners();
+    flying[owner]++;
+    Optional<Window.Piece> piece =
+        owner == 0 ? Optional.of(window.sent(roundBytes, scope.nowNanos())) : Optional.empty();
+    ask(owner, segments.get(gather.step(), index))
+        .whenComplete(
+            (floats, failure) -> {
+              if (failure == null) {
+                piece.ifPresent(sent -> window.answered(sent, scope.nowNanos()));
+              } else {
+                piece.ifPresent(window::lost);
+              }
+              flying[owner]--;
+              // A second request lets the depth grow with the window.
+              askNext(owner);
+              askNext(owner);
+            });
   }
 
   private CompletableFuture<?> ask(int owner, PeerMessage.Segment segment) {
