@@ -9,9 +9,11 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 /** Runs the same random jobs and faults with the default reduction and on the master. */
 @Tag("campaign")
@@ -182,6 +184,7 @@ class ReductionComparisonTest {
   }
 
   @Test
+  @Timeout(value = 30, unit = TimeUnit.MINUTES)
   void the_default_finishes_with_the_masters_bits_in_at_most_a_quarter_more_time() {
     List<Double> ratios = new ArrayList<>();
     List<Integer> slow = new ArrayList<>();
