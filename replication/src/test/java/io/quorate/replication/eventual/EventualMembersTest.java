@@ -194,7 +194,8 @@ class EventualMembersTest {
       cluster.await(cluster.store(0).changeMembersEverywhere(cluster.ids));
       // All others have told each other by then, and ask no more.
       cluster.simulation.run(Duration.ofSeconds(3));
-      cluster.nodes.get(2).crash();
+      // With its disk, the node would remember the change.
+      cluster.nodes.get(2).wipe();
       // One after the other: nobody tells the first before it has told what it was opened with.
       for (int late : List.of(2, 1)) {
         cluster.nodes.get(late).restart();
