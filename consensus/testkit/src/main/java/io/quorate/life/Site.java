@@ -25,7 +25,7 @@ final class Site<S> implements AutoCloseable {
   private static final int PROBE_SECONDS = 8;
 
   /** Far more than any life takes; ends a loop that takes no time. */
-  private static final long MAX_EVENTS = 8_000_000;
+  private static final long MAX_EVENTS = 5_000_000;
 
   final Plan plan;
   final Simulation simulation;

@@ -122,4 +122,11 @@ class ClusterLifeTest {
     System.out.println(
         "the lives of the seeds " + first + " to " + (seed - 1) + " kept all promises");
   }
+
+  @Test
+  void a_node_from_an_image_of_its_disk_catches_up_under_the_same_leader() {
+    ClusterLife.Outcome outcome = lives.run(plan(3, Step.OLD_DIRECTORY));
+    assertThat(outcome.violated()).as("%s", outcome.story()).isEmpty();
+    assertThat(outcome.story()).noneMatch(line -> line.contains("the operator restarts"));
+  }
 }

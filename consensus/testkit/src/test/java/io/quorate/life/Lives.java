@@ -35,6 +35,9 @@ public final class Lives {
     for (; done < count && System.nanoTime() - beganNanos < limitNanos; done++) {
       ClusterLife.Outcome outcome = lives.run(first + done);
       outcome.occurrences().forEach((kind, times) -> occurrences.merge(kind, times, Integer::sum));
+      if (done % 20 == 19) {
+        System.out.println((done + 1) + " lives");
+      }
       if (outcome.violated().isPresent()) {
         failed++;
         System.out.println(

@@ -23,6 +23,10 @@ public final class Progress {
   Mode mode = Mode.PROBE;
   long matchIndex;
   long nextIndex;
+
+  /** The latest round of a message that the peer has accepted. */
+  long matchedRound;
+
   boolean probing;
 
   /** True while entries for this peer are read from the log's files. */

@@ -234,7 +234,11 @@ public final class Replication {
 
   void answered(Progress peer, AppendReply reply) {
     if (reply.success()) {
+      peer.matchedRound = Math.max(peer.matchedRound, reply.round());
       succeeded(peer, reply.index());
+    } else if (hasLostEntries(peer, reply)) {
+      peer.matchIndex = 0;
+      peer.probe(Math.min(reply.index(), reply.hint()));
     } else if (isNews(peer, reply)) {
       peer.probe(Math.min(reply.index(), reply.hint()));
     } else {
@@ -265,6 +269,16 @@ public final class Replication {
       return;
     }
     peer.matched(index);
+  }
+
+  /**
+   * Returns whether a peer lacks entries that it has acknowledged in an earlier round: its disk was
+   * restored from an image. It would otherwise reject the same message for ever.
+   */
+  private static boolean hasLostEntries(Progress peer, AppendReply reply) {
+    return peer.mode != Progress.Mode.SNAPSHOT
+        && reply.index() <= peer.matchIndex
+        && reply.round() > peer.matchedRound;
   }
 
   /**
