@@ -141,13 +141,18 @@ public final class Cluster implements ClusterNode, Lifecycle {
     parts.push(ClosingStage.JOBS.add(environment, coordination::drain));
   }
 
-  /** A cluster that has not begun has no other record of its nodes than the founders. */
+  /**
+   * A cluster that has not begun has no other record of its nodes than the founders, and a member
+   * that has called.
+   */
   private CompletableFuture<Report> report(Founding.Start start) {
+    SortedSet<NodeId> known = new TreeSet<>(start.founders());
+    Identity.of(environment()).heardFrom().ifPresent(known::add);
     return CompletableFuture.completedFuture(
         readiness
             .report()
             .with("founders", start.founders())
-            .with("members", founding.hasLog() ? List.of() : start.founders()));
+            .with("members", founding.hasLog() ? List.of() : known));
   }
 
   /** Closes a part with the cluster or its environment. Returns a way to release the part. */

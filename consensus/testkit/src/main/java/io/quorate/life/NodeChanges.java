@@ -3,9 +3,7 @@ package io.quorate.life;
 import io.quorate.cli.SimulatedCommandLine.Result;
 import io.quorate.core.NodeId;
 import io.quorate.core.sim.SimDisk;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedSet;
@@ -27,9 +25,6 @@ final class NodeChanges<S> {
 
   /** The directories of removed nodes, as they were when the machines were switched off. */
   final Map<Machine<S>, SimDisk> discarded = new LinkedHashMap<>();
-
-  /** The members whose removal has been asked for, and has not succeeded yet. */
-  private final List<Machine<S>> leaving = new ArrayList<>();
 
   NodeChanges(Site<S> site, Faults<S> faults, Console<S> console, Operator<S> operator) {
     this.site = site;
@@ -55,7 +50,7 @@ final class NodeChanges<S> {
 
   /** Removes a member, after adding nodes so that three stay. */
   void remove(Machine<S> old) {
-    while (site.members.size() - leaving.size() < 4) {
+    while (site.members.size() - site.leaving.size() < 4) {
       add();
     }
     if (site.members.contains(old)) {
@@ -67,7 +62,7 @@ final class NodeChanges<S> {
 
   /** Takes a dead node out of the cluster. */
   void retire(Machine<S> dead) {
-    if (site.members.size() - leaving.size() > 3) {
+    if (site.members.size() - site.leaving.size() > 3) {
       remove(dead);
     } else {
       replace(dead);
@@ -87,7 +82,7 @@ final class NodeChanges<S> {
 
   private void destroy(Machine<S> old) {
     site.members.remove(old);
-    leaving.remove(old);
+    site.leaving.remove(old);
     old.switchOff();
     if (!old.dead) {
       discarded.put(old, old.node.copyOfDisk());
@@ -101,7 +96,7 @@ final class NodeChanges<S> {
    * ones.
    */
   private void insist(String command, Optional<Machine<S>> old) {
-    old.ifPresent(leaving::add);
+    old.ifPresent(site.leaving::add);
     for (int attempt = 1; ; attempt++) {
       Result result = console.change(command + " --patience=" + 30 * attempt + "s --execute");
       if (old.isPresent() && !old.get().dead && LOSS.matcher(result.text()).find()) {
@@ -124,7 +119,7 @@ final class NodeChanges<S> {
         if (result.text().contains("start or remove these nodes")) {
           // A shard cannot move to a dead node.
           site.members.stream()
-              .filter(other -> other.dead && !leaving.contains(other))
+              .filter(other -> other.dead && !site.leaving.contains(other))
               .findFirst()
               .ifPresent(this::retire);
         }

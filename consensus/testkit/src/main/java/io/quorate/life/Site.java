@@ -39,6 +39,9 @@ final class Site<S> implements AutoCloseable {
   /** The nodes of the cluster, as the commands have confirmed them. */
   final List<Machine<S>> members = new ArrayList<>();
 
+  /** The members whose removal has been asked for, and has not succeeded yet. */
+  final List<Machine<S>> leaving = new ArrayList<>();
+
   /** The settings of new machines. */
   Machine.Program<S> program;
 

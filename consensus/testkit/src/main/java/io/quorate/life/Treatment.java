@@ -36,7 +36,9 @@ final class Treatment<S> {
     long beganNanos = site.simulation.nowNanos();
     Diagnosis diagnosis = new Diagnosis(console.ask("doctor"));
     if (diagnosis.isHealthy() && faults.areClearCut()) {
-      Optional<String> outage = site.outage(site.members, 30);
+      Optional<String> outage =
+          site.outage(
+              site.members.stream().filter(member -> !site.leaving.contains(member)).toList(), 30);
       // The survey takes three seconds, and a node needs as long to notice a silent peer.
       if (outage.isPresent() && faults.areSteadySince(beganNanos - 5_000_000_000L)) {
         throw Check.HONESTY.violated("doctor found no problem, but for 30 s " + outage.get());

@@ -90,7 +90,7 @@ class ClusterLifeTest {
                   public CompletableFuture<?> work(Cluster cluster, RandomGenerator random) {
                     return cluster
                         .store("notes", Codec.STRING, Codec.BYTES)
-                        .put("key", new byte[10_000]);
+                        .put("key", new byte[100_000]);
                   }
 
                   private void chatter(Cluster cluster) {
@@ -128,5 +128,50 @@ class ClusterLifeTest {
     ClusterLife.Outcome outcome = lives.run(plan(3, Step.OLD_DIRECTORY));
     assertThat(outcome.violated()).as("%s", outcome.story()).isEmpty();
     assertThat(outcome.story()).noneMatch(line -> line.contains("the operator restarts"));
+  }
+
+  @Test
+  void doctor_names_a_sharded_store_that_only_some_nodes_have_opened() {
+    try (Site<Shop> site = founded(3)) {
+      site.life.versions.put(site.members.get(0).id, 1);
+      site.members.get(0).stop();
+      site.members.get(0).start();
+      site.run(20_000);
+      assertThat(new Console<>(site).ask("doctor").text())
+          .contains("The sharded added1 has not begun");
+    }
+  }
+
+  @Test
+  void can_stop_notices_that_the_other_nodes_do_not_reach_each_other() {
+    try (Site<Shop> site = founded(3)) {
+      Console<Shop> console = new Console<>(site);
+      site.simulation
+          .network()
+          .partition(List.of(site.members.get(0).id), List.of(site.members.get(2).id));
+      site.run(10_000);
+      // The operator reaches the cluster only through the node in the middle.
+      site.members.retainAll(List.of(site.members.get(1)));
+      assertThat(console.ask("can-stop n2").text()).contains("No.", "Seen from n1");
+    }
+  }
+
+  @Test
+  void an_empty_founder_leads_doctor_to_the_member_that_has_called() {
+    try (Site<Shop> site = founded(1)) {
+      Machine<Shop> founder = site.members.get(0);
+      Console<Shop> console = new Console<>(site);
+      assertThat(console.change("add " + site.newMachine() + " --execute").code()).isZero();
+      site.run(10_000);
+      founder.node.wipe();
+      site.run(10_000);
+      assertThat(console.ask("doctor").text()).contains("stop n2, run this on its machine");
+    }
+  }
+
+  private static Site<Shop> founded(int size) {
+    Site<Shop> site = new Site<>(plan(size), ShopApplication::new, Site.names(size));
+    site.found();
+    return site;
   }
 }

@@ -35,6 +35,18 @@ final class Ledger {
         .thenRun(() -> writes.add(new Write(key, level, beganNanos, life.simulation().nowNanos())));
   }
 
+  /** The keys whose writes may have come before that of {@code key}, and that key. */
+  List<String> notAfter(String key) {
+    // A write without an acknowledgement may take effect at any later time.
+    long endNanos =
+        writes.stream()
+            .filter(write -> write.key().equals(key))
+            .mapToLong(Write::acknowledgedNanos)
+            .findFirst()
+            .orElse(Long.MAX_VALUE);
+    return writes.stream().filter(write -> write.beganNanos() <= endNanos).map(Write::key).toList();
+  }
+
   /** Requires that {@code found} has all keys that the cluster owes, and no foreign value. */
   void require(Check check, Map<String, String> found) {
     found.forEach(

@@ -119,11 +119,11 @@ final class StoresWorkload {
                     .thenAccept(latest -> latest.ifPresent(info -> supersede(info, found)))));
   }
 
-  /** A checkpoint stands for all earlier steps. */
-  private static void supersede(CheckpointInfo latest, Map<String, String> found) {
-    for (long step = 0; step <= latest.step(); step++) {
-      found.put("k" + step, latest.metadata().get("owner"));
-    }
+  /** The newest checkpoint stands for all that were saved before it. */
+  private void supersede(CheckpointInfo latest, Map<String, String> found) {
+    checkpoints
+        .notAfter("k" + latest.step())
+        .forEach(key -> found.put(key, latest.metadata().get("owner")));
   }
 
   private static CompletableFuture<?> copy(

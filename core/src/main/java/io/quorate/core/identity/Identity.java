@@ -170,6 +170,11 @@ public final class Identity implements Network.Gate {
     return heard.map(Contact::id);
   }
 
+  /** The node at which this process has {@linkplain #heard met} a {@code Cluster}. */
+  public synchronized Optional<NodeId> heardFrom() {
+    return heard.map(Contact::peer);
+  }
+
   /** The evidence that this node's cluster exists already; empty if there is none. */
   public synchronized Optional<String> knownCluster() {
     return own.filter(ClusterId::isAgreed)

@@ -118,6 +118,8 @@ final class Backup extends Operation {
     Part part = survey.best(parts);
     if (parts.stream().allMatch(each -> each.report().has("unreported"))) {
       throw new RefusedException(part.title() + ": " + part.report().text("unreported"));
+    } else if (survey.isPending(part.title())) {
+      out.say(part.title() + " has not begun, and has no data.");
     } else if (part.kind().equals("sharded")) {
       saveShards(survey, parts, archive);
     } else if (isSaved(parts)) {
@@ -148,7 +150,11 @@ final class Backup extends Operation {
           "a backup of " + store.name() + " needs this release on " + survey.nodesThatAre("older"));
     }
     Map<String, List<String>> shards = shardsByLeader(survey, parts);
-    if (shards.isEmpty()) {
+    if (shards.isEmpty()
+        && (!survey.ofKind("cluster").isEmpty() || survey.group(store.name() + ".0").isPresent())) {
+      // Nodes that have just started look like those of a store without data.
+      throw new RefusedException("no node knows the shards of " + store.name() + " yet; try again");
+    } else if (shards.isEmpty()) {
       out.say(store.title() + " is not formed, and has no data.");
       return;
     }

@@ -1,5 +1,6 @@
 package io.quorate.cli;
 
+import io.quorate.core.OperationException;
 import io.quorate.core.admin.Report;
 import java.util.ArrayList;
 import java.util.List;
@@ -11,6 +12,8 @@ import picocli.CommandLine.Parameters;
 /** Says whether a node may stop now. */
 @Command(name = "can-stop", description = "Say whether all data keeps its quorum without a node.")
 final class CanStop extends Operation {
+  private static final int MAX_WITNESSES = 6;
+
   @Parameters(paramLabel = "NODE", description = "The name of the node.")
   private String node;
 
@@ -22,6 +25,22 @@ final class CanStop extends Operation {
   public Integer call() {
     Survey survey = session().survey();
     survey.require(node);
+    List<String> reasons = risks(survey);
+    for (String other : witnesses(survey)) {
+      if (reasons.isEmpty()) {
+        reasons.addAll(risksSeenBy(other));
+      }
+    }
+    out.field("canStop", reasons.isEmpty());
+    if (!survey.isUp(node) && !survey.isOlder(node) && !reasons.isEmpty()) {
+      reasons.add(node + " does not answer, but may be running behind a broken link.");
+    }
+    out.say(reasons.isEmpty() ? "Yes: all data keeps its quorum without " + node + "." : "No.");
+    reasons.forEach(out::say);
+    return reasons.isEmpty() ? Main.DONE : Main.NO;
+  }
+
+  private List<String> risks(Survey survey) {
     List<String> reasons = new ArrayList<>(groupsAtRisk(survey));
     for (List<Part> parts : survey.components(part -> !part.kind().equals("group"))) {
       String kind = parts.get(0).kind();
@@ -32,13 +51,29 @@ final class CanStop extends Operation {
       }
     }
     addUnknown(survey, reasons);
-    out.field("canStop", reasons.isEmpty());
-    if (!survey.isUp(node) && !survey.isOlder(node) && !reasons.isEmpty()) {
-      reasons.add(node + " does not answer, but may be running behind a broken link.");
+    return reasons;
+  }
+
+  /** Some voters that stay. They must reach each other, which no other node can tell. */
+  private List<String> witnesses(Survey survey) {
+    return survey.groups().stream()
+        .filter(group -> group.voters().contains(node))
+        .flatMap(group -> group.voters().stream())
+        .filter(other -> !other.equals(node) && survey.isUp(other))
+        .distinct()
+        .limit(MAX_WITNESSES)
+        .toList();
+  }
+
+  private List<String> risksSeenBy(String witness) {
+    try {
+      return risks(session().surveyFrom(witness)).stream()
+          .map(risk -> "Seen from " + witness + ": " + risk)
+          .toList();
+    } catch (OperationException unreachable) {
+      // Reports need only one reachable node, so the operator may have no route to the others.
+      return List.of();
     }
-    out.say(reasons.isEmpty() ? "Yes: all data keeps its quorum without " + node + "." : "No.");
-    reasons.forEach(out::say);
-    return reasons.isEmpty() ? Main.DONE : Main.NO;
   }
 
   /** A component loses nothing with a node that has not opened it, or before it has begun. */

@@ -28,7 +28,23 @@ final class ClusterChecks {
         checkUnopened(gap);
       }
     }
+    now.components(part -> now.isPending(part.title()) && before.isPending(part.title()))
+        .forEach(this::checkPending);
     return findings;
+  }
+
+  /** A component that has not begun has no members, so it leaves no gap. */
+  private void checkPending(List<Part> parts) {
+    Part first = parts.get(0);
+    if (now.gap(first.kind(), first.name()).texts("unopened").isEmpty()) {
+      findings.add(
+          new Finding(
+              "The " + first.kind() + " " + first.name() + " has not begun.",
+              "Only "
+                  + Units.names(parts.stream().map(Part::node).sorted().toList())
+                  + " have opened it.",
+              "Open the same components on all nodes, or finish the update."));
+    }
   }
 
   /** The nodes that are not ready. Other findings give better causes, if there are any. */

@@ -103,14 +103,18 @@ final class Session implements AutoCloseable {
     return environment.clock().wallMillis();
   }
 
+  /** The reports of all nodes, as {@code node} can collect them. */
+  Survey surveyFrom(String node) {
+    Report arguments = Report.of("millis", silence.toMillis());
+    return new Survey(await(send(node, "gather", arguments, silence.multipliedBy(8))), node);
+  }
+
   /** The reports of all nodes. */
   Survey survey() {
     RuntimeException last = null;
     for (String contact : contacts) {
       try {
-        Report arguments = Report.of("millis", silence.toMillis());
-        Survey survey =
-            new Survey(await(send(contact, "gather", arguments, silence.multipliedBy(8))), contact);
+        Survey survey = surveyFrom(contact);
         if (!survey.isEmpty()) {
           return learn(survey);
         }

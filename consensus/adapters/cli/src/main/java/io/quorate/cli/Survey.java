@@ -149,7 +149,10 @@ final class Survey {
   Part best(List<Part> parts) {
     Optional<Group> group = group(parts.get(0).report().text("group"));
     return parts.stream()
-        .min(Comparator.comparing(part -> group.map(known -> known.rank(part.node())).orElse(0)))
+        .min(
+            Comparator.<Part, Integer>comparing(
+                    part -> group.map(known -> known.rank(part.node())).orElse(0))
+                .thenComparing(part -> part.report().has("ready") && !part.report().flag("ready")))
         .orElseThrow();
   }
 
