@@ -29,6 +29,9 @@ module io.quorate.core {
       io.quorate.replication;
   exports io.quorate.core.identity to
       io.quorate.consensus;
+  exports io.quorate.core.rights to
+      io.quorate.cli,
+      io.quorate.consensus;
   exports io.quorate.core.sim;
   exports io.quorate.core.lsm to
       io.quorate.replication,

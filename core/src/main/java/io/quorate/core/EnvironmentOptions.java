@@ -20,6 +20,7 @@ import java.util.Optional;
  *     its handler and back without a change of thread
  * @param metrics where it reports
  * @param zone the group of machines that fail together, such as a region or a data centre
+ * @param rights the file that names members, operators and the grants of clients
  */
 public record EnvironmentOptions(
     NodeId self,
@@ -28,7 +29,8 @@ public record EnvironmentOptions(
     TransportOptions transport,
     int loops,
     Metrics metrics,
-    Optional<String> zone) {
+    Optional<String> zone,
+    Optional<Path> rights) {
   public EnvironmentOptions {
     Objects.requireNonNull(self, "self");
     Text.requireName("cluster", cluster);
@@ -39,6 +41,19 @@ public record EnvironmentOptions(
     }
     Objects.requireNonNull(metrics, "metrics");
     Objects.requireNonNull(zone, "zone").ifPresent(name -> Text.requireName("zone", name));
+    Objects.requireNonNull(rights, "rights");
+  }
+
+  /** Creates the options of a node without a file of rights. */
+  public EnvironmentOptions(
+      NodeId self,
+      String cluster,
+      Optional<Path> dataDirectory,
+      TransportOptions transport,
+      int loops,
+      Metrics metrics,
+      Optional<String> zone) {
+    this(self, cluster, dataDirectory, transport, loops, metrics, zone, Optional.empty());
   }
 
   /** Creates the options of a node without a zone. */
@@ -64,7 +79,7 @@ public record EnvironmentOptions(
   /** Files below {@code dataDirectory}, which is made if need be and must be this node's alone. */
   public EnvironmentOptions withDataDirectory(Path dataDirectory) {
     return new EnvironmentOptions(
-        self, cluster, Optional.of(dataDirectory), transport, loops, metrics, zone);
+        self, cluster, Optional.of(dataDirectory), transport, loops, metrics, zone, rights);
   }
 
   /** Peers are accepted at {@code listen}; port 0 asks for any free one. */
@@ -96,21 +111,33 @@ public record EnvironmentOptions(
   }
 
   public EnvironmentOptions withTransport(TransportOptions transport) {
-    return new EnvironmentOptions(self, cluster, dataDirectory, transport, loops, metrics, zone);
+    return new EnvironmentOptions(
+        self, cluster, dataDirectory, transport, loops, metrics, zone, rights);
   }
 
   public EnvironmentOptions withLoops(int loops) {
-    return new EnvironmentOptions(self, cluster, dataDirectory, transport, loops, metrics, zone);
+    return new EnvironmentOptions(
+        self, cluster, dataDirectory, transport, loops, metrics, zone, rights);
   }
 
   public EnvironmentOptions withMetrics(Metrics metrics) {
-    return new EnvironmentOptions(self, cluster, dataDirectory, transport, loops, metrics, zone);
+    return new EnvironmentOptions(
+        self, cluster, dataDirectory, transport, loops, metrics, zone, rights);
   }
 
   /** States the node's zone, as a {@linkplain Text#requireName name}. */
   public EnvironmentOptions withZone(String zone) {
     Text.requireName("zone", zone);
     return new EnvironmentOptions(
-        self, cluster, dataDirectory, transport, loops, metrics, Optional.of(zone));
+        self, cluster, dataDirectory, transport, loops, metrics, Optional.of(zone), rights);
+  }
+
+  /**
+   * Reads the roles of peers from {@code file}, and again within seconds of each change. The system
+   * property {@code quorate.rights} names the default.
+   */
+  public EnvironmentOptions withRights(Path file) {
+    return new EnvironmentOptions(
+        self, cluster, dataDirectory, transport, loops, metrics, zone, Optional.of(file));
   }
 }

@@ -33,7 +33,11 @@ final class AgreedIdentity {
   /** See {@link ClusterId#founders}. */
   private final int founders;
 
-  AgreedIdentity(Coordination coordination, Scope scope, Founding founding, int founders) {
+  /** False if the log is in memory. The id must then end with it, or no cluster could begin. */
+  private final boolean durable;
+
+  AgreedIdentity(
+      Coordination coordination, Scope scope, Founding founding, int founders, boolean durable) {
     this.environment = coordination.all().environment();
     this.identity = Identity.of(environment);
     this.scope = scope;
@@ -41,6 +45,7 @@ final class AgreedIdentity {
     this.store =
         coordination.all().view(Codec.STRING.encode("cluster/"), Codec.STRING, ClusterId.CODEC);
     this.founders = founders;
+    this.durable = durable;
   }
 
   /** Completes when this node has the id. Call this once the node is a member. */
@@ -98,7 +103,9 @@ final class AgreedIdentity {
     return scope.blocking(
         environment.blockingExecutor("identity"),
         () -> {
-          identity.store(id);
+          if (durable) {
+            identity.store(id);
+          }
           return null;
         });
   }

@@ -111,7 +111,9 @@ public final class Cluster implements ClusterNode, Lifecycle {
     this.end = new JointEnd(environment);
     end.failWith(coordination.ended());
     Identity.of(environment).join(new IdentityMember());
-    AgreedIdentity identity = new AgreedIdentity(coordination, scope, founding, start.checksum());
+    AgreedIdentity identity =
+        new AgreedIdentity(
+            coordination, scope, founding, start.checksum(), raft.options().durable());
     this.begun = raft.ready().thenCompose(opened -> founding.begin(start));
     this.joined =
         begun.thenCompose(member -> identity.begin()).thenCompose(agreed -> entries.begin());
@@ -233,7 +235,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
     Cluster cluster = new Cluster(raft, coordination, options.stores(), start);
     cluster.ownsEnvironment = true;
     cluster.topics(options.topics());
-    Admin.of(environment).listen(cluster::followUnlessAdopted);
+    Admin.of(environment).listen(cluster::followUnlessAdopted, cluster::unfollowUnlessAdopted);
     options
         .removalAfter()
         .ifPresent(
@@ -246,6 +248,12 @@ public final class Cluster implements ClusterNode, Lifecycle {
   private void followUnlessAdopted(String title, Operable.Movable component) {
     if (!adopted.contains(title)) {
       nodes().follow(title, component::use);
+    }
+  }
+
+  private void unfollowUnlessAdopted(String title) {
+    if (!adopted.contains(title)) {
+      nodes().unfollow(title);
     }
   }
 

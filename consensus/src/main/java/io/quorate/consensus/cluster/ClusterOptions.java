@@ -74,7 +74,8 @@ public record ClusterOptions(
 
   /**
    * The settings for a node of the cluster {@code quorate}, with its files in {@code
-   * quorate-data/NAME}. Addresses other than loopback need {@linkplain #withTls TLS}.
+   * quorate-data/NAME}. Addresses other than loopback need {@linkplain #withTls TLS}. The node
+   * listens on its literal address, or on all interfaces if it has a host name.
    *
    * @param node the name of a founder, or {@code NAME=HOST:PORT}
    * @param founders {@code NAME=HOST:PORT} of each founder, separated by commas, semicolons or
@@ -100,11 +101,11 @@ public record ClusterOptions(
     Map.Entry<NodeId, Address> self = node.contains("=") ? parse("node", node) : find(node, first);
     Address address = self.getValue();
     String host = address.host().toLowerCase(Locale.ROOT);
-    boolean loopback = host.startsWith("127.") || List.of("localhost", "::1").contains(host);
+    boolean literal = host.matches("[0-9.]+|.*:.*|localhost");
     // The name of a container may not resolve yet when it starts.
     TransportOptions transport =
         TransportOptions.defaults()
-            .withListen(loopback ? address : new Address("0.0.0.0", address.port()))
+            .withListen(literal ? address : new Address("0.0.0.0", address.port()))
             .withAdvertise(address.host())
             .withPeers(List.copyOf(first.values()));
     return new ClusterOptions(
@@ -152,7 +153,8 @@ public record ClusterOptions(
                 old.transport(),
                 old.loops(),
                 old.metrics(),
-                old.zone()));
+                old.zone(),
+                old.rights()));
   }
 
   /**

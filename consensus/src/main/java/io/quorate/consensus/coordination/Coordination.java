@@ -4,7 +4,6 @@ import io.quorate.consensus.election.DistributedLock;
 import io.quorate.consensus.election.LeaderElection;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
-import io.quorate.consensus.replica.OwnKeys;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.SharedCounter;
 import io.quorate.consensus.store.SharedSemaphore;
@@ -51,15 +50,6 @@ public final class Coordination implements Lifecycle {
   static final String GROUP = "coordination";
   private static final Duration LOCK_TTL = Duration.ofSeconds(10);
   private static final int MAX_COUNTERS = 1_000;
-
-  /** Marks the store as part of a component. Users reach it too, so keys are still copied. */
-  private static final OwnKeys KEYS =
-      new OwnKeys() {
-        @Override
-        public byte[] encode(byte[] key) {
-          return key.clone();
-        }
-      };
 
   private final ConsistentStore<byte[], byte[]> all;
 
@@ -122,8 +112,10 @@ public final class Coordination implements Lifecycle {
   }
 
   private static Coordination start(Raft raft, Collection<NodeId> members, StoreOptions options) {
+    CoordinationKeys keys = new CoordinationKeys();
     ConsistentStore<byte[], byte[]> all =
-        ConsistentStore.open(raft, GROUP, members, KEYS, Codec.BYTES, options);
+        ConsistentStore.open(raft, GROUP, members, keys, Codec.BYTES, options);
+    keys.group = all.node();
     return new Coordination(all, Optional.of(all.node()));
   }
 

@@ -15,6 +15,7 @@ import io.quorate.consensus.store.Versioned;
 import io.quorate.consensus.time.Spans;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
+import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
@@ -397,6 +398,7 @@ public final class NodeList implements AutoCloseable {
       repeat(() -> listing(deadlineNanos))
           .thenCompose(found -> check(found.value().nodes()))
           .thenCompose(checked -> repeat(this::write))
+          .whenComplete((number, failure) -> written |= failure == null && number.isPresent())
           .thenCompose(
               number ->
                   number.isPresent()
@@ -457,7 +459,6 @@ public final class NodeList implements AutoCloseable {
                 if (next.isEmpty()) {
                   return CompletableFuture.completedFuture(Optional.empty());
                 }
-                written = true;
                 return needsNewList(now, next)
                     .thenCompose(
                         needed ->
@@ -470,6 +471,9 @@ public final class NodeList implements AutoCloseable {
     private CompletableFuture<Optional<Long>> write(
         Versioned<Listing> found, SortedSet<NodeId> next) {
       return replace(found, next)
+          .whenComplete(
+              (held, failure) ->
+                  written |= failure != null && !OperationException.hadNoEffect(failure))
           .thenCompose(
               replaced ->
                   replaced
@@ -539,7 +543,7 @@ public final class NodeList implements AutoCloseable {
     }
 
     private Void failed(Throwable cause) {
-      if (!written) {
+      if (!written && !(cause instanceof IndeterminateException)) {
         throw new CompletionException(cause);
       }
       throw new IndeterminateException(

@@ -1,8 +1,10 @@
 package io.quorate.consensus.replica;
 
+import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.rights.Need;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
@@ -57,5 +59,25 @@ public interface OwnKeys extends Codec<byte[]> {
    */
   default List<byte[]> enumerate(byte[] from, byte[] to) {
     return List.of();
+  }
+
+  /** The rights to read {@code key}, or all keys with that prefix unless {@code whole}. */
+  default List<Need> toRead(String group, byte[] key, boolean whole) {
+    return List.of(Need.toRead("store/" + group));
+  }
+
+  /** The rights that {@code peer} needs to write {@code value}, which is empty for a deletion. */
+  default List<Need> toWrite(String group, NodeId peer, byte[] key, Optional<byte[]> value) {
+    return toRead(group, key, true).stream().map(need -> Need.toWrite(need.target())).toList();
+  }
+
+  /** The length of the prefix that all keys of the target of {@code key} have; 0 if none. */
+  default int prefixBytes(byte[] key) {
+    return 0;
+  }
+
+  /** Returns whether the keys include the list of nodes. */
+  default boolean holdsNodes() {
+    return false;
   }
 }

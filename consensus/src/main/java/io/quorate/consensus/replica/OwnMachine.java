@@ -2,8 +2,10 @@ package io.quorate.consensus.replica;
 
 import io.quorate.consensus.raft.Frozen;
 import io.quorate.consensus.raft.ShrinkableStateMachine;
+import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.lsm.RunFile;
+import io.quorate.core.rights.Need;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -30,6 +32,21 @@ public interface OwnMachine<C, R> extends ShrinkableStateMachine<C, R> {
    * Throws if {@code command} was encoded for another kind of state machine. Thread-safe and quick.
    */
   void checkCommand(ByteReader command);
+
+  /** The rights that {@code peer} needs for the encoded {@code command}. Thread-safe. */
+  default List<Need> toApply(NodeId peer, byte[] command) {
+    return List.of(Need.toWrite(Need.ALL));
+  }
+
+  /** The rights that a client needs to ask {@code question}. Thread-safe. */
+  default List<Need> toAnswer(byte[] question) {
+    return List.of(Need.toRead(Need.ALL));
+  }
+
+  /** Returns whether commands can change the list of nodes. */
+  default boolean holdsNodes() {
+    return false;
+  }
 
   /** The executor for commands, if they may wait for the disk; empty for an event loop. */
   default Optional<Executor> executor() {

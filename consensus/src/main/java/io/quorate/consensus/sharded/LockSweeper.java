@@ -4,6 +4,7 @@ import io.quorate.consensus.replica.OwnKeys;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
+import io.quorate.core.rights.Need;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -179,5 +180,11 @@ final class LockSweeper implements OwnKeys {
             }
           });
     }
+  }
+
+  /** All shards count as their store. */
+  @Override
+  public List<Need> toRead(String group, byte[] key, boolean whole) {
+    return List.of(Need.toRead("store/" + group.substring(0, group.lastIndexOf('.'))));
   }
 }

@@ -9,8 +9,8 @@ import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.host.SessionOutbox;
+import io.quorate.core.rights.ServesClients;
 import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,7 +19,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /** Serves the {@link EffectLog} of this replica to sessions outside the group. */
-final class SessionFeed implements Handler, AutoCloseable {
+final class SessionFeed implements ServesClients, AutoCloseable {
   /** A request without effects is answered after this time, as a sign of life. */
   static final long HOLD_NANOS = TimeUnit.MILLISECONDS.toNanos(400);
 

@@ -10,6 +10,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.Faults;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.MemoryShares;
+import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
@@ -24,8 +25,10 @@ import io.quorate.core.pubsub.Outcome;
 import io.quorate.core.pubsub.TopicPattern;
 import io.quorate.core.pubsub.TopicStatus;
 import io.quorate.core.pubsub.host.HistoryFiles;
+import io.quorate.core.pubsub.host.TopicRights;
 import io.quorate.core.pubsub.host.WallTimes;
 import io.quorate.core.pubsub.host.WallTimesFile;
+import io.quorate.core.rights.Need;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -133,6 +136,13 @@ final class TopicMachine implements OwnMachine<TopicCommand, TopicResult> {
   @Override
   public String kind() {
     return "topics";
+  }
+
+  @Override
+  public List<Need> toApply(NodeId peer, byte[] command) {
+    return TopicCommand.CODEC.decode(command).commands().stream()
+        .flatMap(part -> TopicRights.needsOf(part.decode()).stream())
+        .toList();
   }
 
   @Override

@@ -60,6 +60,18 @@ class IdentityTest {
   }
 
   @Test
+  void a_cluster_without_a_durable_log_begins_again_after_a_power_failure() {
+    nodes.options = nodes.options.withRaft(nodes.options.raft().unsafeInMemory());
+    nodes.run(FOUNDERS);
+    String first = idOf("a1");
+
+    Stream.of(FOUNDERS).forEach(name -> nodes.node(name).crash());
+    nodes.run(FOUNDERS);
+
+    assertThat(idOf("a1")).isNotEqualTo(first);
+  }
+
+  @Test
   void rebuilt_founders_fetch_the_data_of_the_nodes_that_were_added() {
     growAndLoseTheFounders();
 

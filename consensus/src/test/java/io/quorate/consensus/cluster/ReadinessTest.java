@@ -6,9 +6,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.StoreOptions;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.admin.Admin;
+import io.quorate.core.admin.Operable;
+import io.quorate.core.admin.Report;
 import io.quorate.core.codec.Codec;
 import java.time.Duration;
 import java.util.List;
+import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -60,10 +65,36 @@ class ReadinessTest {
     for (String name : ALL) {
       nodes.node(name).stop();
       nodes.run(name);
+      // A new shard may be passing its leadership on.
+      nodes.pass(1);
       assertThat(nodes.readyPage(name)).as(name).isEqualTo(200);
     }
 
     nodes.await(nodes.files("n1").put("kept", new byte[1]));
+  }
+
+  @Test
+  void a_closed_component_holds_up_no_change_of_the_nodes() {
+    nodes.run(ALL);
+    Operable.Movable closed =
+        new Operable.Movable() {
+          @Override
+          public CompletableFuture<Report> report() {
+            return CompletableFuture.completedFuture(Report.EMPTY);
+          }
+
+          @Override
+          public CompletableFuture<Void> use(SortedSet<NodeId> listed) {
+            return CompletableFuture.failedFuture(new RefusedException("closed"));
+          }
+        };
+    for (String name : ALL) {
+      Admin.of(nodes.node(name).environment()).register("cache", "old", closed).close();
+    }
+
+    nodes.add("n1", "n4");
+
+    assertThat(nodes.await(nodes.on("n1").nodes().current())).hasSize(4);
   }
 
   @Test

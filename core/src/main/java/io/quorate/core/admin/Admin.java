@@ -4,6 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
+import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
@@ -12,21 +13,22 @@ import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.identity.Identity;
+import io.quorate.core.rights.Rights;
+import io.quorate.core.rights.ServesClients;
 import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -35,13 +37,13 @@ import org.slf4j.LoggerFactory;
  * application serves them on its transport, without code and without another port. Thread-safe.
  *
  * <p>Every peer that the transport admits may read reports. Actions, including those that read
- * values, are for operators: with TLS, the peers that {@link #allow} or the system property {@code
- * quorate.operators} names; without TLS, all peers of a node that listens on a loopback address.
+ * values, are for operators: the peers that the file of rights, {@link #allow} or the system
+ * property {@code quorate.operators} names. Without TLS and without such a file, they are all peers
+ * of a node that listens on a loopback address.
  */
 public final class Admin {
   private static final Logger log = LoggerFactory.getLogger(Admin.class);
   private static final String SERVICE = "quorate.admin";
-  private static final String OPERATORS = "quorate.operators";
   private static final String EXPIRY = "transport_certificate_expiry_seconds";
   private static final String INVALID = "quorate.invalid";
   private static final Duration PATIENCE = Duration.ofMillis(1_500);
@@ -55,7 +57,7 @@ public final class Admin {
   /** Empty on a node without files, and in a simulation. */
   private final Optional<StoreIdentity> storeIdentity;
 
-  private final Set<String> operators = new ConcurrentSkipListSet<>();
+  private final Rights rights;
 
   /** An answer for an HTTP server. */
   public record Page(int status, String contentType, String body) {}
@@ -66,10 +68,7 @@ public final class Admin {
     this.scope = new Scope(loop, environment.clock(), "admin service");
     this.components = new Components(environment, scope);
     this.transfers = new Transfers(environment, scope);
-    Arrays.stream(System.getProperty(OPERATORS, "").split(","))
-        .map(String::strip)
-        .filter(name -> !name.isEmpty())
-        .forEach(operators::add);
+    this.rights = Rights.of(environment);
     this.endpoint = environment.transport().open(SERVICE, loop, new Requests());
     this.storeIdentity =
         Identity.of(environment).hasDirectory()
@@ -92,7 +91,7 @@ public final class Admin {
 
   /** Lets the peers with these names run actions; their certificates prove the names. */
   public void allow(Collection<NodeId> names) {
-    names.forEach(name -> operators.add(name.value()));
+    rights.allow(names);
   }
 
   /**
@@ -118,7 +117,14 @@ public final class Admin {
    * component whose nodes can change. The listener runs on the registering thread.
    */
   public Registration listen(BiConsumer<String, Operable.Movable> listener) {
-    return components.listen(Objects.requireNonNull(listener, "listener"));
+    return listen(listener, title -> {});
+  }
+
+  /** As {@link #listen(BiConsumer)}, and calls {@code closed} when such a component leaves. */
+  public Registration listen(
+      BiConsumer<String, Operable.Movable> listener, Consumer<String> closed) {
+    return components.listen(
+        Objects.requireNonNull(listener, "listener"), Objects.requireNonNull(closed, "closed"));
   }
 
   /** The report of this node and its {@code components}. */
@@ -242,38 +248,76 @@ public final class Admin {
     }
     Optional<String> objection = objection(from);
     if (objection.isPresent()) {
-      log.warn("action refused peer={} action={}", from, Text.quote(action));
+      audit(from, request, "refused");
       throw new RefusedException(objection.get());
     }
     if (Transfers.continues(action)) {
       return transfers.resume(from, action, request, cancelled);
     }
+    // A long action is logged at once too, since the node may end before the action does.
+    audit(from, request, "begun");
+    return CompletableFuture.completedFuture(request)
+        .thenCompose(asked -> act(from, action, asked))
+        .whenComplete((result, failure) -> audit(from, request, outcomeOf(failure)));
+  }
+
+  private static String outcomeOf(Throwable failure) {
+    return failure == null
+        ? "done"
+        : OperationException.hadNoEffect(failure) ? "refused" : "failed";
+  }
+
+  /** Names no keys or values, which may be personal data. */
+  private static void audit(NodeId from, Report request, String outcome) {
+    String target =
+        Stream.of("node", "successor", "lock", "topic", "group")
+            .filter(field -> !request.text(field).isEmpty())
+            .map(field -> " " + field + "=" + Text.quote(request.text(field)))
+            .collect(
+                Collectors.joining(
+                    "", Text.quote(request.text("kind") + "/" + request.text("name")), ""));
+    String line = "action operator={} action={} component={} outcome={}";
+    if (outcome.equals("refused")) {
+      log.warn(line, from, Text.quote(request.text("action")), target, outcome);
+    } else {
+      log.info(line, from, Text.quote(request.text("action")), target, outcome);
+    }
+  }
+
+  private CompletableFuture<Report> act(NodeId from, String action, Report request) {
     Operable component = components.find(request.text("kind"), request.text("name"));
-    log.info(
-        "action operator={} action={} component={}",
-        from,
-        Text.quote(action),
-        Text.quote(request.text("kind") + "/" + request.text("name")));
     return switch (action) {
       case "backup" -> transfers.beginBackup(from, component, request);
       case "restore" -> transfers.beginRestore(from, component, request);
-      default -> components.call(() -> component.act(action, request.with("operator", from)));
+      default ->
+          components.call(
+              () -> component.act(action, request.with("operator", Rights.nameOf(from))));
     };
   }
 
   private Optional<String> objection(NodeId from) {
     boolean tls = environment.transport().certificateExpiry().isPresent();
-    if (from.equals(self())
-        || (tls ? operators.contains(from.value()) : environment.transport().isLocal())) {
+    boolean open =
+        !tls
+            && environment.transport().isLocal()
+            && !rights.restricts(from)
+            && !rights.needGrants();
+    if (from.equals(self()) || rights.isOperator(from) || open) {
       return Optional.empty();
     }
     return Optional.of(
-        tls
-            ? from + " is not an operator of node " + self() + "; list it in -D" + OPERATORS
-            : "node " + self() + " has no TLS, and runs actions only if it listens on loopback");
+        tls || environment.transport().isLocal()
+            ? Rights.nameOf(from)
+                + " is not an operator of node "
+                + self()
+                + "; list it in the file of rights or in -Dquorate.operators"
+            : "node "
+                + self()
+                + " has no TLS, and runs actions only if it listens on loopback,"
+                + " or with -Dquorate.operators=*");
   }
 
-  private final class Requests implements Handler {
+  private final class Requests implements ServesClients {
     @Override
     public void onRequest(Request request) {
       Supplier<CompletableFuture<Report>> work =

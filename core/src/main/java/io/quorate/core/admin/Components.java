@@ -9,6 +9,7 @@ import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.identity.ClusterId;
 import io.quorate.core.identity.Identity;
+import io.quorate.core.rights.Rights;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,6 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /** The registered components of a node, and the report that they make together. Thread-safe. */
@@ -32,7 +34,9 @@ final class Components {
   private final Environment environment;
   private final Scope scope;
   private final SortedMap<String, Entry> entries = new ConcurrentSkipListMap<>();
-  private final List<BiConsumer<String, Operable.Movable>> listeners = new CopyOnWriteArrayList<>();
+  private final List<Listener> listeners = new CopyOnWriteArrayList<>();
+
+  private record Listener(BiConsumer<String, Operable.Movable> opened, Consumer<String> closed) {}
 
   /** Not a record, since a closed registration must remove only its own entry. */
   private static final class Entry {
@@ -54,13 +58,18 @@ final class Components {
     String key = kind + "/" + name;
     Entry entry = new Entry(kind, name, component);
     entries.put(key, entry);
-    listeners.forEach(listener -> announce(listener, key, entry));
-    return () -> entries.remove(key, entry);
+    listeners.forEach(listener -> announce(listener.opened, key, entry));
+    return () -> {
+      if (entries.remove(key, entry) && component instanceof Operable.Movable) {
+        listeners.forEach(listener -> listener.closed.accept(key));
+      }
+    };
   }
 
-  Registration listen(BiConsumer<String, Operable.Movable> listener) {
+  Registration listen(BiConsumer<String, Operable.Movable> opened, Consumer<String> closed) {
+    Listener listener = new Listener(opened, closed);
     listeners.add(listener);
-    entries.forEach((key, entry) -> announce(listener, key, entry));
+    entries.forEach((key, entry) -> announce(opened, key, entry));
     return () -> listeners.remove(listener);
   }
 
@@ -115,6 +124,8 @@ final class Components {
         .with("clusterName", identity.settings().name())
         .with("cluster", identity.id().filter(ClusterId::isAgreed).map(ClusterId::text))
         .with("foreign", foreign)
+        .with("grants", Rights.of(environment).needGrants())
+        .with("local", environment.transport().isLocal())
         .with("release", RELEASE)
         .with("wallMillis", environment.clock().wallMillis())
         .with("certificateExpiryMillis", expiryMillis())

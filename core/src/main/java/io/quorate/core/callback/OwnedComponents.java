@@ -178,10 +178,11 @@ public final class OwnedComponents {
     for (Optional<Hook> hook = take(last); hook.isPresent(); hook = take(last)) {
       Ending ending = begin(hook.get());
       long leftNanos = endNanos - environment.clock().monotonicNanos();
-      // A component that hangs leaves time for the others. Jobs have a limit of their own.
-      boolean shares = next(last).isPresent() && stageOf(hook.get()) != ClosingStage.JOBS;
+      // A component that hangs leaves time for the others. Jobs may be long, and get most of it.
+      long keptNanos = leftNanos / (stageOf(hook.get()) == ClosingStage.JOBS ? 6 : 2);
       if (!Uninterrupted.await(
-          shares ? leftNanos / 2 : leftNanos, left -> hasEnded(ending, left, environment.self()))) {
+          next(last).isPresent() ? leftNanos - keptNanos : leftNanos,
+          left -> hasEnded(ending, left, environment.self()))) {
         log.warn(
             "component not closed in time, closing the environment node={} component={}",
             environment.self(),

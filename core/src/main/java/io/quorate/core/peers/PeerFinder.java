@@ -6,10 +6,11 @@ import io.quorate.core.NodeId;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.rights.Rights;
+import io.quorate.core.rights.ServesClients;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -166,7 +167,7 @@ public final class PeerFinder {
             .open(
                 DEPARTURES,
                 loop,
-                new Handler() {
+                new ServesClients() {
                   @Override
                   public void onMessage(NodeId from, byte[] payload) {
                     read(from, payload, PeerFinder.this::departed);
@@ -361,7 +362,7 @@ public final class PeerFinder {
   }
 
   /** Handles connections and messages about live nodes. */
-  private final class Finding implements Handler {
+  private final class Finding implements ServesClients {
     @Override
     public void onConnected(NodeId peer) {
       connected.add(peer);
@@ -388,11 +389,13 @@ public final class PeerFinder {
     }
   }
 
-  private static List<AnnouncedAddress> read(
+  private List<AnnouncedAddress> read(
       NodeId from, byte[] payload, Consumer<AnnouncedAddress> consumer) {
     try {
       List<AnnouncedAddress> all = AnnouncedAddress.MESSAGE.decode(payload);
-      all.forEach(consumer);
+      // A client can speak only for itself.
+      boolean trusted = Rights.of(environment).isMember(from);
+      all.stream().filter(node -> trusted || node.id().equals(from)).forEach(consumer);
       return all;
     } catch (MalformedException e) {
       log.warn("peer address record not readable peer={} problem={}", from, e.getMessage());

@@ -19,6 +19,7 @@ import io.quorate.core.callback.Waits;
 import io.quorate.core.flow.ClosingTime;
 import io.quorate.core.identity.Identity;
 import io.quorate.core.peers.PeerFinder;
+import io.quorate.core.rights.Rights;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Datagrams;
 import io.quorate.core.transport.Network;
@@ -107,6 +108,10 @@ public final class RealEnvironment implements Environment {
     Identity identity = new Identity(options.self(), clock, identitySettings(options));
     components.shared(Identity.class, () -> identity);
     storage.ifPresent(identity::load);
+    Rights rights =
+        new Rights(options.self(), clock, options.transport().security() instanceof Security.Tls);
+    components.shared(Rights.class, () -> rights);
+    Optional<RightsFile> rightsFile = RightsFile.read(options, rights);
     String threadPrefix = "quorate-" + options.self() + "-";
     this.network =
         join.apply(
@@ -117,7 +122,7 @@ public final class RealEnvironment implements Environment {
                 clock,
                 options.metrics(),
                 seeds,
-                identity));
+                new Checks(identity, rights)));
     List<EventLoop> loops = network.eventLoops();
     this.blocking = new BlockingExecutors(threadPrefix, closed::get, loops.get(0));
     this.callbacks = new CallbackThreads(threadPrefix + "callback-", loops, options.metrics());
@@ -127,7 +132,26 @@ public final class RealEnvironment implements Environment {
     // From the start, so that a node without this service is known to run an older release.
     Report files = Report.of("directory", options.dataDirectory().map(RealEnvironment::absolute));
     Admin.of(this).register("node", "files", () -> CompletableFuture.completedFuture(files));
+    rightsFile.ifPresent(file -> file.follow(this));
     keeper.start(threadPrefix + "open");
+  }
+
+  private record Checks(Identity identity, Rights rights) implements Network.Gate {
+    @Override
+    public byte[] credentials() {
+      return identity.credentials();
+    }
+
+    @Override
+    public String refusal(NodeId peer, byte[] credentials, boolean incoming) {
+      // Only a member's word can stop this node.
+      return identity.refusal(peer, credentials, incoming && rights.isMember(peer));
+    }
+
+    @Override
+    public String refusal(NodeId peer, String service) {
+      return rights.refusal(peer, service);
+    }
   }
 
   private static Identity.Settings identitySettings(EnvironmentOptions options) {

@@ -148,6 +148,11 @@ final class InMemoryTransport implements Transport, Carrier, AutoCloseable {
   }
 
   @Override
+  public Network.Gate gate() {
+    return gate;
+  }
+
+  @Override
   public Clock clock() {
     return clock;
   }

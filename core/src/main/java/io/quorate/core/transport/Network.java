@@ -70,7 +70,7 @@ public final class Network implements AutoCloseable {
     }
   }
 
-  /** The check of a peer during each handshake. Thread-safe; its methods must not block. */
+  /** The checks of peers and of their calls. Thread-safe; its methods must not block. */
   public interface Gate {
     /** The bytes that this node presents to its peers; at most 512. */
     default byte[] credentials() {
@@ -85,6 +85,11 @@ public final class Network implements AutoCloseable {
      * @param incoming true if the peer has made the connection
      */
     default String refusal(NodeId peer, byte[] credentials, boolean incoming) {
+      return "";
+    }
+
+    /** The reason why {@code peer} may not use {@code service}; empty if there is none. */
+    default String refusal(NodeId peer, String service) {
       return "";
     }
   }

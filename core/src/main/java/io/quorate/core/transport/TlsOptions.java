@@ -13,10 +13,10 @@ import java.util.Objects;
  * for each node is both. Public authorities are giving up the second.
  *
  * <p>The files are read again when they have changed. New connections then use what is new;
- * existing ones go on. Files that cannot be read leave everything as it was, with a warning.
+ * existing ones go on. Files that peers would refuse leave everything as it was, with a warning.
  *
  * @param certificates PEM file: this node's certificate, then those between it and an authority
- * @param privateKey PEM file: an RSA or EC key in PKCS#8, unencrypted; readable by its owner, and its
+ * @param privateKey PEM file: an unencrypted key in PKCS#8, PKCS#1 or SEC 1; readable by its owner, and its
  *     group if need be, and by nobody else, where the file system has such permissions
  * @param authorities PEM file: the certificates of the authorities, best of one private to the
  *     cluster

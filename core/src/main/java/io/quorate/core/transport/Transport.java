@@ -48,6 +48,11 @@ public interface Transport {
     return CompletableFuture.completedFuture(List.of());
   }
 
+  /** The reasons why the latest calls of {@link #meet} found no node; empty if there are none. */
+  default String failedVisits() {
+    return "";
+  }
+
   /**
    * Withdraws what {@link #suggestPeer} has noted, since {@code peer} has left. An address that was
    * {@linkplain #setPeer set} stays, and so does one that is still in use.

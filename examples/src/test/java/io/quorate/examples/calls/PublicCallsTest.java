@@ -79,6 +79,7 @@ class PublicCallsTest {
           "shutdown",
           "leave",
           "CheckpointStore.whenArchived",
+          "Coordination.drain",
           "LeaderElection.resign",
           // Only creates a topic on the caller's bus.
           "ParameterStore.announce",

@@ -118,7 +118,8 @@ final class ClusterChecks {
             }
           });
     }
-    return groupsByZone.entrySet().stream()
+    List<String> warnings = new ArrayList<>(openAccess());
+    groupsByZone.entrySet().stream()
         .map(
             each ->
                 "Without zone "
@@ -126,6 +127,22 @@ final class ClusterChecks {
                     + ", there would be no majority for "
                     + Units.names(each.getValue())
                     + ". Use three zones with equally many nodes.")
-        .toList();
+        .forEach(warnings::add);
+    return warnings;
+  }
+
+  private List<String> openAccess() {
+    List<String> open =
+        now.up().stream()
+            .filter(node -> node.has("grants") && !node.flag("grants"))
+            .filter(node -> node.has("certificateExpiryMillis") || !node.flag("local"))
+            .map(node -> node.text("node"))
+            .toList();
+    return open.isEmpty()
+        ? List.of()
+        : List.of(
+            "Every admitted peer may read and write all data on "
+                + Units.names(open)
+                + ", and may add itself as a node. A file of rights limits that.");
   }
 }

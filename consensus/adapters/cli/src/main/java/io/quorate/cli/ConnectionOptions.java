@@ -3,7 +3,10 @@ package io.quorate.cli;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.Text;
 import io.quorate.core.transport.Address;
+import io.quorate.core.transport.Security;
 import io.quorate.core.transport.TlsOptions;
 import java.io.IOException;
 import java.io.InputStream;
@@ -28,12 +31,13 @@ import picocli.CommandLine.ScopeType;
 final class ConnectionOptions {
   private static final int DNS = 2;
   private static final int URI = 6;
+  private static final int MAX_NAME_LENGTH = 64;
 
   @Option(
       names = "--node",
       paramLabel = "HOST:PORT",
       scope = ScopeType.INHERIT,
-      description = "Any node, or several with commas. Default: $QUORATE_NODE.")
+      description = "Any node, or several with commas. Default: $QUORATE_ADDRESS or $QUORATE_NODE.")
   private String nodes;
 
   @Option(
@@ -67,7 +71,8 @@ final class ConnectionOptions {
   @Option(
       names = "--insecure",
       scope = ScopeType.INHERIT,
-      description = "Reach other machines without TLS, for reports only.")
+      description =
+          "Reach other machines without TLS, for reports, or for actions that the nodes allow.")
   private boolean insecure;
 
   @Option(
@@ -79,12 +84,61 @@ final class ConnectionOptions {
   private Duration silence = Duration.ofMillis(1_500);
 
   Session connect(Map<String, String> variables) {
-    List<Address> addresses =
-        Arrays.stream(required(nodes, "node", variables).split(","))
-            .map(address -> Address.parse(address.strip()))
-            .toList();
+    List<Address> addresses = addresses(variables);
     String name = setting(cluster, "cluster", variables).orElse("quorate");
-    Environment environment = Environment.real(options(name, variables));
+    EnvironmentOptions options = options(name, variables);
+    if (options.transport().security() instanceof Security.Tls tls) {
+      Optional<Session> own = asOneOfSeveral(options.self(), tls.options(), name, addresses);
+      if (own.isPresent()) {
+        return own.get();
+      }
+    }
+    return open(options, addresses);
+  }
+
+  /** A pod's QUORATE_NODE is the name of its node, whose address is in another variable. */
+  private List<Address> addresses(Map<String, String> variables) {
+    String given =
+        setting(nodes, "address", variables).orElseGet(() -> required(null, "node", variables));
+    if (!given.contains(":")) {
+      String member = variable("members_" + given.replaceAll("\\W", "_"));
+      String name = given;
+      given =
+          Optional.ofNullable(variables.get(member))
+              .orElseThrow(
+                  () ->
+                      new IllegalArgumentException(
+                          "--node or QUORATE_ADDRESS must be HOST:PORT, was " + Text.quote(name)));
+    }
+    return Arrays.stream(given.strip().split("[,;\\s]+")).map(Address::parse).toList();
+  }
+
+  /**
+   * Connects under a name of this run, so that other commands can use the same certificate. Empty
+   * if that fails, or a node runs {@code 4aa5a810} or earlier and would refuse such a name.
+   */
+  private Optional<Session> asOneOfSeveral(
+      NodeId operator, TlsOptions tls, String name, List<Address> addresses) {
+    String run = operator + ".run-" + UUID.randomUUID().toString().substring(0, 8);
+    if (run.length() > MAX_NAME_LENGTH) {
+      return Optional.empty();
+    }
+    Session session = null;
+    try {
+      session = open(EnvironmentOptions.of(NodeId.of(run), name).withTls(tls), addresses);
+      if (session.survey().up().stream().allMatch(node -> node.has("grants"))) {
+        return Optional.of(session);
+      }
+    } catch (RefusedException e) {
+      // The attempt under the certificate's own name reports the cause.
+    }
+    Optional.ofNullable(session).ifPresent(Session::close);
+    return Optional.empty();
+  }
+
+  private Session open(EnvironmentOptions options, List<Address> addresses) {
+    String name = options.cluster();
+    Environment environment = Environment.real(options);
     try {
       return Session.open(environment, name, addresses, silence, Session::block);
     } catch (RuntimeException e) {

@@ -8,6 +8,7 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.NoServiceException;
+import io.quorate.core.rights.Rights;
 import io.quorate.core.transport.Address;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -70,13 +71,13 @@ final class Session implements AutoCloseable {
     List<NodeId> found =
         visits.stream().flatMap(visit -> visit.getNow(List.of()).stream()).distinct().toList();
     if (found.isEmpty()) {
+      String reasons = environment.transport().failedVisits();
       throw new RefusedException(
           "no node of cluster "
               + cluster
               + " answers at "
               + addresses
-              + ". Check the address, --cluster and the options for TLS. The certificate must not"
-              + " be that of a node");
+              + (reasons.isEmpty() ? ". Check the address" : ": " + reasons));
     }
     return new Session(environment, cluster, found, silence, waiter);
   }
@@ -129,9 +130,11 @@ final class Session implements AutoCloseable {
   }
 
   private Survey learn(Survey survey) {
-    if (survey.has(environment.self().value())) {
+    if (survey.has(Rights.nameOf(environment.self()))) {
       throw new RefusedException(
-          "the certificate belongs to node " + environment.self() + "; use one of your own");
+          "the certificate belongs to node "
+              + Rights.nameOf(environment.self())
+              + "; use one of your own");
     }
     for (Report node : survey.up()) {
       String name = node.text("node");

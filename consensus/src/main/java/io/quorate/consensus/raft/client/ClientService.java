@@ -13,8 +13,8 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.identity.Identity;
+import io.quorate.core.rights.ServesClients;
 import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import java.util.List;
 import java.util.Map;
@@ -89,7 +89,7 @@ public final class ClientService {
             environment,
             SERVICE,
             loop,
-            new Handler() {
+            new ServesClients() {
               @Override
               public void onMessage(NodeId from, byte[] payload) {
                 announced(from, new ByteReader(payload));

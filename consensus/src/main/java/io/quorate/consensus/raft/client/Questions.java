@@ -85,7 +85,8 @@ public final class Questions {
     }
   }
 
-  private static byte[] noAnswer(String reason) {
+  /** The answer to a question that no member would answer. */
+  public static byte[] noAnswer(String reason) {
     byte[] text = reason.getBytes(StandardCharsets.UTF_8);
     return new ByteWriter()
         .int8(NOT_ANSWERED)

@@ -58,6 +58,9 @@ final class ClientRequests implements ClientService.Server {
   @Override
   public void serve(Request request, int kind, long group, ByteReader in) {
     RaftDriver<?, ?> driver = drivers.apply(group);
+    if (GroupRights.refuse(driver, request, kind, in)) {
+      return;
+    }
     switch (kind) {
       case ClientService.COMMANDS -> driver.relay().passOn(request, in);
       case ClientService.QUESTION -> answer(driver, request, in);

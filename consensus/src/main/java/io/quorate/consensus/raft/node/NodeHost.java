@@ -434,7 +434,7 @@ public final class NodeHost {
         RaftDriver<?, ?> driver = drivers.get(in.int64());
         if (driver == null) {
           request.refuse("no such group here");
-        } else {
+        } else if (!GroupRights.refuse(driver, request, ClientService.COMMANDS, in)) {
           driver.relay().requested(request, in);
         }
       } catch (MalformedException e) {

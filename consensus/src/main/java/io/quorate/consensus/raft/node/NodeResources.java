@@ -12,6 +12,7 @@ import io.quorate.consensus.raft.storage.MemoryJournal;
 import io.quorate.consensus.raft.storage.WalJournal;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.rights.Rights;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
@@ -43,6 +44,7 @@ final class NodeResources {
   }
 
   private final Environment environment;
+  private final Rights rights;
   private final RaftOptions options;
   private final GroupMemory memory;
   private final Compaction compaction;
@@ -72,6 +74,7 @@ final class NodeResources {
   NodeResources(
       Environment environment, RaftOptions options, GroupMemory memory, Compaction compaction) {
     this.environment = environment;
+    this.rights = Rights.of(environment);
     this.options = options;
     this.memory = memory;
     this.compaction = compaction;
@@ -184,5 +187,9 @@ final class NodeResources {
   /** Returns whether damaged data of {@code group} has been set aside on this node. */
   boolean wasRepaired(String group) {
     return fetching.contains(group);
+  }
+
+  Rights rights() {
+    return rights;
   }
 }

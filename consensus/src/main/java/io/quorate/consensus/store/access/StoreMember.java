@@ -11,6 +11,7 @@ import io.quorate.consensus.store.state.RecentChanges;
 import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.consensus.store.state.StoreMachine;
 import io.quorate.consensus.store.state.StoreResult;
+import io.quorate.consensus.store.state.StoreRights;
 import io.quorate.consensus.store.state.Turn;
 import io.quorate.consensus.store.state.WaitQueues;
 import io.quorate.core.EventLoop;
@@ -411,5 +412,9 @@ public final class StoreMember {
                 scope.execute(stopped);
               }
             });
+  }
+
+  StoreRights rights() {
+    return machine.rights();
   }
 }

@@ -41,8 +41,9 @@ public final class StoreQueries {
   }
 
   private static CompletableFuture<Long> present(Access access) {
-    return access.scan(
-        new Range(StoreMachine.lowest(), null, 1), Read.LINEARIZABLE, Access.Stretch::index);
+    // An empty range needs no right.
+    Range empty = new Range(StoreMachine.lowest(), StoreMachine.lowest(), 1);
+    return access.scan(empty, Read.LINEARIZABLE, Access.Stretch::index);
   }
 
   private static <T> CompletableFuture<T> repeated(

@@ -1,6 +1,7 @@
 package io.quorate.consensus.store.access;
 
 import io.quorate.consensus.replica.LoopbackEndpoint;
+import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.consensus.store.state.Question;
 import io.quorate.consensus.store.state.Turn;
 import io.quorate.core.Environment;
@@ -8,13 +9,18 @@ import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.rights.Need;
+import io.quorate.core.rights.Rights;
+import io.quorate.core.rights.ServesClients;
 import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 
 /**
  * Handles requests to the members of a store that are answered later: when it is the caller's turn,
@@ -49,6 +55,7 @@ public final class StoreService {
   private static final String SERVICE = "stores";
   private static final int VERSION = 1;
 
+  private final Rights rights;
   private final Endpoint endpoint;
   private final LongRequests longRequests;
   private final LongRequests callers;
@@ -58,13 +65,14 @@ public final class StoreService {
   private final AtomicLong callerIds;
 
   private StoreService(Environment environment) {
+    this.rights = Rights.of(environment);
     this.callerIds = new AtomicLong(environment.random(SERVICE).nextLong());
     this.endpoint =
         LoopbackEndpoint.open(
             environment,
             SERVICE,
             environment.eventLoop(LOOP),
-            new Handler() {
+            new ServesClients() {
               @Override
               public void onRequest(Request request) {
                 requested(request);
@@ -126,17 +134,39 @@ public final class StoreService {
       } else if (kind == CHANGES) {
         long knownLog = in.varint() - 1;
         long fromIndex = in.varint();
-        member.changes(request, knownLog, fromIndex, Question.filter(in));
+        KeyFilter filter = Question.filter(in);
+        if (admits(request, () -> member.rights().toRead(filter))) {
+          member.changes(request, knownLog, fromIndex, filter);
+        }
       } else if (kind == LOG) {
         member.logId(request);
-      } else if (kind == DECLINED || kind == DECLINED_PASSED_ON) {
-        member.decline(Turn.read(in), kind == DECLINED);
-        request.respond(new byte[0]);
       } else {
-        member.turn(request, Turn.read(in), kind == PASSED_ON);
+        Turn turn = Turn.read(in);
+        if (admits(request, () -> member.rights().toWait(turn.resource()))) {
+          takeTurn(member, request, kind, turn);
+        }
       }
     } catch (MalformedException e) {
       request.refuse(e.getMessage());
     }
+  }
+
+  private static void takeTurn(StoreMember member, Request request, int kind, Turn turn) {
+    if (kind == DECLINED || kind == DECLINED_PASSED_ON) {
+      member.decline(turn, kind == DECLINED);
+      request.respond(new byte[0]);
+    } else {
+      member.turn(request, turn, kind == PASSED_ON);
+    }
+  }
+
+  /** Refuses {@code request} if its sender lacks a right. */
+  private boolean admits(Request request, Supplier<List<Need>> needs) {
+    Optional<String> refusal =
+        rights.needGrants() && rights.restricts(request.from())
+            ? rights.refusal(request.from(), needs.get())
+            : Optional.empty();
+    refusal.ifPresent(request::refuse);
+    return refusal.isEmpty();
   }
 }

@@ -13,6 +13,7 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.rights.Rights;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -214,7 +215,7 @@ public final class LockAcquisition<T extends Registration> implements Access.Pag
     } else if (ended
         || claim.isGivenUp()
         || scope.nowNanos() - deadlineNanos >= 0
-        || error != null && Ends.isFinal(error)) {
+        || error != null && (Ends.isFinal(error) || Rights.isLacking(error))) {
       giveUp();
     } else if (error != null) {
       freed = true;

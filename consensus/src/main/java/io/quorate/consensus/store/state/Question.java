@@ -4,6 +4,7 @@ import io.quorate.consensus.replica.OwnKeys;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.rights.Need;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -107,6 +108,22 @@ public final class Question {
       case RANGE -> page(machine, readRange(in));
       case CHANGES -> write(machine.recent().after(in.varint(), filter(in), machine.index()));
       case TIME -> new ByteWriter().int64(machine.timeMillis()).toByteArray();
+      default -> throw in.malformed("a question of kind " + kind);
+    };
+  }
+
+  static List<Need> needsOf(byte[] question, StoreRights rights) {
+    ByteReader in = new ByteReader(question);
+    in.expectVersion(VERSION, "question");
+    int kind = in.uint8();
+    return switch (kind) {
+      case RECORD -> rights.toRead(new KeyFilter(in.block(), true));
+      case RANGE -> rights.toRead(readRange(in));
+      case CHANGES -> {
+        in.varint();
+        yield rights.toRead(filter(in));
+      }
+      case TIME -> List.of();
       default -> throw in.malformed("a question of kind " + kind);
     };
   }

@@ -8,6 +8,7 @@ import io.quorate.consensus.replica.OwnMachine;
 import io.quorate.consensus.replica.Replica;
 import io.quorate.core.Environment;
 import io.quorate.core.MemoryBudget;
+import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
@@ -15,6 +16,7 @@ import io.quorate.core.lsm.ByteTree;
 import io.quorate.core.lsm.RunFile;
 import io.quorate.core.lsm.RunFolder;
 import io.quorate.core.lsm.RunReaders;
+import io.quorate.core.rights.Need;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -108,6 +110,26 @@ public final class StoreMachine
   @Override
   public String kind() {
     return "store";
+  }
+
+  /** The rights that the keys of this store need. */
+  public StoreRights rights() {
+    return new StoreRights(replica.group(), keys);
+  }
+
+  @Override
+  public List<Need> toApply(NodeId peer, byte[] command) {
+    return rights().toApply(peer, StoreCommand.CODEC.decode(command));
+  }
+
+  @Override
+  public List<Need> toAnswer(byte[] question) {
+    return Question.needsOf(question, rights());
+  }
+
+  @Override
+  public boolean holdsNodes() {
+    return keys.holdsNodes();
   }
 
   @Override

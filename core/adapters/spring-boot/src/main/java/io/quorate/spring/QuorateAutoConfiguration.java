@@ -94,6 +94,13 @@ public class QuorateAutoConfiguration {
             .withDataDirectory(Path.of(properties.directory()))
             .withListen(properties.listen(self))
             .withMetrics(metrics);
+    if (properties.listen() == null
+        && options.transport().listen().equals(properties.addresses().get(self))) {
+      // The transport then accepts a literal address that is translated to this machine.
+      options =
+          options.withTransport(
+              options.transport().withAdvertise(options.transport().listen().host()));
+    }
     if (properties.insecure()) {
       if (properties.tls() != null) {
         log.warn(

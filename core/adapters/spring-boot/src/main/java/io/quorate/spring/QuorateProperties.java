@@ -19,8 +19,8 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param cluster the name of the cluster; nodes of other clusters are refused
  * @param directory the directory for this node's files; exclusive to this node, and the same after
  *     each restart
- * @param listen HOST:PORT for connections from other nodes; by default all addresses, with the port
- *     from the list of members
+ * @param listen HOST:PORT for connections from other nodes; by default the member's literal
+ *     address, or all addresses with its port
  * @param members HOST:PORT of each node of the cluster, by name
  * @param insecure whether to allow connections to other machines without TLS
  * @param tls PEM files for mutual TLS between the nodes
@@ -40,7 +40,8 @@ public record QuorateProperties(
 
   /** Treats empty values, which placeholders such as {@code ${NODE:}} yield, as missing. */
   public QuorateProperties {
-    node = node == null || node.isBlank() ? null : node;
+    // The command line reads addresses from the variable QUORATE_NODE.
+    node = node == null || node.isBlank() || node.contains(":") ? null : node;
     listen = listen == null || listen.isBlank() ? null : listen;
   }
 
@@ -48,7 +49,7 @@ public record QuorateProperties(
    * Mutual TLS.
    *
    * @param certificates this node's certificate, followed by the intermediate ones
-   * @param privateKey the private key, in PKCS#8
+   * @param privateKey the unencrypted private key
    * @param authorities the certificates of the trusted authorities
    */
   public record Tls(Path certificates, Path privateKey, Path authorities) {
@@ -119,7 +120,7 @@ public record QuorateProperties(
     }
     Address known = addresses().getOrDefault(self, new Address("127.0.0.1", 0));
     boolean local =
-        known.host().equals("localhost")
+        known.host().equalsIgnoreCase("localhost")
             || known.host().equals("::1")
             || known.host().startsWith("127.");
     if (!local && !insecure && tls == null) {
@@ -127,7 +128,9 @@ public record QuorateProperties(
           "quorate.tls is missing, and the members are on several machines; in a trusted network,"
               + " quorate.insecure=true allows connections without TLS");
     }
-    return local ? known : new Address("0.0.0.0", known.port());
+    return local || known.host().matches("[0-9.]+|.*:.*")
+        ? known
+        : new Address("0.0.0.0", known.port());
   }
 
   private static Address parse(String property, String address) {

@@ -2,6 +2,7 @@ package io.quorate.core.pubsub.host;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
@@ -12,8 +13,9 @@ import io.quorate.core.pubsub.BrokerEffect;
 import io.quorate.core.pubsub.BrokerHost;
 import io.quorate.core.pubsub.TopicStatus;
 import io.quorate.core.pubsub.broker.StatusCodec;
+import io.quorate.core.rights.Rights;
+import io.quorate.core.rights.ServesClients;
 import io.quorate.core.transport.Endpoint;
-import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -48,6 +50,7 @@ public final class BrokerService {
   }
 
   private final Broker broker;
+  private final Rights rights;
   private final Scope scope;
   private volatile boolean closed;
   private final Endpoint endpoint;
@@ -70,6 +73,7 @@ public final class BrokerService {
   public BrokerService(
       Environment environment, Broker broker, String name, Supplier<Optional<String>> trouble) {
     this.broker = broker;
+    this.rights = Rights.of(environment);
     this.trouble = trouble;
     EventLoop loop = environment.eventLoop("broker-" + name);
     this.scope = new Scope(loop, environment.clock(), "broker " + name);
@@ -81,7 +85,7 @@ public final class BrokerService {
             .open(
                 serviceOf(name),
                 loop,
-                new Handler() {
+                new ServesClients() {
                   @Override
                   public void onRequest(Request request) {
                     requested(request);
@@ -127,6 +131,7 @@ public final class BrokerService {
   private void look(Request request, BrokerFrames.Look look) {
     broker
         .topics(look.pattern())
+        .thenApply(all -> readable(all, request.from()))
         .whenComplete(
             (topics, failure) -> {
               if (failure != null) {
@@ -151,6 +156,12 @@ public final class BrokerService {
                 request.respond(answer);
               }
             });
+  }
+
+  private List<TopicStatus> readable(List<TopicStatus> topics, NodeId peer) {
+    return topics.stream()
+        .filter(status -> rights.permits(peer, TopicRights.toRead(status.topic())))
+        .toList();
   }
 
   /** A page of topics after {@code after}, of moderate size. */
@@ -183,7 +194,13 @@ public final class BrokerService {
     }
     if (command.number() == client.next) {
       client.next++;
-      client.answers.put(command.number(), carryOut(command.command()));
+      client.answers.put(
+          command.number(),
+          rights
+              .refusal(request.from(), TopicRights.needsOf(command.command()))
+              .map(why -> BrokerFrames.failed(incarnation, new RefusedException(why)))
+              .map(CompletableFuture::completedFuture)
+              .orElseGet(() -> carryOut(command.command())));
     }
     CompletableFuture<byte[]> answer = client.answers.get(command.number());
     if (answer == null) {

@@ -3,6 +3,7 @@ package io.quorate.core.transport.rpc;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.rights.ServesClients;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import java.time.Duration;
@@ -22,6 +23,7 @@ public final class ServiceEndpoint implements Endpoint {
   private final EventLoop loop;
   private final Scope scope;
   private final Handler handler;
+  private final boolean servesClients;
   private volatile boolean closed;
 
   /**
@@ -37,6 +39,7 @@ public final class ServiceEndpoint implements Endpoint {
     this.loop = Objects.requireNonNull(loop, "loop");
     this.scope = new Scope(loop, carrier.clock(), service);
     this.handler = Objects.requireNonNull(handler, "handler");
+    this.servesClients = handler instanceof ServesClients;
   }
 
   public String service() {
@@ -134,15 +137,16 @@ public final class ServiceEndpoint implements Endpoint {
 
   /** Gives a message to the handler; on the loop. */
   public void message(NodeId from, byte[] payload) {
-    if (!closed) {
+    if (!closed && refusal(from).isEmpty()) {
       call("message", from, handler -> handler.onMessage(from, payload));
     }
   }
 
   /** Gives a request to the handler, unless its caller has given up already; on the loop. */
   public void request(IncomingRequest request) {
-    if (closed) {
-      request.refuse("service " + service + " is closed");
+    String refusal = closed ? "service " + service + " is closed" : refusal(request.from());
+    if (!refusal.isEmpty()) {
+      request.refuse(refusal);
     } else if (!request.isCancelled()) {
       try {
         handler.onRequest(request);
@@ -154,6 +158,10 @@ public final class ServiceEndpoint implements Endpoint {
       // An interrupt was meant for the call that is over.
       Thread.interrupted();
     }
+  }
+
+  private String refusal(NodeId from) {
+    return servesClients ? "" : carrier.gate().refusal(from, service);
   }
 
   /** Tells the handler that {@code peer} is reachable; any thread. */

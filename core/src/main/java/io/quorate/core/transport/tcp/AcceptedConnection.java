@@ -2,6 +2,7 @@ package io.quorate.core.transport.tcp;
 
 import io.netty.channel.ChannelHandlerContext;
 import io.quorate.core.NodeId;
+import io.quorate.core.Text;
 import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.transport.rpc.IncomingRequest;
 import io.quorate.core.transport.rpc.ServiceEndpoint;
@@ -124,7 +125,7 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
           + shared.version();
     }
     if (!hello.cluster().equals(shared.cluster())) {
-      return "another cluster";
+      return "another cluster: " + Text.quote(shared.cluster()) + ", not " + Text.quote(hello.cluster());
     }
     if (hello.node().equals(shared.self())) {
       return "node id " + hello.node() + " is this node's own";

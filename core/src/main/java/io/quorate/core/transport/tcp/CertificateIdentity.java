@@ -1,6 +1,7 @@
 package io.quorate.core.transport.tcp;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.rights.Rights;
 import java.security.cert.CertificateParsingException;
 import java.security.cert.X509Certificate;
 import java.util.Collection;
@@ -29,17 +30,18 @@ final class CertificateIdentity {
     }
   }
 
-  private static boolean names(X509Certificate certificate, String cluster, NodeId node)
+  static boolean names(X509Certificate certificate, String cluster, NodeId node)
       throws CertificateParsingException {
     Collection<List<?>> names = certificate.getSubjectAlternativeNames();
     if (names == null) {
       return false;
     }
-    String uri = "quorate://" + cluster + "/" + node;
+    String own = Rights.nameOf(node);
+    String uri = "quorate://" + cluster + "/" + own;
     return names.stream()
         .anyMatch(
             name ->
-                name.get(0).equals(DNS) && name.get(1).equals(node.value())
+                name.get(0).equals(DNS) && name.get(1).equals(own)
                     || name.get(0).equals(URI) && name.get(1).equals(uri));
   }
 }

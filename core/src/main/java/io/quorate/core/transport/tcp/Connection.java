@@ -5,11 +5,14 @@ import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.handler.codec.DecoderException;
+import io.netty.handler.ssl.NotSslRecordException;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.netty.util.concurrent.ScheduledFuture;
 import io.quorate.core.codec.MalformedException;
 import java.io.IOException;
+import java.nio.channels.ClosedChannelException;
+import java.security.cert.CertificateExpiredException;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLException;
 
@@ -206,7 +209,7 @@ abstract class Connection extends ChannelInboundHandlerAdapter {
       if (tls.isSuccess()) {
         beginOnce();
       } else {
-        close(CloseReason.TLS_FAILED, String.valueOf(tls.cause().getMessage()));
+        close(CloseReason.TLS_FAILED, describeTls(tls.cause()));
       }
     }
   }
@@ -247,7 +250,7 @@ abstract class Connection extends ChannelInboundHandlerAdapter {
   @Override
   public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
     if (cause instanceof SSLException || cause instanceof DecoderException) {
-      close(CloseReason.TLS_FAILED, String.valueOf(cause.getMessage()));
+      close(CloseReason.TLS_FAILED, describeTls(cause));
     } else if (cause instanceof OutOfMemoryError) {
       close(CloseReason.OUT_OF_MEMORY, String.valueOf(cause.getMessage()));
     } else if (cause instanceof IOException && decoder.isWithinFrame()) {
@@ -258,6 +261,17 @@ abstract class Connection extends ChannelInboundHandlerAdapter {
       NettyLoops.log.error("connection failed", cause);
       close(CloseReason.IO_FAILED, cause.toString());
     }
+  }
+
+  private static String describeTls(Throwable failure) {
+    for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+      if (cause instanceof CertificateExpiredException) {
+        return "the peer's certificate has expired: " + cause.getMessage();
+      } else if (cause instanceof ClosedChannelException || cause instanceof NotSslRecordException) {
+        return "the peer may not use TLS";
+      }
+    }
+    return String.valueOf(failure.getMessage());
   }
 
   private void beginOnce() {

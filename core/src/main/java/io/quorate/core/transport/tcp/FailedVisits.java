@@ -27,12 +27,15 @@ final class FailedVisits {
     reasons.remove(place);
   }
 
+  /** The addresses with their reasons; empty if all visits succeeded. */
+  synchronized String list() {
+    return reasons.entrySet().stream()
+        .map(each -> each.getKey() + " (" + each.getValue() + ")")
+        .collect(Collectors.joining(", "));
+  }
+
   /** The end of a message about a node that was not found; empty if all visits succeeded. */
   synchronized String text() {
-    return reasons.isEmpty()
-        ? ""
-        : reasons.entrySet().stream()
-            .map(each -> each.getKey() + " (" + each.getValue() + ")")
-            .collect(Collectors.joining(", ", "; no node at ", ""));
+    return reasons.isEmpty() ? "" : "; no node at " + list();
   }
 }

@@ -47,7 +47,7 @@ record Hello(
   /** The feature bit of who only asks who is there: no connection of that node is to end for it. */
   static final long VISIT = 1;
 
-  private static final long CREDENTIALS = 2;
+  static final long CREDENTIALS = 2;
   private static final byte[] NONE = {};
 
   /** The most that a frame of the handshake may have. */

@@ -98,10 +98,16 @@ public final class TcpTransport
     this.services = new Services(this);
     this.loops = loops;
     this.background = background;
-    InetAddress local = background.resolveNow(options.listen().host());
-    options.security().checkListen(options.listen(), local);
+    InetAddress given = background.resolveNow(options.listen().host());
+    options.security().checkListen(options.listen(), given);
+    // An advertised address that no interface has is translated to this machine.
+    boolean translated =
+        options.advertise().equals(Optional.of(options.listen().host()))
+            && !given.isAnyLocalAddress()
+            && !LocalHosts.isOwn(given);
+    InetAddress local = translated ? new InetSocketAddress(0).getAddress() : given;
     options.peers().ifPresent(peers -> checkPeers(peers, options.security()));
-    this.tls = TlsContexts.of(options, background);
+    this.tls = TlsContexts.of(options, node, background);
     this.shared =
         new TcpContext(
             node.self(),
@@ -208,6 +214,17 @@ public final class TcpTransport
   @Override
   public Optional<Instant> certificateExpiry() {
     return tls.expiry();
+  }
+
+  @Override
+  public String failedVisits() {
+    String own = tls.problemWithDates();
+    return own.isEmpty() ? shared.failedVisits().list() : "the own " + own;
+  }
+
+  @Override
+  public Network.Gate gate() {
+    return shared.gate();
   }
 
   @Override

@@ -6,6 +6,7 @@ import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslProvider;
+import io.quorate.core.transport.Network;
 import io.quorate.core.transport.Security;
 import io.quorate.core.transport.TlsOptions;
 import io.quorate.core.transport.TransportOptions;
@@ -15,6 +16,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermission;
+import java.security.GeneralSecurityException;
 import java.time.Instant;
 import java.util.EnumSet;
 import java.util.List;
@@ -26,17 +28,27 @@ final class TlsContexts {
   private static final String PROTOCOL = "TLSv1.3";
 
   private final TlsOptions options;
+  private final Network.Node node;
   private final long handshakeMillis;
   private volatile Loaded loaded;
   private volatile boolean closed;
 
+  /** {@code problem} is the reason why peers would refuse these files; empty if there is none. */
   private record Loaded(
-      SslContext server, SslContext client, List<FileTime> changed, Instant expiry) {}
+      SslContext server,
+      SslContext client,
+      List<FileTime> changed,
+      TlsFiles files,
+      String problem) {}
 
-  private TlsContexts(TlsOptions options, long handshakeMillis) {
+  private TlsContexts(TlsOptions options, Network.Node node, long handshakeMillis) {
     this.options = options;
+    this.node = node;
     this.handshakeMillis = handshakeMillis;
     this.loaded = options == null ? null : load(options);
+    if (loaded != null && !loaded.problem().isEmpty()) {
+      NettyLoops.log.warn("{} file={}", loaded.problem(), options.certificates());
+    }
   }
 
   /**
@@ -44,19 +56,25 @@ final class TlsContexts {
    *
    * @throws IllegalArgumentException if they cannot be used
    */
-  static TlsContexts of(TransportOptions options, Background background) {
+  static TlsContexts of(TransportOptions options, Network.Node node, Background background) {
     long handshakeMillis = options.timeouts().handshake().toMillis();
     if (!(options.security() instanceof Security.Tls tls)) {
-      return new TlsContexts(null, handshakeMillis);
+      return new TlsContexts(null, node, handshakeMillis);
     }
-    TlsContexts contexts = new TlsContexts(tls.options(), handshakeMillis);
+    TlsContexts contexts = new TlsContexts(tls.options(), node, handshakeMillis);
     background.repeat(tls.options().reloadPeriod(), contexts::reload);
     return contexts;
   }
 
   /** The end of the validity of the certificate in use; empty without TLS. */
   Optional<Instant> expiry() {
-    return Optional.ofNullable(loaded).map(Loaded::expiry);
+    return Optional.ofNullable(loaded)
+        .map(its -> its.files().chain().get(0).getNotAfter().toInstant());
+  }
+
+  /** The reason why this node's certificate cannot be used today; empty if there is none. */
+  String problemWithDates() {
+    return loaded == null ? "" : loaded.files().problemWithDates();
   }
 
   void addClient(ChannelPipeline pipeline) {
@@ -85,7 +103,12 @@ final class TlsContexts {
   private void reload() {
     try {
       if (!closed && !changed(options).equals(loaded.changed())) {
-        loaded = load(options);
+        Loaded next = load(options);
+        // Files that had the problem from the start may be meant so, as with separate authorities.
+        if (!next.problem().isEmpty() && loaded.problem().isEmpty()) {
+          throw new IllegalArgumentException(next.problem());
+        }
+        loaded = next;
         NettyLoops.log.info("certificates reloaded file={}", options.certificates());
       }
     } catch (IOException | IllegalArgumentException e) {
@@ -94,14 +117,13 @@ final class TlsContexts {
     }
   }
 
-  private static Loaded load(TlsOptions options) {
+  private Loaded load(TlsOptions options) {
     try {
       checkRights(options.privateKey());
-      KeyPairCheck.check(options.certificates(), options.privateKey());
       return build(options);
     } catch (NoSuchFileException e) {
       throw new IllegalArgumentException("TLS file does not exist: " + e.getFile(), e);
-    } catch (IOException e) {
+    } catch (IOException | GeneralSecurityException e) {
       throw new IllegalArgumentException(
           "TLS files cannot be used: "
               + options.certificates()
@@ -115,31 +137,27 @@ final class TlsContexts {
     }
   }
 
-  private static Loaded build(TlsOptions options) throws IOException {
+  private Loaded build(TlsOptions options) throws IOException, GeneralSecurityException {
     List<FileTime> changed = changed(options);
-    try {
-      SslContext server =
-          SslContextBuilder.forServer(
-                  options.certificates().toFile(), options.privateKey().toFile())
-              .sslProvider(SslProvider.JDK)
-              .trustManager(options.authorities().toFile())
-              .clientAuth(ClientAuth.REQUIRE)
-              .protocols(PROTOCOL)
-              .build();
-      SslContext client =
-          SslContextBuilder.forClient()
-              .sslProvider(SslProvider.JDK)
-              .keyManager(options.certificates().toFile(), options.privateKey().toFile())
-              .trustManager(options.authorities().toFile())
-              .protocols(PROTOCOL)
-              // The peer is identified by its node id, not by its address.
-              .endpointIdentificationAlgorithm(null)
-              .build();
-      return new Loaded(server, client, changed, KeyPairCheck.expiry(options.certificates()));
-    } catch (IllegalArgumentException e) {
-      throw new IllegalArgumentException(
-          e.getMessage() + KeyPairCheck.adviceFor(options.privateKey()), e);
-    }
+    TlsFiles files = TlsFiles.read(options);
+    SslContext server =
+        SslContextBuilder.forServer(files.key(), files.chain())
+            .sslProvider(SslProvider.JDK)
+            .trustManager(files.authorities())
+            .clientAuth(ClientAuth.REQUIRE)
+            .protocols(PROTOCOL)
+            .build();
+    SslContext client =
+        SslContextBuilder.forClient()
+            .sslProvider(SslProvider.JDK)
+            .keyManager(files.key(), files.chain())
+            .trustManager(files.authorities())
+            .protocols(PROTOCOL)
+            // The peer is identified by its node id, not by its address.
+            .endpointIdentificationAlgorithm(null)
+            .build();
+    return new Loaded(
+        server, client, changed, files, files.problemForPeers(node.cluster(), node.self()));
   }
 
   private static List<FileTime> changed(TlsOptions options) throws IOException {

@@ -82,10 +82,12 @@ final class VisitingConnection extends Connection {
     shared.metrics().closed(reason).increment();
     shared.warnings().connectionEnded(reason, address.toString(), detail);
     boolean plain = !(shared.options().security() instanceof Security.Tls);
+    // A port with TLS answers plain text with an alert, or closes the connection.
+    boolean closed = reason == CloseReason.CLOSED_BY_PEER || reason == CloseReason.BAD_MAGIC;
     String hint =
-        plain && reason == CloseReason.CLOSED_BY_PEER
-            ? "it may expect TLS, or have reached maxConnections"
-            : detail;
+        !closed
+            ? detail
+            : plain ? "it may expect TLS, or have reached maxConnections" : "it may not use TLS";
     failed(hint.isEmpty() ? reason.label() : reason.label() + ": " + hint);
   }
 }

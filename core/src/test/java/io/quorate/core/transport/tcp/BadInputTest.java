@@ -259,7 +259,8 @@ class BadInputTest {
   void item_11_a_later_version_that_still_speaks_ours_and_unknown_features_are_welcome()
       throws IOException {
     try (RawPeer peer = RawPeer.connect(address())) {
-      peer.send(Wire.MAGIC, Wire.hello(1, 7, ~Hello.VISIT, "test", "x", 1, 1 << 20, 7, 0));
+      long unknown = ~(Hello.VISIT | Hello.CREDENTIALS);
+      peer.send(Wire.MAGIC, Wire.hello(1, 7, unknown, "test", "x", 1, 1 << 20, 7, 0));
       peer.send(Wire.ready(peer.readHelloNonce()), Wire.service(0, "svc"));
       peer.send(Wire.request(1, 0, 1_000_000_000_000L, bytes("echo:1")));
       assertAnswer(peer.read(Frame.RESPONSE), 1);

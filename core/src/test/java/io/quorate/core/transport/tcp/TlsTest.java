@@ -37,6 +37,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Item 21 of the bad inputs, and what TLS must do besides. */
 @ExtendWith(LeakCheck.class)
@@ -198,6 +200,23 @@ class TlsTest {
     TlsOptions tls = authority.node("a").withReloadPeriod(Duration.ofMillis(5));
     Environment a = serve(tls);
     Files.writeString(tls.certificates(), "not a certificate");
+
+    Environment b = node(B, authority.node("b"));
+
+    for (int i = 0; i < 20; i++) {
+      assertThat(ask(b, a)).isEqualTo("hello");
+      b.transport().removePeer(A);
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"c, false", "a, true"})
+  void a_renewal_that_peers_would_refuse_is_not_used(String name, boolean expired) throws Exception {
+    TlsOptions tls = authority.node("a").withReloadPeriod(Duration.ofMillis(5));
+    Environment a = serve(tls);
+    FileTime before = Files.getLastModifiedTime(tls.certificates());
+    authority.issue("a", 0x82, name, expired);
+    Files.setLastModifiedTime(tls.certificates(), FileTime.fromMillis(before.toMillis() + 5_000));
 
     Environment b = node(B, authority.node("b"));
 

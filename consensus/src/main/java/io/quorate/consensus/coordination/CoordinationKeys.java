@@ -1,0 +1,104 @@
+package io.quorate.consensus.coordination;
+
+import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.replica.OwnKeys;
+import io.quorate.core.NodeId;
+import io.quorate.core.rights.Need;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.SortedSet;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** The keys of a {@link Coordination}, and the targets to which they belong. Thread-safe. */
+final class CoordinationKeys implements OwnKeys {
+  /** All keys with such a prefix belong to one target. */
+  private static final Pattern PREFIX = Pattern.compile("(store|semaphore|limit)/[^/]+(?=/)");
+
+  private static final Pattern JOB = Pattern.compile("(?:owner/lock/)?daily/([^/]+).*");
+  private static final Pattern SINGLE =
+      Pattern.compile("(?:owner/)?((?:lock|election|counter|item)/[^/]+)");
+  private static final Pattern OF_NODES = Pattern.compile("(nodes|entry|cluster|first|begun)/");
+
+  /** Covers a kind and a name. */
+  private static final int MAX_PREFIX_BYTES = 160;
+
+  /** Null until the group is open. */
+  volatile RaftNode<?, ?, ?> group;
+
+  /** Users reach the store too, so keys are copied. */
+  @Override
+  public byte[] encode(byte[] key) {
+    return key.clone();
+  }
+
+  @Override
+  public boolean holdsNodes() {
+    return true;
+  }
+
+  private static String textOf(byte[] key) {
+    return new String(key, 0, Math.min(key.length, MAX_PREFIX_BYTES), StandardCharsets.ISO_8859_1);
+  }
+
+  @Override
+  public List<Need> toRead(String group, byte[] key, boolean whole) {
+    String text = textOf(key);
+    if (text.startsWith(NodeList.PREFIX) || whole && text.matches("item/[^/]+")) {
+      // Clients need the list and the layouts to find the data, and reports show both.
+      return List.of();
+    }
+    return List.of(Need.toRead(targetOf(text, whole)));
+  }
+
+  @Override
+  public int prefixBytes(byte[] key) {
+    String text = textOf(key);
+    Matcher prefix = PREFIX.matcher(text);
+    return prefix.lookingAt() ? prefix.end() + 1 : 0;
+  }
+
+  @Override
+  public List<Need> toWrite(String group, NodeId peer, byte[] key, Optional<byte[]> value) {
+    String text = textOf(key);
+    if (text.equals(NodeList.PREFIX + Listing.REQUEST)
+        && value.filter(this::isRequest).isPresent()) {
+      return List.of();
+    } else if (text.equals(NodeList.PREFIX + Listing.LIST)
+        && value.filter(list -> addsOnly(peer, list)).isPresent()) {
+      return List.of(Need.toWrite(Need.ALL));
+    }
+    return List.of(Need.toWrite(targetOf(text, true)));
+  }
+
+  private boolean isRequest(byte[] value) {
+    return Arrays.equals(value, Listing.CODEC.encode(Listing.of(0, List.of())));
+  }
+
+  /** A new node may add itself. Once rules name the members, it must be one of them. */
+  private boolean addsOnly(NodeId peer, byte[] list) {
+    RaftNode<?, ?, ?> open = group;
+    if (open == null) {
+      return false;
+    }
+    SortedSet<NodeId> nodes = open.status().configuration().members();
+    nodes.add(peer);
+    return Listing.CODEC.decode(list).nodes().equals(nodes);
+  }
+
+  private static String targetOf(String key, boolean whole) {
+    Matcher prefix = PREFIX.matcher(key);
+    Matcher job = JOB.matcher(key);
+    Matcher single = SINGLE.matcher(key);
+    if (prefix.lookingAt()) {
+      return prefix.group();
+    } else if (OF_NODES.matcher(key).lookingAt()) {
+      return Need.NODES;
+    } else if (whole && job.matches()) {
+      return "job/" + job.group(1);
+    }
+    return whole && single.matches() ? single.group(1) : Need.ALL;
+  }
+}
