@@ -148,8 +148,8 @@ final class InMemoryTransport implements Transport, Carrier, AutoCloseable {
   }
 
   @Override
-  public Network.Gate gate() {
-    return gate;
+  public String refusal(NodeId peer, String service) {
+    return gate.refusal(peer, service);
   }
 
   @Override

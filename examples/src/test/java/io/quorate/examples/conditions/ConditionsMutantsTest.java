@@ -45,7 +45,7 @@ class ConditionsMutantsTest {
               bug(
                   "and requests all pieces at once",
                   "replication.training.node.Transfers",
-                  "while (hasRoom() &&",
+                  "while (window.hasRoom() &&",
                   "while (")),
           new Fault(
               "quorum slow-disk",
@@ -140,8 +140,8 @@ class ConditionsMutantsTest {
               bug(
                   "a worker polls only after the answer to its result",
                   "replication.training.node.WorkerLane",
-                  "early = link.pollAfter(work)",
-                  "early = Optional.empty()")),
+                  "-> early = link.pollAfter(work)",
+                  "-> early = Optional.empty()")),
           new Fault(
               "training far",
               bug(

@@ -2,7 +2,6 @@ package io.quorate.core.transport.rpc;
 
 import io.quorate.core.Clock;
 import io.quorate.core.NodeId;
-import io.quorate.core.transport.Network;
 
 /** Functions that a {@link ServiceEndpoint} needs from its transport. Thread-safe. */
 public interface Carrier {
@@ -45,5 +44,6 @@ public interface Carrier {
 
   Clock clock();
 
-  Network.Gate gate();
+  /** The reason why {@code peer} may not use {@code service}; empty if there is none. */
+  String refusal(NodeId peer, String service);
 }

@@ -161,7 +161,7 @@ public final class ServiceEndpoint implements Endpoint {
   }
 
   private String refusal(NodeId from) {
-    return servesClients ? "" : carrier.gate().refusal(from, service);
+    return servesClients ? "" : carrier.refusal(from, service);
   }
 
   /** Tells the handler that {@code peer} is reachable; any thread. */

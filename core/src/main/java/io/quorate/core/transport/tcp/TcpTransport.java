@@ -223,8 +223,8 @@ public final class TcpTransport
   }
 
   @Override
-  public Network.Gate gate() {
-    return shared.gate();
+  public String refusal(NodeId peer, String service) {
+    return shared.gate().refusal(peer, service);
   }
 
   @Override
