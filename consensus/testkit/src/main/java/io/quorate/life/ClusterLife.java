@@ -179,15 +179,17 @@ public final class ClusterLife<S> {
     operator.finish();
     site.loaded = false;
     site.checkData();
-    Rest.require(
-        site, fresh.computeIfAbsent(List.of(site.members.size(), site.version), this::restOfFresh));
+    List<Integer> shape = List.of(site.members.size(), site.version);
+    // The application may vary with its seed, so the cheap comparison can only acquit.
+    if (!Rest.measure(site).isLike(fresh.computeIfAbsent(shape, any -> restOfFresh(0, shape)))) {
+      Rest.require(site, restOfFresh(site.plan.seed(), shape));
+    }
   }
 
-  /** A fixed seed keeps each life independent of the lives that ran before it. */
-  private Rest restOfFresh(List<Integer> sizeAndVersion) {
+  private Rest restOfFresh(long seed, List<Integer> sizeAndVersion) {
     int size = sizeAndVersion.get(0);
     try (Site<S> site =
-        new Site<>(new Plan(0, size, 0, 0, List.of()), applications, Site.names(size))) {
+        new Site<>(new Plan(seed, size, 0, 0, List.of()), applications, Site.names(size))) {
       site.members.forEach(member -> site.life.versions.put(member.id, sizeAndVersion.get(1)));
       site.found();
       site.run(5_000);

@@ -17,13 +17,17 @@ record Rest(long bytesPerSecond, long tasksPerSecond, long largestDiskBytes) {
         site.members.stream().mapToLong(member -> member.node.disk().usedBytes()).max().orElse(0));
   }
 
+  boolean isLike(Rest fresh) {
+    return bytesPerSecond <= 3 * fresh.bytesPerSecond + 2_000
+        && tasksPerSecond <= 3 * fresh.tasksPerSecond
+        && largestDiskBytes <= fresh.largestDiskBytes + DISK_ALLOWANCE;
+  }
+
   /** Requires that {@code site} comes to rest like a {@code fresh} cluster within two minutes. */
   static void require(Site<?> site, Rest fresh) {
     for (int attempt = 1; ; attempt++) {
       Rest now = measure(site);
-      if (now.bytesPerSecond <= 3 * fresh.bytesPerSecond + 2_000
-          && now.tasksPerSecond <= 3 * fresh.tasksPerSecond
-          && now.largestDiskBytes <= fresh.largestDiskBytes + DISK_ALLOWANCE) {
+      if (now.isLike(fresh)) {
         return;
       } else if (attempt == 6) {
         throw Check.REST.violated("the idle cluster uses " + now + ", and a fresh one " + fresh);
