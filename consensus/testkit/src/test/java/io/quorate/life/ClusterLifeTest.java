@@ -5,6 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
+import io.quorate.replication.checkpoint.CheckpointInfo;
+import io.quorate.replication.checkpoint.SaveProgress;
+import io.quorate.replication.checkpoint.ShardSource;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -80,7 +84,7 @@ class ClusterLifeTest {
                 new Application<Cluster>() {
                   @Override
                   public Cluster open(Cluster cluster) {
-                    if (life.simulation().nowNanos() > 0) {
+                    if (life.simulation().nowNanos() > 1_000_000_000L) {
                       chatter(cluster);
                     }
                     return cluster;
@@ -173,5 +177,46 @@ class ClusterLifeTest {
     Site<Shop> site = new Site<>(plan(size), ShopApplication::new, Site.names(size));
     site.found();
     return site;
+  }
+
+  @Test
+  void a_node_that_has_just_started_does_not_deny_its_members() {
+    try (Site<Shop> site = founded(1)) {
+      site.members.get(0).stop();
+      site.members.get(0).node.disk().stall(Duration.ofMillis(500));
+      site.members.get(0).start();
+      site.members.get(0).node.disk().stall(Duration.ofMillis(500));
+      assertThat(new Console<>(site).ask("replace n1 n2").text()).doesNotContain("must be one of");
+    }
+  }
+
+  @Test
+  void a_checkpoint_that_was_begun_in_a_partition_is_not_acknowledged_behind_a_newer_one() {
+    try (Site<Shop> site = founded(3)) {
+      site.loaded = false;
+      Machine<Shop> cutOff = site.members.get(0);
+      site.simulation.network().isolate(cutOff.id);
+      site.run(10_000);
+      for (int step = 1; step <= 3; step++) {
+        site.simulation.await(save(site.members.get(1), step), Duration.ofMinutes(1));
+      }
+      CompletableFuture<CheckpointInfo> late = save(cutOff, 4);
+      site.within(
+          60,
+          () ->
+              cutOff.node.disk().paths().stream()
+                  .anyMatch(path -> path.matches("ranker/.*-n1/.*")));
+      site.simulation.network().heal();
+      site.within(60, late::isDone);
+      assertThat(late)
+          .failsWithin(Duration.ZERO)
+          .withThrowableThat()
+          .withMessageContaining("counts as newer");
+    }
+  }
+
+  private static CompletableFuture<CheckpointInfo> save(Machine<Shop> machine, long step) {
+    Map<String, ShardSource> shards = Map.of("weights", ShardSource.of(new byte[1]));
+    return machine.call(shop -> shop.checkpoints.save(step, Map.of(), shards, SaveProgress.NONE));
   }
 }

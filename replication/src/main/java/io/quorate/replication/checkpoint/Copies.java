@@ -97,13 +97,37 @@ final class Copies implements AutoCloseable {
     keepers = Keepers.among(Adoption.idsOf(nodes), self, options.copies());
   }
 
-  /** Learns the newest id, which a node of a cluster may have missed. Never fails. */
-  CompletableFuture<?> learnNewest() {
+  /**
+   * Learns the newest id, which a node of a cluster may have missed. Never fails.
+   *
+   * @return whether enough peers have answered to be sure of it
+   */
+  CompletableFuture<Boolean> learnNewest() {
     if (!keepers.followsList()) {
-      return CompletableFuture.completedFuture(null);
+      return CompletableFuture.completedFuture(true);
     }
     return Holders.ask(peers, keepers.peers(), keepers.witnesses(), loop)
-        .thenAccept(holders -> holders.byId().keySet().forEach(heardOf));
+        .thenApply(
+            holders -> {
+              holders.byId().keySet().forEach(heardOf);
+              return holders.answered().size() >= keepers.witnesses();
+            });
+  }
+
+  /** Fails if the peers have a checkpoint of another node that takes precedence over {@code id}. */
+  CompletableFuture<Void> requireNewest(CheckpointId id) {
+    return Holders.ask(peers, keepers.peers(), keepers.witnesses(), loop)
+        .thenAccept(
+            holders -> {
+              holders.byId().keySet().forEach(heardOf);
+              for (CheckpointId other : holders.byId().keySet()) {
+                if (other.compareTo(id) > 0 && !other.origin().equals(self)) {
+                  throw new IndeterminateException(
+                      "checkpoint " + id + " was begun while this node was cut off, and " + other
+                          + " counts as newer: save again");
+                }
+              }
+            });
   }
 
   /**

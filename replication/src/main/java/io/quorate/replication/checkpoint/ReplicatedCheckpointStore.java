@@ -241,17 +241,20 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
               .map(Archiver::known)
               .orElse(CompletableFuture.completedFuture(null))
               .thenCompose(known -> copies.learnNewest())
-              .thenCompose(known -> prepareNext())
+              .thenCompose(sure -> prepareNext().thenApply(id -> new Next(id, sure)))
               .whenComplete(
-                  (id, failure) -> {
+                  (next, failure) -> {
                     if (failure != null) {
                       result.completeExceptionally(operationFailure(failure));
                     } else {
-                      write(id, step, notes, sources, listener, result);
+                      write(next, step, notes, sources, listener, result);
                     }
                   });
         });
   }
+
+  /** The id of a save, and whether it is sure to follow those of all completed saves. */
+  private record Next(CheckpointId id, boolean sure) {}
 
   private CompletableFuture<CheckpointId> prepareNext() {
     long wallMillis = environment.clock().wallMillis();
@@ -261,12 +264,13 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   }
 
   private void write(
-      CheckpointId id,
+      Next next,
       long step,
       SortedMap<String, String> metadata,
       SortedMap<String, ShardSource> sources,
       SaveListener listener,
       CompletableFuture<CheckpointInfo> result) {
+    CheckpointId id = next.id();
     heardOf(id);
     writing.add(id);
     busy.hold(id);
@@ -283,7 +287,13 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
               } else {
                 listener.committed(info);
                 archiver.ifPresent(its -> its.saved(info, listener));
-                copies.replicate(info, listener, result);
+                CompletableFuture<CheckpointInfo> copied = next.sure() ? result : new CompletableFuture<>();
+                copies.replicate(info, listener, copied);
+                if (!next.sure()) {
+                  Calls.pipe(
+                      copied.thenCompose(done -> copies.requireNewest(id)).thenApply(ok -> info),
+                      result);
+                }
               }
             });
   }

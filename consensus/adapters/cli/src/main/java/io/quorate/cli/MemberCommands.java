@@ -58,6 +58,9 @@ final class MemberCommands {
         // The list begins with the members of its group.
         present = survey.requireGroup(part.report().text("group")).members();
       }
+      if (present.isEmpty()) {
+        throw new RefusedException(part.node() + " does not know the nodes yet; try again");
+      }
       SortedSet<String> next = new TreeSet<>(present);
       next.addAll(joining);
       if (!present.containsAll(leaving) && !part.report().flag("changing")) {
