@@ -478,7 +478,7 @@ class ArchitectureTest {
             .map(user -> topLevel(user).replaceAll(".*\\.", ""))
             .distinct();
 
-    assertThat(users).containsOnly("ClientRequests", "LeaderZone", "NodeHost");
+    assertThat(users).containsOnly("ClientRequests", "GroupRights", "LeaderZone", "NodeHost");
   }
 
   @Test

@@ -114,7 +114,48 @@ class ClusterCheckpointsTest {
       fleet.run(70);
 
       assertThat(holders(fleet, saved.get(4))).containsExactly("a", "d", "e");
-      assertThat(holders(fleet, saved.get(0))).containsExactly("d");
+      assertThat(holders(fleet, saved.get(0))).isEmpty();
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void a_pinned_checkpoint_outlives_collections_and_the_nodes_that_held_it() {
+    try (var fleet = fleet(8, "a b c d e f g").ready()) {
+      CheckpointInfo best = save(fleet, "a", 1);
+      fleet.await(fleet.on("a").pin(best.id(), "validation"));
+      IntStream.rangeClosed(2, 5).forEach(step -> save(fleet, "a", step));
+      fleet.await(fleet.on("a").collect());
+      for (String name : List.of("a", "b", "c")) {
+        fleet.node(name).crash();
+        fleet.run(70);
+      }
+      fleet.await(fleet.on("g").collect());
+      List<String> holders = holders(fleet, best);
+      assertThat(holders).hasSizeGreaterThanOrEqualTo(3);
+
+      fleet.await(fleet.on(holders.get(0)).unpin(best.id(), "validation"));
+      fleet.run(5);
+      assertThat(holders)
+          .allMatch(name -> fleet.await(fleet.on(name).pinnedBy("validation")).isEmpty());
+    }
+  }
+
+  @Test
+  void a_node_that_kept_its_disk_is_ready_although_it_cannot_fetch_a_missing_copy() {
+    try (var fleet = fleet(9, "a b c").ready()) {
+      save(fleet, "a", 1);
+      fleet.run(2);
+      fleet.node("b").crash();
+      save(fleet, "a", 2);
+      fleet.run(120);
+      fleet.node("c").crash();
+      fleet.node("b").disk().freeBytes(50_000);
+      fleet.node("b").restart();
+
+      fleet.await(fleet.on("b").ready());
+
+      assertThat(fleet.await(fleet.on("b").list())).hasSize(1);
     }
   }
 

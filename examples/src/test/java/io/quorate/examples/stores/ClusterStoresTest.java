@@ -9,6 +9,9 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
 import io.quorate.core.codec.Codec;
+import io.quorate.partitioning.ConsistentHashRing;
+import io.quorate.partitioning.Member;
+import io.quorate.partitioning.RingOptions;
 import io.quorate.replication.eventual.EventualOptions;
 import io.quorate.replication.eventual.EventualStore;
 import io.quorate.replication.eventual.MergingStore;
@@ -28,6 +31,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
@@ -71,6 +75,60 @@ class ClusterStoresTest {
         .stream()
         .filter(read -> fleet.await(read).value().isPresent())
         .count();
+  }
+
+  @Test
+  void files_of_another_fixed_placement_are_refused_instead_of_read_as_absent() {
+    List<NodeId> some = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
+    Placement fixed =
+        Placement.of(
+            ConsistentHashRing.of(
+                Member.all(some, NodeId::value), RingOptions.defaults().withReplicas(3)));
+    QuorumOptions options = QuorumOptions.in("features");
+    AtomicBoolean upgraded = new AtomicBoolean();
+    Function<Cluster, CompletableFuture<QuorumStore<String, byte[]>>> open =
+        cluster ->
+            upgraded.get()
+                ? CompletableFuture.completedFuture(quorum(cluster))
+                : some.contains(cluster.environment().self())
+                    ? QuorumStore.open(
+                        cluster.environment(), fixed, Codec.STRING, Codec.BYTES, options)
+                    : null;
+    try (var fleet = new Fleet<>(1, "a b c d e", open)) {
+      fleet.run(5);
+      fleet.await(fleet.await(fleet.on("a")).putAll(items(50)));
+      upgraded.set(true);
+      fleet.restartAll();
+
+      assertThatThrownBy(() -> fleet.await(fleet.on("a").join().ended()))
+          .hasMessageContaining("cells was written with another placement");
+    }
+  }
+
+  @Test
+  void a_node_that_is_still_reading_its_files_hands_over_before_its_removal_ends() {
+    try (var fleet = new Fleet<>(1, "a b c d", ClusterStoresTest::withoutRepair).ready()) {
+      fleet.cutOff("d");
+      long written =
+          items(20).entrySet().stream()
+              .map(item -> fleet.on("d").put(item.getKey(), item.getValue(), ONE))
+              .toList()
+              .stream()
+              .filter(fleet::succeeds)
+              .count();
+      fleet.run(60);
+      fleet.node("d").stop();
+      fleet.sim.network().heal();
+      fleet.node("d").restart();
+      fleet.node("d").disk().stall(Duration.ofSeconds(60));
+
+      fleet.await(fleet.remove("d"));
+      fleet.node("d").wipe();
+
+      assertThat(found(fleet, "a", 20, Consistency.ALL))
+          .isPositive()
+          .isGreaterThanOrEqualTo(written);
+    }
   }
 
   @Test

@@ -11,15 +11,17 @@ import io.quorate.core.codec.Codec;
  * <pre>
  * 1 byte    version, 1
  * 1 byte    kind
- * varint, text   sequence and origin (not in List)
+ * varint, text   sequence and origin (not in List and Collect)
  * Chunk:    text shard, varint offset, then the bytes to the end
  * Fetch:    text shard, varint offset, varint most bytes
  * Commit:   the manifest to the end
- * Pin:      text holder; unknown to release 4aa5a810
+ * Pin:      text holder
  * </pre>
+ *
+ * <p>Release 4aa5a810 knows neither Pin, Unpin nor Collect, and lists no pins.
  */
 sealed interface CheckpointMessage {
-  /** Which checkpoints are there? Answered by a count, then sequence and origin of each. */
+  /** List the checkpoints. Answered by a count and the ids, then each pinned id with its holder. */
   record ListAll() implements CheckpointMessage {}
 
   /** Make room for a copy. Answered by one byte: whether it is there already. */
@@ -41,6 +43,12 @@ sealed interface CheckpointMessage {
 
   /** Pin a checkpoint, for a holder or with an empty name. Answered by nothing once durable. */
   record Pin(CheckpointId id, String holder) implements CheckpointMessage {}
+
+  /** Remove the pin of a checkpoint. Answered by nothing. */
+  record Unpin(CheckpointId id) implements CheckpointMessage {}
+
+  /** Delete the checkpoints that need not be kept. Answered by nothing. */
+  record Collect() implements CheckpointMessage {}
 
   /** The table above. */
   Codec<CheckpointMessage> CODEC =
@@ -68,6 +76,10 @@ sealed interface CheckpointMessage {
           } else if (message instanceof Pin pin) {
             id(out.int8(7), pin.id);
             out.text(pin.holder);
+          } else if (message instanceof Unpin unpin) {
+            id(out.int8(8), unpin.id);
+          } else if (message instanceof Collect) {
+            out.int8(9);
           } else {
             throw new AssertionError("unhandled message " + message);
           }
@@ -77,8 +89,8 @@ sealed interface CheckpointMessage {
         public CheckpointMessage read(ByteReader in) {
           in.expectVersion(VERSION, "checkpoint message");
           int kind = in.uint8();
-          if (kind == 1) {
-            return new ListAll();
+          if (kind == 1 || kind == 9) {
+            return kind == 1 ? new ListAll() : new Collect();
           }
           CheckpointId id = readId(in);
           return switch (kind) {
@@ -88,6 +100,7 @@ sealed interface CheckpointMessage {
             case 5 -> new Describe(id);
             case 6 -> new Fetch(id, in.text(), in.varint(), in.varint(8 << 20, "bytes"));
             case 7 -> new Pin(id, in.text());
+            case 8 -> new Unpin(id);
             default -> throw in.malformed("kind " + kind);
           };
         }

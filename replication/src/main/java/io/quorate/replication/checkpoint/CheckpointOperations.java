@@ -88,6 +88,7 @@ final class CheckpointOperations implements Operable, Adoption.Steps {
           List<NodeId> ids = Adoption.idsOf(nodes);
           boolean isOther = !ids.equals(listed);
           listed = ids;
+          handOver.ifPresent(its -> its.track(ids));
           hasLeft &= !(isOther && ids.contains(self));
           gate.open();
           if (isOther && ids.contains(self) && !scope.isClosed()) {

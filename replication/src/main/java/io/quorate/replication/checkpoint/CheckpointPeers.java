@@ -24,11 +24,10 @@ import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.calls.Values;
 import java.time.Duration;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Deque;
-import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -175,16 +174,14 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   }
 
   /** Which checkpoints {@code peer} has, newest first. */
-  CompletableFuture<List<CheckpointId>> list(NodeId peer) {
+  CompletableFuture<Holders.Listed> list(NodeId peer) {
     return ask(peer, new CheckpointMessage.ListAll(), options.copyTimeout())
-        .thenApply(
-            answer -> {
-              List<CheckpointId> ids = new ArrayList<>();
-              for (int i = answer.count(3, "checkpoints"); i > 0; i--) {
-                ids.add(CheckpointMessage.readId(answer));
-              }
-              return ids;
-            });
+        .thenApply(Holders.Listed::read);
+  }
+
+  /** Sends {@code message} to {@code peer}; completes with whether it was carried out. */
+  CompletableFuture<Boolean> tell(NodeId peer, CheckpointMessage message) {
+    return ask(peer, message, options.copyTimeout()).handle((done, failure) -> failure == null);
   }
 
   @Override
@@ -207,7 +204,8 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     } else if (message instanceof CheckpointMessage.Chunk chunk) {
       receivedNanos.put(chunk.id(), scope.nowNanos());
     }
-    turn.thenCompose(free -> onDisk(() -> serve(message)))
+    Set<CheckpointId> inUse = files.busy().all();
+    turn.thenCompose(free -> onDisk(() -> serve(message, inUse)))
         .whenComplete(
             (answer, failure) -> {
               if (failure == null) {
@@ -218,12 +216,10 @@ final class CheckpointPeers implements Handler, AutoCloseable {
             });
   }
 
-  private byte[] serve(CheckpointMessage message) {
+  private byte[] serve(CheckpointMessage message, Set<CheckpointId> inUse) {
     ByteWriter out = new ByteWriter();
     if (message instanceof CheckpointMessage.ListAll) {
-      List<CheckpointId> ids = files.committed();
-      out.varint(ids.size());
-      ids.forEach(id -> CheckpointMessage.writeId(out, id));
+      Holders.Listed.of(files).write(out);
     } else if (message instanceof CheckpointMessage.Begin begin) {
       out.bool(begin(begin.id()));
     } else if (message instanceof CheckpointMessage.Chunk chunk) {
@@ -238,6 +234,12 @@ final class CheckpointPeers implements Handler, AutoCloseable {
     } else if (message instanceof CheckpointMessage.Pin pin) {
       files.info(pin.id());
       files.pin(pin.id(), pin.holder());
+    } else if (message instanceof CheckpointMessage.Unpin unpin) {
+      if (files.pinned(unpin.id())) {
+        files.unpin(unpin.id());
+      }
+    } else if (message instanceof CheckpointMessage.Collect) {
+      new Retention(files, options.keepLast()).collect(inUse);
     } else {
       throw new AssertionError("unhandled message " + message);
     }

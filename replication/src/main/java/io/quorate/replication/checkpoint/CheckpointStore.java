@@ -170,7 +170,7 @@ public interface CheckpointStore extends Lifecycle {
   /** The checkpoints on this node whose manifests are good, newest first; shards are not verified. */
   CompletableFuture<List<CheckpointInfo>> list();
 
-  /** Keeps {@code id} from being collected, durably. */
+  /** Keeps {@code id} from being collected, durably; in a cluster, on each holder that answers. */
   CompletableFuture<Void> pin(CheckpointId id);
 
   /** Lets {@code id} be collected again. */
@@ -196,7 +196,8 @@ public interface CheckpointStore extends Lifecycle {
 
   /**
    * Deletes all but the newest {@code keepLast}, the pinned, those being read, and the newest that
-   * verifies; returns what was deleted. Reads all of at least one checkpoint.
+   * verifies; returns what was deleted. Reads all of at least one checkpoint. In a cluster, the other
+   * nodes do the same in the background.
    */
   CompletableFuture<List<CheckpointId>> collect();
 

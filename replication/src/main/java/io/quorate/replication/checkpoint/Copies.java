@@ -147,6 +147,30 @@ final class Copies implements AutoCloseable {
     }
   }
 
+  /**
+   * Sends {@code message} to the other nodes of the cluster. Completes once enough copies have
+   * carried it out, or no further node can. Fixed peers pin and collect on their own.
+   */
+  CompletableFuture<Void> share(CheckpointMessage message) {
+    List<NodeId> open = new ArrayList<>(keepers.followsList() ? keepers.peers() : List.of());
+    List<NodeId> done = new ArrayList<>(List.of(self));
+    CompletableFuture<Void> enough = new CompletableFuture<>();
+    for (NodeId peer : List.copyOf(open)) {
+      loop.then(
+          peers.tell(peer, message),
+          (carriedOut, closed) -> {
+            open.remove(peer);
+            if (closed == null && carriedOut) {
+              done.add(peer);
+            }
+            if (open.isEmpty() || done.size() >= keepers.copies()) {
+              enough.complete(null);
+            }
+          });
+    }
+    return open.isEmpty() ? CompletableFuture.completedFuture(null) : enough;
+  }
+
   /** The copies of one save. */
   private final class Replication {
     private final CheckpointInfo info;
@@ -222,6 +246,11 @@ final class Copies implements AutoCloseable {
     CompletableFuture<Void> result = new CompletableFuture<>();
     peers
         .push(peer, info)
+        .thenCompose(
+            pushed ->
+                keepers.followsList()
+                    ? peers.copyPin(peer, info.id())
+                    : CompletableFuture.completedFuture(null))
         .whenCompleteAsync(
             (pushed, failure) -> {
               if (failure == null) {

@@ -21,6 +21,7 @@ import io.quorate.core.storage.StorageException;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.cluster.Adoption;
+import io.quorate.replication.cluster.Background;
 import java.io.OutputStream;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -449,28 +450,37 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   private CompletableFuture<Void> pinFor(CheckpointId id, String holder) {
     required("id", id);
-    return onDisk(
+    return changePin(
         () -> {
-          requireWritable();
           files.info(id);
           files.pin(id, holder);
           archiver.ifPresent(its -> scope.finish(its::compareAgain));
-          return null;
+          return Optional.of(new CheckpointMessage.Pin(id, holder));
+        });
+  }
+
+  /** Runs {@code change} on the disk, and shares the message that it returns with the peers. */
+  private CompletableFuture<Void> changePin(Callable<Optional<CheckpointMessage>> change) {
+    return whenFormed(
+        () -> {
+          requireWritable();
+          return scope
+              .blocking(directory, change)
+              .thenCompose(
+                  message -> message.map(copies::share).orElseGet(CompletableFuture::allOf));
         });
   }
 
   @Override
   public CompletableFuture<Void> unpin(CheckpointId id) {
     required("id", id);
-    return onDisk(
+    return changePin(
         () -> {
-          requireWritable();
           if (!files.pinned(id)) {
             // Fails for an unknown id. After a failed repair, only the pin is left.
             files.info(id);
           }
-          removePin(id);
-          return null;
+          return removePin(id);
         });
   }
 
@@ -478,19 +488,13 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   public CompletableFuture<Void> unpin(CheckpointId id, String holder) {
     required("id", id);
     named(holder);
-    return onDisk(
-        () -> {
-          requireWritable();
-          if (files.isPinnedBy(id, holder)) {
-            removePin(id);
-          }
-          return null;
-        });
+    return changePin(() -> files.isPinnedBy(id, holder) ? removePin(id) : Optional.empty());
   }
 
-  private void removePin(CheckpointId id) {
+  private Optional<CheckpointMessage> removePin(CheckpointId id) {
     files.unpin(id);
     archiver.ifPresent(its -> scope.finish(() -> its.unpinned(id)));
+    return Optional.of(new CheckpointMessage.Unpin(id));
   }
 
   @Override
@@ -506,6 +510,8 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
         Calls.NO_LIMIT,
         result -> {
           requireWritable();
+          Background.watch(
+              scope, "collect on peers", copies.share(new CheckpointMessage.Collect()));
           Set<CheckpointId> inUse = busy.all();
           scope.blocking(directory, () -> new Retention(files, options.keepLast()).collect(inUse))
               .whenComplete((deleted, failure) -> finish(result, deleted, failure));

@@ -86,7 +86,13 @@ final class Upkeep {
 
   /** Fetches the checkpoints that lack copies, as far as it is this node's turn. */
   CompletableFuture<Void> restore() {
-    return round(holders -> restore(holders).thenRun(() -> hasData |= isInformed(holders)));
+    // A node that has kept its disk lacks nothing that it had, even if a fetch fails.
+    return round(
+        holders ->
+            restore(holders)
+                .whenComplete(
+                    (done, failure) ->
+                        hasData |= failure == null ? isInformed(holders) : holders.includes(self)));
   }
 
   /** An empty disk in a cluster must hear from a majority, or from a holder of each checkpoint. */
@@ -94,10 +100,10 @@ final class Upkeep {
     Keepers now = keepers.get();
     return !now.followsList()
         || holders.answered().size() > Math.min(now.witnesses(), (now.peers().size() + 1) / 2)
-        || holders.byId().values().stream().anyMatch(nodes -> nodes.contains(self));
+        || holders.includes(self);
   }
 
-  /** Fetches the newest checkpoints of each job, and fails if some may be unknown. */
+  /** Fetches the newest and the pinned checkpoints, and fails if some may be unknown. */
   CompletableFuture<Void> fetchAll() {
     return round(
         holders -> {
@@ -121,7 +127,7 @@ final class Upkeep {
         .thenCompose(
             holders ->
                 peers
-                    .onDisk(files::committed)
+                    .onDisk(() -> Holders.Listed.of(files))
                     .thenApply(
                         own -> {
                           holders.add(self, own);
@@ -168,12 +174,27 @@ final class Upkeep {
                   job -> {
                     boolean isCurrent =
                         job.isPresent() && newer.merge(job.get(), 1, Integer::sum) <= keepLast;
-                    return isCurrent && wanted.contains(id) && !nodes.contains(self)
-                        ? fetch(id, nodes)
-                        : DONE;
+                    boolean isKept = isCurrent || holders.pins().containsKey(id);
+                    return isKept && wanted.contains(id) ? fetchWithPin(id, holders) : DONE;
                   });
     }
     return all;
+  }
+
+  private CompletableFuture<Void> fetchWithPin(CheckpointId id, Holders holders) {
+    CompletableFuture<Void> fetched =
+        holders.of(id).contains(self) ? DONE : fetch(id, holders.of(id));
+    String holder = holders.pins().get(id);
+    return holder == null || !keepers.get().followsList()
+        ? fetched
+        : fetched.thenCompose(done -> peers.onDisk(() -> pinIfPresent(id, holder)));
+  }
+
+  private Void pinIfPresent(CheckpointId id, String holder) {
+    if (files.isCommitted(id)) {
+      files.pin(id, holder);
+    }
+    return null;
   }
 
   /** Empty if no holder can describe the checkpoint any more. */

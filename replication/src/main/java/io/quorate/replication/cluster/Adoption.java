@@ -11,11 +11,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 
 /**
  * A component as its cluster sees it. The nodes of the last completed change are an agreed value,
- * so that any leader knows which nodes leave: a count (varint), then the nodes (texts), after a
- * version byte of 1.
+ * so that any leader knows which nodes leave: a version byte of 1, these nodes, and the nodes that
+ * unfinished changes have begun to add. Each list is a count (varint), then texts.
  */
 public final class Adoption implements ClusterNode.Component {
   /** The steps of a component that differ from those of its users. */
@@ -52,25 +53,49 @@ public final class Adoption implements ClusterNode.Component {
 
   @Override
   public CompletableFuture<?> use(List<ListedNode> nodes) {
+    List<NodeId> ids = idsOf(nodes);
     return used.read()
         .thenCompose(
             found -> {
-              List<NodeId> former = found.map(its -> decode(its.value())).orElse(List.of());
+              Used last = found.map(its -> Used.decode(its.value())).orElse(Used.NONE);
               long version = found.map(AgreedValue.Version::version).orElse(0L);
-              return steps.use(nodes, former).thenCompose(done -> record(version, idsOf(nodes)));
+              Used begun = last.adding(ids);
+              if (!begun.equals(last)) {
+                return used.compareAndSet(version, begun.encode())
+                    .thenCompose(recorded -> use(nodes).thenRun(() -> {}));
+              }
+              // A lost race is harmless: the winner has recorded a later change.
+              return steps
+                  .use(nodes, last.former(ids))
+                  .thenCompose(
+                      done -> used.compareAndSet(version, new Used(ids, List.of()).encode()))
+                  .thenRun(() -> {});
             });
   }
 
-  /** A lost race is harmless: the winner has recorded a change that is complete too. */
-  private CompletableFuture<Boolean> record(long version, List<NodeId> nodes) {
-    return used.compareAndSet(
-        version, NodeLists.write(new ByteWriter().int8(1), nodes).toByteArray());
-  }
+  private record Used(List<NodeId> nodes, List<NodeId> added) {
+    static final Used NONE = new Used(List.of(), List.of());
 
-  private static List<NodeId> decode(byte[] bytes) {
-    ByteReader in = new ByteReader(bytes);
-    in.expectVersion(1, "nodes of a component");
-    return NodeLists.read(in);
+    static Used decode(byte[] bytes) {
+      ByteReader in = new ByteReader(bytes);
+      in.expectVersion(1, "nodes of a component");
+      return new Used(NodeLists.read(in), NodeLists.read(in));
+    }
+
+    byte[] encode() {
+      return NodeLists.write(NodeLists.write(new ByteWriter().int8(1), nodes), added).toByteArray();
+    }
+
+    Used adding(List<NodeId> next) {
+      Stream<NodeId> joining = next.stream().filter(id -> !nodes.isEmpty() && !nodes.contains(id));
+      return new Used(nodes, Stream.concat(added.stream(), joining).distinct().sorted().toList());
+    }
+
+    /** A node may have taken writes before its addition had finished, so it hands over too. */
+    List<NodeId> former(List<NodeId> next) {
+      return Stream.concat(nodes.stream(), added.stream().filter(id -> !next.contains(id)))
+          .toList();
+    }
   }
 
   @Override

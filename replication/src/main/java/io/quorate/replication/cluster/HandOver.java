@@ -5,7 +5,10 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
+import io.quorate.core.admin.Admin;
+import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -35,7 +38,8 @@ import org.slf4j.LoggerFactory;
  * change asks these nodes until they have finished. Owned by the event loop.
  *
  * <p>A node is left out once it has not answered for a few seconds: it is dead, has not opened the
- * component, or runs release 4aa5a810, which lacks this service.
+ * component, or runs release 4aa5a810, which lacks this service. A node that reports that it is
+ * still reading its files is awaited.
  *
  * <pre>
  * 1 byte    version, 1
@@ -178,8 +182,29 @@ public final class HandOver implements Handler, AutoCloseable {
     private void silent(Throwable failure) {
       if (scope.nowNanos() - heardNanos < SILENCE_NANOS || requests.mayBeSlow(node)) {
         scope.later(POLL_NANOS, this::run);
-        return;
+      } else if (Failures.cause(failure) instanceof NoServiceException) {
+        scope.then(
+            Admin.of(environment)
+                .ask(node, "report", Report.EMPTY, Duration.ofNanos(SILENCE_NANOS)),
+            (report, unanswered) -> {
+              if (unanswered == null && isOpening(report)) {
+                heardNanos = scope.nowNanos();
+                scope.later(POLL_NANOS, this::run);
+              } else {
+                leaveOut(failure);
+              }
+            });
+      } else {
+        leaveOut(failure);
       }
+    }
+
+    private static boolean isOpening(Report node) {
+      return node.reports("components").stream()
+          .anyMatch(part -> part.flag("opening") && !part.has("failure"));
+    }
+
+    private void leaveOut(Throwable failure) {
       if (leaves) {
         log.warn(
             "removed node does not answer, so it hands no further data over node={} service={}"

@@ -43,6 +43,7 @@ final class Opening {
   private final Executor disk;
   private final Scope scope;
   private final String directory;
+  private boolean formsInCluster;
 
   Opening(Environment environment, QuorumOptions options) {
     this.environment = environment;
@@ -81,6 +82,7 @@ final class Opening {
    * placement on its disk does not wait for the cluster.
    */
   CompletableFuture<QuorumNode> forming(Forming forming) {
+    formsInCluster = true;
     PlacementRegister register = new ContainedRegister(environment, loop, forming.register());
     Supplier<CompletableFuture<PlacementState>> first =
         () ->
@@ -125,6 +127,12 @@ final class Opening {
    * count.
    */
   private CompletableFuture<Void> begin(CellTable cells, PlacementTopology topology) {
+    if (formsInCluster && topology.state().epoch() == 1 && cells.strayCount() > 0) {
+      throw new StorageException(
+          directory
+              + " was written with another placement than the default ring on the cluster's nodes:"
+              + " pass a PlacementRegister that was formed with that placement");
+    }
     return cells
         .prepare(topology, loop)
         .thenRun(cells::adopt)
