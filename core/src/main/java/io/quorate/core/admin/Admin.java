@@ -159,7 +159,8 @@ public final class Admin {
    * Sends a request to the service of {@code node}.
    *
    * @param action {@code report}, {@code gather}, or an action of the component that the fields
-   *     {@code kind} and {@code name} of {@code arguments} select
+   *     {@code kind} and {@code name} of {@code arguments} select. A report may be limited to one
+   *     {@code kind}
    */
   public CompletableFuture<Report> ask(
       NodeId node, String action, Report arguments, Duration timeout) {
@@ -241,7 +242,7 @@ public final class Admin {
   private CompletableFuture<Report> answer(NodeId from, Report request, BooleanSupplier cancelled) {
     String action = request.text("action");
     if (action.equals("report")) {
-      return components.report();
+      return components.report(request.text("kind"));
     } else if (action.equals("gather")) {
       long millis = request.has("millis") ? request.number("millis") : PATIENCE.toMillis();
       return gatherNow(Duration.ofMillis(Math.max(1, Math.min(60_000, millis))));

@@ -95,13 +95,20 @@ final class Components {
   }
 
   CompletableFuture<Report> report() {
-    return scope.call(this::collect);
+    return report("");
   }
 
-  private CompletableFuture<Report> collect() {
+  /** The report with only the components of {@code kind}, or with all if that is empty. */
+  CompletableFuture<Report> report(String kind) {
+    return scope.call(() -> collect(kind));
+  }
+
+  private CompletableFuture<Report> collect(String kind) {
     List<CompletableFuture<Report>> parts = new ArrayList<>();
     for (Entry entry : entries.values()) {
-      parts.add(inTime(call(entry.component::report)).thenApply(entry.title::with));
+      if (kind.isEmpty() || entry.title.text("kind").equals(kind)) {
+        parts.add(inTime(call(entry.component::report)).thenApply(entry.title::with));
+      }
     }
     CompletableFuture<Report> disk =
         inTime(scope.blocking(environment.blockingExecutor("admin"), this::disk));

@@ -240,6 +240,11 @@ final class DirectoryStorage implements Storage {
   }
 
   @Override
+  public Optional<Path> locate(String path) {
+    return Optional.of(resolve(path));
+  }
+
+  @Override
   public OptionalLong modifiedMillis(String path) {
     Path file = resolve(path);
     try {

@@ -1,6 +1,7 @@
 package io.quorate.core.storage;
 
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -131,6 +132,11 @@ public final class FaultyStorage implements Storage {
   @Override
   public OptionalLong fileNumber(String path) {
     return storage.fileNumber(path);
+  }
+
+  @Override
+  public Optional<Path> locate(String path) {
+    return storage.locate(path);
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.quorate.core.storage;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.Consumer;
 
@@ -146,6 +147,14 @@ public interface Storage extends AutoCloseable {
    */
   default OptionalLong modifiedMillis(String path) {
     return OptionalLong.empty();
+  }
+
+  /**
+   * The place of {@code path} in the file system, for code that reads files itself, such as a
+   * native library. Empty if the files are simulated or in memory.
+   */
+  default Optional<Path> locate(String path) {
+    return Optional.empty();
   }
 
   /** A lock that is held until it is closed, or until the process ends. */

@@ -4,6 +4,7 @@ import static io.quorate.replication.calls.Values.required;
 
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
+import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.cluster.ClusterNode;
 import java.io.OutputStream;
@@ -159,6 +160,34 @@ public interface CheckpointStore extends Lifecycle {
     return list()
         .thenApply(
             all -> all.stream().filter(info -> Retention.jobOf(info).equals(job)).findFirst());
+  }
+
+  /**
+   * Brings the checkpoint {@code id} to this node, verified, or replaces a damaged copy. Peers in
+   * this node's zone are preferred. If none of them has it, the node first waits for those with
+   * earlier names to fetch it, so that it crosses a long link about once. An intact copy on this
+   * node needs no peer. The default implementation only searches {@link #list}.
+   *
+   * @return fails with {@link RefusedException} if no node that answers has an intact copy
+   */
+  default CompletableFuture<CheckpointInfo> fetch(CheckpointId id) {
+    required("id", id);
+    return list()
+        .thenApply(
+            all ->
+                all.stream()
+                    .filter(info -> info.id().equals(id))
+                    .findFirst()
+                    .orElseThrow(() -> new RefusedException("there is no checkpoint " + id)));
+  }
+
+  /**
+   * Deletes this node's copy of {@code id}, if it has one. Is refused while the checkpoint is
+   * pinned or in use, and by the default implementation. Delete it on all nodes, or the lost copy
+   * may be made again.
+   */
+  default CompletableFuture<Void> delete(CheckpointId id) {
+    return CompletableFuture.failedFuture(new RefusedException("this store cannot delete " + id));
   }
 
   /**

@@ -4,6 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.cluster.ListedNode;
@@ -297,6 +298,20 @@ final class Copies implements AutoCloseable {
               sources.removeIf(s -> local.isPresent() && s.id.compareTo(local.get().id()) <= 0);
               return fetchFirst(sources, job).thenApply(found -> found.or(() -> local));
             });
+  }
+
+  /** Copies {@code id} from the nearest peer that has it. */
+  CompletableFuture<CheckpointInfo> fetch(CheckpointId id) {
+    if (peers == null) {
+      throw new RefusedException("there is no intact checkpoint " + id);
+    }
+    return spread
+        .learn()
+        .thenComposeAsync(
+            zones ->
+                new Fetching(self, loop, peers, id)
+                    .from(keepers.peers(), node -> spread.isElsewhere(List.of(node))),
+            loop);
   }
 
   private record Source(CheckpointId id, NodeId peer) {}

@@ -373,6 +373,31 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   }
 
   @Override
+  public CompletableFuture<CheckpointInfo> fetch(CheckpointId id) {
+    required("id", id);
+    return onDisk(() -> Optional.of(id).filter(own -> files.judge(own).isGood()).map(files::info))
+        .thenCompose(
+            intact ->
+                intact
+                    .map(CompletableFuture::completedFuture)
+                    .orElseGet(() -> whenFormed(() -> copies.fetch(id))));
+  }
+
+  @Override
+  public CompletableFuture<Void> delete(CheckpointId id) {
+    required("id", id);
+    return onDisk(
+        () -> {
+          requireWritable();
+          if (files.pinned(id) || busy.all().contains(id)) {
+            throw new RefusedException("checkpoint " + id + " is pinned or in use");
+          }
+          files.delete(id);
+          return null;
+        });
+  }
+
+  @Override
   public CompletableFuture<Void> whenArchived() {
     return calls.begin(
         Calls.NO_LIMIT,

@@ -54,7 +54,12 @@ final class Spread implements AutoCloseable {
     Map<NodeId, Integer> ranks = new TreeMap<>();
     Stream.concat(holders.stream(), nodes.stream())
         .forEach(node -> ranks.put(node, counts.merge(zones.of(node).orElse(""), 1, Integer::sum)));
-    return nodes.stream().sorted(Comparator.comparing(ranks::get)).toList();
+    // At equal rank, the zone of the first holder saves a transfer over a long link.
+    Optional<String> home = holders.stream().findFirst().flatMap(zones::of);
+    Comparator<NodeId> byRank = Comparator.comparing(ranks::get);
+    return nodes.stream()
+        .sorted(byRank.thenComparing(node -> !zones.of(node).equals(home)))
+        .toList();
   }
 
   /** Returns whether all {@code holders} are in one zone, and {@code node} is in another. */
