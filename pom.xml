@@ -29,6 +29,7 @@
     <module>consensus</module>
     <module>replication</module>
     <module>replication/testkit</module>
+    <module>replication/models</module>
     <module>consensus/adapters/cli</module>
     <module>consensus/testkit</module>
     <module>examples</module>
@@ -135,6 +136,11 @@
       <dependency>
         <groupId>io.quorate</groupId>
         <artifactId>quorate-core</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.quorate</groupId>
+        <artifactId>quorate-models</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -58,6 +58,11 @@
         <artifactId>quorate-replication</artifactId>
         <version>${project.version}</version>
       </dependency>
+      <dependency>
+        <groupId>io.quorate</groupId>
+        <artifactId>quorate-models</artifactId>
+        <version>${project.version}</version>
+      </dependency>
       <!-- For tests alone: each of them says so, as with JUnit's. -->
       <dependency>
         <groupId>io.quorate</groupId>

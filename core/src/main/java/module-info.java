@@ -18,9 +18,11 @@ module io.quorate.core {
       io.quorate.cli,
       io.quorate.consensus,
       io.quorate.kafka,
+      io.quorate.models,
       io.quorate.replication;
   exports io.quorate.core.checksum to
       io.quorate.consensus,
+      io.quorate.models,
       io.quorate.replication;
   exports io.quorate.core.cluster;
   exports io.quorate.core.codec;

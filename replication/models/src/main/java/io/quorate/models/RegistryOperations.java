@@ -1,0 +1,126 @@
+package io.quorate.models;
+
+import io.quorate.core.admin.Operable;
+import io.quorate.core.admin.Report;
+import io.quorate.core.callback.Scope;
+import java.io.InputStream;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * The registry as operators see it. Each action names a model in the field {@code model}.
+ *
+ * <ul>
+ *   <li>{@code release}: {@code version}, and optionally {@code steps}, {@code stays}, {@code
+ *       stepMillis}, {@code minCalls} and {@code maxSlowdown}. Answers at once with {@code
+ *       release};
+ *   <li>{@code outcome}: {@code version}, {@code release} and {@code stays}. Answers with {@code
+ *       reached}, or with the reason in {@code rolledBack};
+ *   <li>{@code rollback}: {@code version};
+ *   <li>{@code history}.
+ * </ul>
+ *
+ * A restore with {@code model} and {@code version} publishes the files of a ZIP stream. Backups
+ * take the registry's store and checkpoints as they take all others.
+ */
+final class RegistryOperations implements Operable {
+  private final ModelRegistry<?, ?> registry;
+  private final Scope scope;
+  private final Replica replica;
+  private final ReleaseDriver releases;
+
+  RegistryOperations(
+      ModelRegistry<?, ?> registry, Scope scope, Replica replica, ReleaseDriver releases) {
+    this.registry = registry;
+    this.scope = scope;
+    this.replica = replica;
+    this.releases = releases;
+  }
+
+  @Override
+  public CompletableFuture<Report> report() {
+    return scope.call(
+        () -> CompletableFuture.completedFuture(replica.report().with(releases.report())));
+  }
+
+  @Override
+  public CompletableFuture<Report> act(String action, Report arguments) {
+    String name = arguments.text("model");
+    String version = arguments.text("version");
+    return switch (action) {
+      case "release" ->
+          registry
+              .begin(name, version, optionsOf(arguments), arguments.flag("stays"))
+              .thenApply(entry -> Report.of("release", entry.releases()));
+      case "outcome" -> current(name).thenApply(entry -> outcome(entry, arguments));
+      case "rollback" ->
+          registry
+              .takeBack(name, version, "rolled back by " + arguments.text("operator"))
+              .thenApply(entry -> Report.of("main", entry.main()));
+      case "history" -> current(name).thenApply(RegistryOperations::history);
+      default -> Operable.super.act(action, arguments);
+    };
+  }
+
+  private CompletableFuture<ModelEntry> current(String name) {
+    return scope.call(
+        () ->
+            CompletableFuture.completedFuture(
+                replica.copy().entries().getOrDefault(name, ModelEntry.empty(name))));
+  }
+
+  private static ReleaseOptions optionsOf(Report arguments) {
+    ReleaseOptions options = ReleaseOptions.defaults();
+    if (arguments.has("steps")) {
+      options =
+          options.withSteps(
+              arguments.texts("steps").stream().mapToDouble(Double::parseDouble).toArray());
+    }
+    if (arguments.has("stepMillis")) {
+      options = options.withStepTime(Duration.ofMillis(arguments.number("stepMillis")));
+    }
+    if (arguments.has("minCalls")) {
+      options =
+          options.withMinCalls((int) Math.min(Integer.MAX_VALUE, arguments.number("minCalls")));
+    }
+    if (arguments.has("maxSlowdown")) {
+      options = options.withMaxSlowdown(Double.parseDouble(arguments.text("maxSlowdown")));
+    }
+    if (arguments.flag("stays") && options.steps().size() != 1) {
+      throw new IllegalArgumentException("a split must have one step, had " + options.steps());
+    }
+    return options;
+  }
+
+  private static Report outcome(ModelEntry entry, Report arguments) {
+    try {
+      return Report.of(
+          "reached",
+          entry.hasReached(
+              arguments.number("release"), arguments.text("version"), arguments.flag("stays")));
+    } catch (RolledBackException e) {
+      return Report.of("rolledBack", e.getMessage());
+    }
+  }
+
+  private static Report history(ModelEntry entry) {
+    return Report.of(
+        "events",
+        entry.history().stream()
+            .map(
+                event ->
+                    Report.of("wallMillis", event.wallMillis())
+                        .with("event", event.kind())
+                        .with("version", event.version())
+                        .with("detail", event.detail()))
+            .toList());
+  }
+
+  @Override
+  public CompletableFuture<Long> restore(InputStream in, Report arguments) {
+    return registry
+        .publishStaged(
+            arguments.text("model"), arguments.text("version"), files -> files.entriesOf(in))
+        .thenApply(published -> 1L);
+  }
+}

@@ -1,0 +1,42 @@
+package io.quorate.models;
+
+import java.math.BigDecimal;
+import java.util.Optional;
+
+/**
+ * A version on its way to all users, or one that keeps a share of them.
+ *
+ * @param id counts the releases of a model
+ * @param stays true if the version remains at its only step
+ * @param loading true until the replicas have loaded the version
+ * @param percent the present share of the users
+ */
+record Release(
+    long id,
+    String version,
+    ReleaseOptions options,
+    boolean stays,
+    boolean loading,
+    double percent) {
+  Release at(double share) {
+    return new Release(id, version, options, stays, false, share);
+  }
+
+  /** Empty if all users come next. */
+  Optional<Double> nextStep() {
+    return options.steps().stream().filter(step -> stays || step > percent).findFirst();
+  }
+
+  /** The calls that end the present step, counted from the start of the release. */
+  long neededCalls() {
+    return options.minCalls() * options.steps().stream().filter(step -> step <= percent).count();
+  }
+
+  boolean isSettled() {
+    return stays && !loading;
+  }
+
+  static String text(double percent) {
+    return BigDecimal.valueOf(percent).stripTrailingZeros().toPlainString();
+  }
+}

@@ -1,0 +1,76 @@
+package io.quorate.models;
+
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+
+/**
+ * The plan of one release. It is stored with the release, so any node can continue it.
+ *
+ * @param steps the shares of users that the version gets before it gets all, in percent; ascending,
+ *     0.01 to 100. Without steps, all users get the version as soon as it is loaded
+ * @param stepTime the shortest duration of a step
+ * @param minCalls the calls to the version that each step awaits, on all replicas together. A step
+ *     ends without them if the model had no call for {@code stepTime}, or after {@code patience}
+ * @param maxSlowdown the factor by which the version's typical latency may exceed that of the main
+ *     version, with 5 ms added to both; at least 1
+ * @param patience the longest wait for replicas that are loading, and for the calls of a step
+ */
+public record ReleaseOptions(
+    List<Double> steps, Duration stepTime, int minCalls, double maxSlowdown, Duration patience) {
+  private static final Duration LONGEST = Duration.ofDays(365);
+
+  public ReleaseOptions {
+    steps = List.copyOf(steps);
+    double last = 0;
+    for (double step : steps) {
+      if (!(step > last && step >= 0.01 && step <= 100)) {
+        throw new IllegalArgumentException(
+            "steps must be ascending percentages of 0.01 to 100, were " + steps);
+      }
+      last = step;
+    }
+    requireSpan("stepTime", stepTime);
+    requireSpan("patience", patience);
+    if (minCalls < 0) {
+      throw new IllegalArgumentException("minCalls must be at least 0, was " + minCalls);
+    }
+    if (!(maxSlowdown >= 1)) {
+      throw new IllegalArgumentException("maxSlowdown must be at least 1, was " + maxSlowdown);
+    }
+  }
+
+  private static void requireSpan(String name, Duration span) {
+    if (span.isNegative() || span.isZero() || span.compareTo(LONGEST) > 0) {
+      throw new IllegalArgumentException(
+          name + " must be positive and at most a year, was " + span);
+    }
+  }
+
+  /** 5, 25 and 50 %, each for 10 s and 200 calls; twice the latency; ten minutes of patience. */
+  public static ReleaseOptions defaults() {
+    return new ReleaseOptions(
+        List.of(5.0, 25.0, 50.0), Duration.ofSeconds(10), 200, 2, Duration.ofMinutes(10));
+  }
+
+  public ReleaseOptions withSteps(double... percents) {
+    List<Double> next = Arrays.stream(percents).boxed().toList();
+    return new ReleaseOptions(next, stepTime, minCalls, maxSlowdown, patience);
+  }
+
+  public ReleaseOptions withStepTime(Duration stepTime) {
+    return new ReleaseOptions(steps, stepTime, minCalls, maxSlowdown, patience);
+  }
+
+  public ReleaseOptions withMinCalls(int minCalls) {
+    return new ReleaseOptions(steps, stepTime, minCalls, maxSlowdown, patience);
+  }
+
+  public ReleaseOptions withMaxSlowdown(double maxSlowdown) {
+    return new ReleaseOptions(steps, stepTime, minCalls, maxSlowdown, patience);
+  }
+
+  public ReleaseOptions withPatience(Duration patience) {
+    return new ReleaseOptions(steps, stepTime, minCalls, maxSlowdown, patience);
+  }
+}

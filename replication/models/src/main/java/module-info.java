@@ -1,0 +1,9 @@
+/** A registry that brings a model to every replica, and releases it step by step. */
+module io.quorate.models {
+  requires transitive io.quorate.consensus;
+  requires transitive io.quorate.replication;
+  requires transitive io.quorate.resilience;
+  requires org.slf4j;
+
+  exports io.quorate.models;
+}
