@@ -41,6 +41,11 @@
       <artifactId>quorate-replication</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>io.quorate</groupId>
+      <artifactId>quorate-models</artifactId>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>

@@ -111,6 +111,15 @@ public final class SimNetwork {
     return allLinks().stream().mapToLong(Link::sentBytes).sum();
   }
 
+  /** The part of {@link #sentBytes()} that the nodes of one zone have sent to those of another. */
+  public long sentBytes(String fromZone, String toZone) {
+    return allLinks().stream()
+        .filter(link -> zoneOf(link.from.id()).equals(Optional.of(fromZone)))
+        .filter(link -> zoneOf(link.to.id()).equals(Optional.of(toZone)))
+        .mapToLong(Link::sentBytes)
+        .sum();
+  }
+
   private static long positive(long bitsPerSecond) {
     if (bitsPerSecond < 1) {
       throw new IllegalArgumentException("bitsPerSecond must be positive, was " + bitsPerSecond);

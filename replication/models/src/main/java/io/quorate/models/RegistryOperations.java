@@ -15,7 +15,8 @@ import java.util.concurrent.CompletableFuture;
  *       stepMillis}, {@code minCalls} and {@code maxSlowdown}. Answers at once with {@code
  *       release};
  *   <li>{@code outcome}: {@code version}, {@code release} and {@code stays}. Answers with {@code
- *       reached}, or with the reason in {@code rolledBack};
+ *       reached}, or with the reason in {@code rolledBack}; and with {@code step}, the elected node
+ *       in {@code releasing}, and that node's {@code progress};
  *   <li>{@code rollback}: {@code version};
  *   <li>{@code history}.
  * </ul>
@@ -40,7 +41,9 @@ final class RegistryOperations implements Operable {
   @Override
   public CompletableFuture<Report> report() {
     return scope.call(
-        () -> CompletableFuture.completedFuture(replica.report().with(releases.report())));
+        () ->
+            CompletableFuture.completedFuture(
+                replica.report().with("releasing", releases.elected())));
   }
 
   @Override
@@ -52,7 +55,9 @@ final class RegistryOperations implements Operable {
           registry
               .begin(name, version, optionsOf(arguments), arguments.flag("stays"))
               .thenApply(entry -> Report.of("release", entry.releases()));
-      case "outcome" -> current(name).thenApply(entry -> outcome(entry, arguments));
+      case "outcome" ->
+          current(name)
+              .thenApplyAsync(entry -> outcome(entry, arguments).with(progress(entry)), scope);
       case "rollback" ->
           registry
               .takeBack(name, version, "rolled back by " + arguments.text("operator"))
@@ -101,6 +106,18 @@ final class RegistryOperations implements Operable {
     } catch (RolledBackException e) {
       return Report.of("rolledBack", e.getMessage());
     }
+  }
+
+  private Report progress(ModelEntry entry) {
+    String step =
+        entry
+            .release()
+            .filter(release -> !release.loading())
+            .map(release -> Release.text(release.percent()) + " % of the users")
+            .orElse("loading");
+    return Report.of("step", step)
+        .with("releasing", releases.elected())
+        .with("progress", releases.progress(entry.name()));
   }
 
   private static Report history(ModelEntry entry) {

@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -160,13 +161,13 @@ final class ReleaseDriver {
         .thenCompose(stored -> copy.refresh());
   }
 
-  /** The elected node, and on that node the progress of each model's present step. */
-  Report report() {
-    Report steps = Report.EMPTY;
-    for (Map.Entry<String, String> model : progress.entrySet()) {
-      steps = steps.with(model.getKey(), model.getValue());
-    }
-    return Report.of("releasing", election.leader()).with("progress", steps);
+  Optional<NodeId> elected() {
+    return election.leader();
+  }
+
+  /** The progress of a model's present step; known only to the elected node. */
+  Optional<String> progress(String name) {
+    return Optional.ofNullable(progress.get(name));
   }
 
   void close() {

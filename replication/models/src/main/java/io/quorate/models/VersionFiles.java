@@ -162,6 +162,8 @@ final class VersionFiles {
           in.transferTo(out);
         }
       }
+      // The sender's last chunks have the directory of the ZIP file, and must be accepted too.
+      zip.transferTo(OutputStream.nullOutputStream());
     }
     if (names.isEmpty()) {
       throw new IllegalArgumentException("a version must have at least one file");

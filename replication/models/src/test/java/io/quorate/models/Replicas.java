@@ -56,8 +56,12 @@ final class Replicas implements AutoCloseable {
         Simulation.of(SimulationOptions.seeded(seed).withBuggify(false).withMaxEvents(500_000_000));
     this.random = sim.random("users");
     this.options = options;
-    this.founders = names.stream().map(Replicas::entry).collect(Collectors.joining(","));
+    this.founders = names.stream().limit(3).map(Replicas::entry).collect(Collectors.joining(","));
     names.forEach(this::start);
+    if (names.size() > 3) {
+      await(cluster(names.get(0)).ready());
+      await(cluster(names.get(0)).nodes().set(names.stream().map(NodeId::of).toList(), LIMIT));
+    }
     names.forEach(name -> await(cluster(name).ready()));
   }
 
@@ -161,12 +165,12 @@ final class Replicas implements AutoCloseable {
 
   /** From now on, random users call random running nodes that serve the model. */
   void traffic(int callsPerSecond) {
+    List<String> names = List.copyOf(nodes.keySet());
     sim.every(
         Duration.ofSeconds(1).dividedBy(callsPerSecond),
         () -> {
-          List<String> names = running();
           String name = names.get(random.nextInt(names.size()));
-          if (on(name).versionOf(MODEL, "").isPresent()) {
+          if (node(name).isRunning() && on(name).versionOf(MODEL, "").isPresent()) {
             call(name, "user " + random.nextInt(100_000))
                 .whenComplete(
                     (word, failure) ->

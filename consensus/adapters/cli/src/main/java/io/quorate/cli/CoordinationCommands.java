@@ -6,8 +6,10 @@ import io.quorate.core.admin.Report;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /** The commands for locks, daily jobs and limits. */
@@ -43,10 +45,21 @@ final class CoordinationCommands {
     }
   }
 
-  @Command(name = "release", description = "Take a lock from its holder.")
+  @Command(
+      name = "release",
+      description = "Take a lock from its holder, or give users a version of a model.")
   static final class Release extends Operation.Planned {
-    @Parameters(paramLabel = "LOCK", description = "Its name, or election/NAME.")
+    @Parameters(index = "0", paramLabel = "LOCK|MODEL", description = "Its name, or election/NAME.")
     private String name;
+
+    @Parameters(
+        index = "1",
+        arity = "0..1",
+        paramLabel = "VERSION",
+        description = "A published version of MODEL.")
+    private Optional<String> version = Optional.empty();
+
+    @Mixin private final ModelRelease model = new ModelRelease();
 
     Release(Context context) {
       super(context);
@@ -54,6 +67,11 @@ final class CoordinationCommands {
 
     @Override
     public Integer call() {
+      if (version.isPresent()) {
+        return model.run(this, name, version.get());
+      } else if (!model.options().equals(Report.EMPTY)) {
+        throw new IllegalArgumentException("the release of a model needs a VERSION");
+      }
       Part part = coordination(session());
       Report lock =
           Stream.of(name, "lock/" + name)

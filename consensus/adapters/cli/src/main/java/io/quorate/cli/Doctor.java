@@ -24,6 +24,7 @@ final class Doctor extends Operation {
     List<Finding> findings = new ArrayList<>(cluster.findings());
     findings.addAll(new GroupChecks(before, now).findings());
     findings.addAll(new NodeChecks(before, now, session().nowMillis()).findings());
+    findings.addAll(ModelCommands.findings(before, now));
     if (findings.isEmpty()) {
       findings.addAll(cluster.unready());
     }

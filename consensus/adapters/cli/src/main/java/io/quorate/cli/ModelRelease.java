@@ -1,0 +1,137 @@
+package io.quorate.cli;
+
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.OperationException;
+import io.quorate.core.admin.Report;
+import java.math.BigDecimal;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import picocli.CommandLine.Option;
+
+/** The part of the command {@code release} that begins a model's release, and follows it. */
+final class ModelRelease {
+  private static final Duration POLL = Duration.ofMillis(500);
+  private static final long PROGRESS_MILLIS = 5_000;
+
+  /** The time for the other nodes to take over from a node that has died. */
+  private static final long PATIENCE_MILLIS = 60_000;
+
+  @Option(
+      names = "--steps",
+      split = ",",
+      paramLabel = "PERCENT",
+      description = "The shares of users before the version gets all. Default: 5,25,50.")
+  private List<BigDecimal> steps = new ArrayList<>();
+
+  @Option(names = "--at-once", description = "Give all users the version once it is loaded.")
+  private boolean atOnce;
+
+  @Option(
+      names = "--split",
+      paramLabel = "PERCENT",
+      description = "Give the version a share that stays, for an A/B test.")
+  private Optional<BigDecimal> split = Optional.empty();
+
+  @Option(
+      names = "--step-time",
+      paramLabel = "TIME",
+      converter = Units.Time.class,
+      description = "The shortest duration of a step. Default: 10s.")
+  private Optional<Duration> stepTime = Optional.empty();
+
+  @Option(
+      names = "--min-calls",
+      paramLabel = "N",
+      description = "The calls that each step awaits. Default: 200.")
+  private Optional<Integer> minCalls = Optional.empty();
+
+  @Option(
+      names = "--max-slowdown",
+      paramLabel = "FACTOR",
+      description = "The allowed latency, relative to the main version. Default: 2.")
+  private Optional<BigDecimal> maxSlowdown = Optional.empty();
+
+  /** The options that were given, as fields of the action. */
+  Report options() {
+    if (Stream.of(!steps.isEmpty(), atOnce, split.isPresent()).filter(given -> given).count() > 1) {
+      throw new IllegalArgumentException("--steps, --at-once and --split exclude each other");
+    }
+    List<String> shares =
+        split.map(List::of).orElse(steps).stream().map(BigDecimal::toPlainString).toList();
+    return Report.of("steps", Optional.of(shares).filter(given -> atOnce || !given.isEmpty()))
+        .with("stays", split.map(share -> true))
+        .with("stepMillis", stepTime.map(Duration::toMillis))
+        .with("minCalls", minCalls)
+        .with("maxSlowdown", maxSlowdown.map(BigDecimal::toPlainString));
+  }
+
+  int run(Operation.Planned command, String name, String version) {
+    Report request = options().with("model", name).with("version", version);
+    Session session = command.session();
+    Part registry = ModelCommands.registry(session.survey());
+    Report model = ModelCommands.requireVersion(registry, name, version);
+    if (!command.confirm(plan(model, version, request))) {
+      return Main.DONE;
+    }
+    Report release = request.with(session.act(registry, "release", request));
+    command.out.stepDone("began the release");
+    Report outcome = follow(session, command.out, registry, release);
+    command.out.field("rolledBack", outcome.has("rolledBack"));
+    command.out.say(
+        outcome.has("rolledBack") ? "Rolled back: " + outcome.text("rolledBack") + "." : "Done.");
+    return outcome.has("rolledBack") ? Main.NO : Main.DONE;
+  }
+
+  private String plan(Report model, String version, Report request) {
+    String title = "Give version " + version + " of " + model.text("name") + " to ";
+    if (split.isEmpty() && (atOnce || !model.has("main"))) {
+      return title + "all users once the replicas have loaded it.";
+    }
+    return title
+        + (request.has("steps") ? String.join(", ", request.texts("steps")) : "5, 25, 50")
+        + " % of the users"
+        + (split.isPresent() ? "" : ", and then to all")
+        + ". They return to version "
+        + model.text("main")
+        + " if it fails or is slow.";
+  }
+
+  /** Waits for the outcome. The release belongs to the cluster, so any node can report it. */
+  private static Report follow(Session session, Terminal out, Part first, Report release) {
+    Optional<Part> registry = Optional.of(first);
+    String shown = "";
+    long shownMillis = 0;
+    long answeredMillis = session.nowMillis();
+    while (true) {
+      try {
+        Part part = registry.orElseGet(() -> ModelCommands.registry(session.survey()));
+        Report outcome =
+            session.await(session.begin(part, "outcome", release, Duration.ofSeconds(10)));
+        if (outcome.flag("reached") || outcome.has("rolledBack")) {
+          return outcome;
+        }
+        answeredMillis = session.nowMillis();
+        boolean isDue = answeredMillis - shownMillis >= PROGRESS_MILLIS;
+        if (isDue || !outcome.text("step").equals(shown)) {
+          shown = outcome.text("step");
+          shownMillis = answeredMillis;
+          out.progress(shown + (outcome.has("progress") ? ": " + outcome.text("progress") : ""));
+        }
+        // Only the elected node knows the progress; a node that is cut off knows no elected node.
+        registry =
+            outcome.has("releasing")
+                ? Optional.of(new Part(outcome.text("releasing"), part.report()))
+                : Optional.empty();
+      } catch (OperationException e) {
+        if (session.nowMillis() - answeredMillis > PATIENCE_MILLIS) {
+          throw new IndeterminateException("the release may continue, but " + e.getMessage(), e);
+        }
+        registry = Optional.empty();
+      }
+      session.pause(POLL);
+    }
+  }
+}

@@ -1,0 +1,129 @@
+package io.quorate.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.models.ModelFiles;
+import io.quorate.models.ModelRegistry;
+import io.quorate.resilience.Deadline;
+import io.quorate.resilience.serving.Model;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+@Tag("slow")
+class ModelCommandsTest {
+  @TempDir private Path directory;
+
+  private final Map<String, ModelRegistry<String, String>> registries = new TreeMap<>();
+  private final Set<String> unable = new TreeSet<>();
+
+  /** Opens a registry whose models answer with the content of the file that the input names. */
+  private void open(Cluster cluster) {
+    String node = cluster.environment().self().value();
+    registries.put(node, ModelRegistry.open(cluster, files -> load(node, files)));
+  }
+
+  private Model<String, String> load(String node, ModelFiles files) throws IOException {
+    Map<String, String> texts = new TreeMap<>();
+    for (String name : files.names()) {
+      try (InputStream in = files.open(name)) {
+        texts.put(name, new String(in.readAllBytes(), StandardCharsets.UTF_8));
+      }
+    }
+    if (unable.contains(node) || texts.containsValue("broken")) {
+      throw new IOException("not a model");
+    }
+    return names -> names.stream().map(name -> texts.getOrDefault(name, "absent")).toList();
+  }
+
+  private String predict(Simulated cluster, String node, String file) {
+    return cluster.await(registries.get(node).predict("ranker", "ann", file, Deadline.none()));
+  }
+
+  private Output publish(Simulated cluster, String version, String text) throws IOException {
+    Path file = Files.writeString(directory.resolve("model.bin"), text);
+    return cluster.quorate("publish ranker " + version + " " + file + " --execute");
+  }
+
+  @Test
+  void an_operator_publishes_releases_finds_a_replica_that_lags_and_rolls_back()
+      throws IOException {
+    try (Simulated cluster = new Simulated(1, 3, this::open)) {
+      publish(cluster, "1", "one").text();
+      assertThat(publish(cluster, "1", "other").text(Main.FAILED)).contains("other content");
+      assertThat(publish(cluster, "a/b", "one").text(2)).contains("version must be");
+      assertThat(cluster.quorate("release ranker 2").text(2)).contains("must be one of [1]");
+      assertThat(cluster.quorate("release ranker 1").text()).contains("Nothing was changed");
+      assertThat(cluster.quorate("release ranker 1 --steps 50,5 --execute").text(2))
+          .contains("ascending");
+      assertThat(cluster.quorate("release ranker --at-once").text(2)).contains("VERSION");
+      cluster.quorate("release ranker 1 --execute").text();
+
+      publish(cluster, "2", "broken").text();
+      assertThat(cluster.quorate("release ranker 2 --execute").text(Main.NO))
+          .contains("Rolled back", "not a model");
+
+      publish(cluster, "3", "three").text();
+      cluster.quorate("release ranker 3 --split 10 --execute").text();
+      assertThat(cluster.quorate("models").text()).contains("ranker 1 3 of 3 3 at 10 % 1, 2, 3");
+      cluster.quorate("rollback ranker 3 --execute").text();
+      cluster.run(10);
+      unable.add("n3");
+      assertThat(cluster.quorate("release ranker 3 --steps 20 --step-time 8s --execute").text())
+          .contains("... loading", "20 % of the users: 0 calls", "Done.");
+      assertThat(predict(cluster, "n2", "model.bin")).isEqualTo("three");
+      assertThat(cluster.quorate("doctor").text(Main.NO))
+          .contains("Version 3 of ranker is not loaded on n3", "not a model", "get version 1");
+      assertThat(cluster.quorate("models ranker").text())
+          .contains("ranker 3 2 of 3", "2 rolled back: loaded on 0 of 3");
+
+      assertThat(cluster.quorate("rollback ranker 3 --execute").text())
+          .contains("main version is 1");
+      assertThat(cluster.quorate("doctor").text()).contains("No problems");
+      assertThat(predict(cluster, "n2", "model.bin")).isEqualTo("one");
+    }
+  }
+
+  @Test
+  void a_backup_brings_a_folder_of_files_and_the_previous_version_into_a_new_cluster()
+      throws IOException {
+    Path folder = Files.createDirectories(directory.resolve("model/variables")).getParent();
+    String weights = "w".repeat(300_000);
+    Files.writeString(folder.resolve("variables/data"), weights);
+    Files.writeString(folder.resolve("graph"), "two");
+    Files.writeString(folder.resolve(".hidden"), "broken");
+    ByteArrayOutputStream archive = new ByteArrayOutputStream();
+    try (Simulated cluster = new Simulated(1, 3, this::open)) {
+      publish(cluster, "1", "one").text();
+      cluster.quorate("release ranker 1 --execute").text();
+      assertThat(cluster.quorate("publish ranker 2 " + folder + " --execute").text())
+          .contains("2 files");
+      cluster.quorate("release ranker 2 --at-once --execute").text();
+      cluster.quorate("backup -", InputStream.nullInputStream(), archive).text();
+    }
+    try (Simulated cluster = new Simulated(2, 3, this::open)) {
+      assertThat(cluster.quorate("models").text()).contains("no models");
+      Path file = Files.write(directory.resolve("backup"), archive.toByteArray());
+      cluster.quorate("restore " + file + " --from-cluster quorate --execute").text();
+      cluster.run(5);
+      for (String node : registries.keySet()) {
+        assertThat(predict(cluster, node, "variables/data")).isEqualTo(weights);
+      }
+      assertThat(publish(cluster, "1", "other").text(Main.FAILED)).contains("other content");
+      publish(cluster, "3", "three").text();
+      cluster.await(registries.get("n3").rollback("ranker", "2"));
+      assertThat(predict(cluster, "n3", "model.bin")).isEqualTo("one");
+    }
+  }
+}
