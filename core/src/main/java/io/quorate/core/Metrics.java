@@ -1,6 +1,9 @@
 package io.quorate.core;
 
+import java.util.List;
+import java.util.Map;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /**
  * Where components report what they count and measure.
@@ -35,6 +38,18 @@ public interface Metrics {
    * there is none. What is reported to it afterwards is lost. Asked for again, it begins anew.
    */
   default void remove(String name, String... labels) {}
+
+  /**
+   * Adds the values of a guard, balancer or model server to the text that a {@link MetricsRegistry}
+   * writes, as in {@code metrics.include(guard::samples)}, until the registration is closed. Other
+   * implementations ignore them; Micrometer has {@code ResilienceMeters} instead.
+   *
+   * @param samples read for each text. A key is a name, followed by names and values of labels. The
+   *     names of counters end in {@code _total}. Of equal keys, the one included last counts
+   */
+  default Registration include(Supplier<Map<List<String>, Double>> samples) {
+    return () -> {};
+  }
 
   /** A count that only grows. */
   interface Counter {

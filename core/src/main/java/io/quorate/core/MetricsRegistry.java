@@ -10,6 +10,7 @@ import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongSupplier;
@@ -48,6 +49,8 @@ public final class MetricsRegistry implements Metrics {
 
   /** Requests for meters for which there was no room, by name. */
   private final ConcurrentSkipListMap<String, LongAdder> refused = new ConcurrentSkipListMap<>();
+
+  private final List<Supplier<Map<List<String>, Double>>> included = new CopyOnWriteArrayList<>();
 
   /** A registry without meters. */
   public MetricsRegistry() {}
@@ -109,6 +112,14 @@ public final class MetricsRegistry implements Metrics {
     }
   }
 
+  @Override
+  public Registration include(Supplier<Map<List<String>, Double>> samples) {
+    // A wrapper, so that closing one registration leaves another of the same supplier.
+    Supplier<Map<List<String>, Double>> own = samples::get;
+    included.add(own);
+    return () -> included.remove(own);
+  }
+
   /** The description of {@code name}, or the words of the name if there is no description. */
   public String help(String name) {
     String help = helps.get(name);
@@ -164,7 +175,26 @@ public final class MetricsRegistry implements Metrics {
     List<Reading> all = new ArrayList<>(readings());
     refused.forEach(
         (name, count) -> all.add(new Count(REFUSED, sorted("name", name), count.sum())));
-    new PrometheusText(out, this::help).write(all);
+    PrometheusText text = new PrometheusText(out, this::help);
+    text.write(all);
+    SortedMap<Key, Double> samples = new TreeMap<>();
+    for (Supplier<Map<List<String>, Double>> source : included) {
+      try {
+        source.get().forEach((key, value) -> samples.put(keyOf(key), value));
+      } catch (RuntimeException e) {
+        log.warn("included metrics have no value", e);
+      }
+    }
+    for (Map.Entry<Key, Double> each : samples.entrySet()) {
+      text.writeSample(each.getKey().name, each.getKey().labels, each.getValue());
+    }
+  }
+
+  private Key keyOf(List<String> sample) {
+    if (kinds.containsKey(sample.get(0))) {
+      throw new IllegalArgumentException("metric " + sample.get(0) + " already exists as a meter");
+    }
+    return new Key(sample.get(0), sorted(sample.stream().skip(1).toArray(String[]::new)));
   }
 
   /** The meter of {@code key}, made now if need be; {@code none}'s if there is no room. */

@@ -17,6 +17,7 @@ final class PrometheusText {
 
   private final Appendable out;
   private final UnaryOperator<String> help;
+  private String lastName = "";
 
   /** {@code help} says what the meters of a name tell. */
   PrometheusText(Appendable out, UnaryOperator<String> help) {
@@ -48,11 +49,25 @@ final class PrometheusText {
     }
   }
 
-  private void writeAll(String name, String text, String type, List<Reading> readings)
-      throws IOException {
+  /** Writes an included value. Values of one name must follow each other. */
+  void writeSample(String name, Map<String, String> labels, double value) throws IOException {
+    if (!name.equals(lastName)) {
+      writeHead(name, help.apply(name), name.endsWith(TOTAL) ? "counter" : "gauge");
+    }
+    String text = value == (long) value ? Long.toString((long) value) : Double.toString(value);
+    line(name, labels, "", text.replace("Infinity", "Inf"));
+  }
+
+  private void writeHead(String name, String text, String type) throws IOException {
+    lastName = name;
     String escaped = text.replace("\\", "\\\\").replace("\n", "\\n");
     out.append("# HELP ").append(name).append(' ').append(escaped).append('\n');
     out.append("# TYPE ").append(name).append(' ').append(type).append('\n');
+  }
+
+  private void writeAll(String name, String text, String type, List<Reading> readings)
+      throws IOException {
+    writeHead(name, text, type);
     for (Reading reading : readings) {
       if (reading instanceof Count count) {
         line(name, reading, "", count.value());
@@ -87,9 +102,14 @@ final class PrometheusText {
   }
 
   private void line(String name, Reading reading, String lastLabel, long value) throws IOException {
+    line(name, reading.labels(), lastLabel, Long.toString(value));
+  }
+
+  private void line(String name, Map<String, String> labels, String lastLabel, String value)
+      throws IOException {
     out.append(name);
     String separator = "{";
-    for (Map.Entry<String, String> label : reading.labels().entrySet()) {
+    for (Map.Entry<String, String> label : labels.entrySet()) {
       out.append(separator).append(label.getKey()).append("=\"");
       out.append(escaped(label.getValue())).append('"');
       separator = ",";
@@ -101,7 +121,7 @@ final class PrometheusText {
     if (separator.equals(",")) {
       out.append('}');
     }
-    out.append(' ').append(Long.toString(value)).append('\n');
+    out.append(' ').append(value).append('\n');
   }
 
   private static String escaped(String value) {
