@@ -80,19 +80,18 @@ public final class Batcher<I, O> implements AutoCloseable {
   /** Requests in the queue; at most {@link BatchOptions#maxWaiting}. */
   private final AtomicInteger waiting = new AtomicInteger();
 
-  private final SerialSteps steps;
+  /** Each lane computes one batch at a time. Only a batcher with one lane replaces its model. */
+  private final List<Lane> lanes;
 
-  // Used by one step at a time, like the model.
-  private final BatchSize size;
+  /** The lanes that are in a call of the model. */
+  private final AtomicInteger computing = new AtomicInteger();
+
   private Model<I, O> model;
 
   /** {@link Model#maxRows} of the model, which is read before the model is used. */
   private int maxRows;
 
-  /** Halves of failed batches, to be computed before the queue. */
-  private final Deque<Batch<I, O>> halves = new ConcurrentLinkedDeque<>();
-
-  private final CompletableFuture<Void> ended = new CompletableFuture<>();
+  private final CompletableFuture<Void> ended;
   private final LongAdder computed = new LongAdder();
   private final LongAdder batches = new LongAdder();
   private final LongAdder dropped = new LongAdder();
@@ -106,17 +105,28 @@ public final class Batcher<I, O> implements AutoCloseable {
 
   private volatile boolean closed;
 
-  private Batcher(
-      String name, Model<I, O> model, BatchOptions options, LongSupplier clock, Timer timer) {
+  Batcher(
+      String name,
+      Model<I, O> model,
+      int concurrency,
+      BatchOptions options,
+      LongSupplier clock,
+      Timer timer) {
+    if (concurrency < 1 || concurrency > 1_024) {
+      throw new IllegalArgumentException(
+          "concurrency of " + name + " must be 1 to 1024, was " + concurrency);
+    }
     this.name = Objects.requireNonNull(name, "name");
     this.model = Objects.requireNonNull(model, "model");
     this.maxRows = model.maxRows();
     this.newest = model;
     this.options = Objects.requireNonNull(options, "options");
-    this.size = new BatchSize(options);
     this.clock = Objects.requireNonNull(clock, "clock");
     this.timer = Objects.requireNonNull(timer, "timer");
-    this.steps = new SerialSteps(new Work(), timer);
+    this.lanes = Stream.generate(Lane::new).limit(concurrency).toList();
+    this.ended =
+        CompletableFuture.allOf(
+            lanes.stream().map(lane -> lane.ended).toArray(CompletableFuture<?>[]::new));
   }
 
   /** Creates a batcher that computes on threads of the library. The caller closes the model. */
@@ -132,7 +142,7 @@ public final class Batcher<I, O> implements AutoCloseable {
    */
   public static <I, O> Batcher<I, O> of(
       String name, Model<I, O> model, BatchOptions options, LongSupplier clock, Timer timer) {
-    return new Batcher<>(name, model, options, clock, timer);
+    return new Batcher<>(name, model, 1, options, clock, timer);
   }
 
   /**
@@ -187,8 +197,17 @@ public final class Batcher<I, O> implements AutoCloseable {
     if (closed) {
       request.answer.completeExceptionally(refusal());
     }
-    steps.start();
+    startLane();
     return request.answer;
+  }
+
+  /** Starts the first idle lane. A busy lane looks at the queue before it becomes idle. */
+  private void startLane() {
+    for (Lane lane : lanes) {
+      if (lane.steps.start()) {
+        return;
+      }
+    }
   }
 
   /** Removes a request from the queue; true for one caller only. */
@@ -222,7 +241,7 @@ public final class Batcher<I, O> implements AutoCloseable {
     } finally {
       replacing.unlock();
     }
-    steps.start();
+    startLane();
     return replacement.answer.thenApply(former -> null);
   }
 
@@ -231,7 +250,14 @@ public final class Batcher<I, O> implements AutoCloseable {
         closed ? name + " is closed" : name + " has " + options.maxWaiting() + " waiting requests");
   }
 
-  private final class Work implements SerialSteps.Task {
+  private final class Lane implements SerialSteps.Task {
+    final SerialSteps steps = new SerialSteps(this, timer);
+    final BatchSize size = new BatchSize(options);
+    final CompletableFuture<Void> ended = new CompletableFuture<>();
+
+    /** Halves of failed batches, to be computed before the queue. */
+    final Deque<Batch<I, O>> halves = new ConcurrentLinkedDeque<>();
+
     @Override
     public boolean hasMore() {
       return !queue.isEmpty() || !halves.isEmpty() || closed && !ended.isDone();
@@ -273,72 +299,82 @@ public final class Batcher<I, O> implements AutoCloseable {
         ended.complete(null);
       }
     }
-  }
 
-  /** Takes the requests for one batch from the queue, up to the next replacement of the model. */
-  private List<Request<I, O>> next(List<Runnable> completions) {
-    List<Request<I, O>> batch = new ArrayList<>();
-    int most = size.rows(maxRows);
-    int rows = 0;
-    for (Request<I, O> next = queue.peek();
-        next != null && next.next == null && (rows == 0 || rows + next.rows <= most);
-        next = queue.peek()) {
-      if (take(next) && isWorthIt(next, rows > 0 || !queue.isEmpty(), completions)) {
-        batch.add(next);
-        rows += next.rows;
+    /** Takes the requests for one batch from the queue, up to the next replacement of the model. */
+    private List<Request<I, O>> next(List<Runnable> completions) {
+      List<Request<I, O>> batch = new ArrayList<>();
+      int most = size.rows(maxRows);
+      // Leaves a share to each lane that is not computing, so that a burst uses all of them.
+      int free = lanes.size() - computing.get();
+      int share = free > 1 ? Math.max(1, (waiting.get() + free - 1) / free) : Integer.MAX_VALUE;
+      int rows = 0;
+      for (Request<I, O> next = queue.peek();
+          next != null
+              && next.next == null
+              && batch.size() < share
+              && (rows == 0 || rows + next.rows <= most);
+          next = queue.peek()) {
+        if (take(next) && isWorthIt(next, rows > 0 || !queue.isEmpty(), completions)) {
+          batch.add(next);
+          rows += next.rows;
+        }
       }
+      return batch;
     }
-    return batch;
-  }
 
-  /** Returns whether the caller would receive the answer in time; if not, refuses the request. */
-  private boolean isWorthIt(Request<I, O> request, boolean othersWait, List<Runnable> completions) {
-    if (request.answer.isDone()) {
+    /** Returns whether the caller would receive the answer in time; if not, refuses the request. */
+    private boolean isWorthIt(
+        Request<I, O> request, boolean othersWait, List<Runnable> completions) {
+      if (request.answer.isDone()) {
+        dropped.increment();
+        return false;
+      }
+      long remainingNanos = request.deadline.remainingNanos();
+      if (remainingNanos > 0 && !(othersWait && size.isTooSlowFor(remainingNanos, waiting.get()))) {
+        return true;
+      }
       dropped.increment();
+      completions.add(() -> expire(request));
       return false;
     }
-    long remainingNanos = request.deadline.remainingNanos();
-    if (remainingNanos > 0 && !(othersWait && size.isTooSlowFor(remainingNanos, waiting.get()))) {
-      return true;
-    }
-    dropped.increment();
-    completions.add(() -> expire(request));
-    return false;
-  }
 
-  /**
-   * Computes a batch.
-   *
-   * @param whole the failed batch that this is a half of; null if none
-   */
-  private void compute(List<Request<I, O>> requests, Failed whole, List<Runnable> completions) {
-    if (requests.isEmpty()) {
-      return;
-    }
-    long beganNanos = clock.getAsLong();
-    int rows = requests.stream().mapToInt(request -> request.rows).sum();
-    List<O> answers;
-    try {
-      answers = predict(requests);
-    } catch (Throwable e) { // Models in other languages throw checked exceptions too.
-      if (requests.size() == 1) {
-        completions.add(() -> requests.get(0).answer.completeExceptionally(e));
-      } else {
-        Failed failed = new Failed(rows);
-        int middle = requests.size() / 2;
-        halves.addFirst(new Batch<>(requests.subList(middle, requests.size()), failed));
-        halves.addFirst(new Batch<>(requests.subList(0, middle), failed));
+    /**
+     * Computes a batch.
+     *
+     * @param whole the failed batch that this is a half of; null if none
+     */
+    private void compute(List<Request<I, O>> requests, Failed whole, List<Runnable> completions) {
+      if (requests.isEmpty()) {
+        return;
       }
-      return;
-    }
-    size.computed(requests.size(), rows, clock.getAsLong() - beganNanos, maxRows);
-    if (whole != null && ++whole.goodHalves == 2) {
-      size.tooLarge(whole.rows);
-    }
-    for (int i = 0; i < requests.size(); i++) {
-      Request<I, O> request = requests.get(i);
-      O answer = answers.get(i);
-      completions.add(() -> request.answer.complete(answer));
+      long beganNanos = clock.getAsLong();
+      int rows = requests.stream().mapToInt(request -> request.rows).sum();
+      List<O> answers;
+      computing.incrementAndGet();
+      try {
+        answers = predict(requests);
+      } catch (Throwable e) { // Models in other languages throw checked exceptions too.
+        if (requests.size() == 1) {
+          completions.add(() -> requests.get(0).answer.completeExceptionally(e));
+        } else {
+          Failed failed = new Failed(rows);
+          int middle = requests.size() / 2;
+          halves.addFirst(new Batch<>(requests.subList(middle, requests.size()), failed));
+          halves.addFirst(new Batch<>(requests.subList(0, middle), failed));
+        }
+        return;
+      } finally {
+        computing.decrementAndGet();
+      }
+      size.computed(requests.size(), rows, clock.getAsLong() - beganNanos, maxRows);
+      if (whole != null && ++whole.goodHalves == 2) {
+        size.tooLarge(whole.rows);
+      }
+      for (int i = 0; i < requests.size(); i++) {
+        Request<I, O> request = requests.get(i);
+        O answer = answers.get(i);
+        completions.add(() -> request.answer.complete(answer));
+      }
     }
   }
 
@@ -399,10 +435,11 @@ public final class Batcher<I, O> implements AutoCloseable {
   public void close() {
     closed = true;
     // The model may hang, so that no further step begins.
-    Stream.concat(queue.stream(), halves.stream().flatMap(half -> half.requests().stream()))
+    Stream<Batch<I, O>> halves = lanes.stream().flatMap(lane -> lane.halves.stream());
+    Stream.concat(queue.stream(), halves.flatMap(half -> half.requests().stream()))
         .filter(request -> request.next == null)
         .forEach(request -> request.answer.completeExceptionally(refusal()));
-    steps.start();
+    lanes.forEach(lane -> lane.steps.start());
   }
 
   /** Completes after {@link #close}, when the model is no longer in use and may be closed. */

@@ -4,8 +4,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A model that computes answers. The library calls {@link #predict} from one thread at a time, and
- * {@link #check} from any thread.
+ * A model that computes answers. The library calls {@link #predict} from one thread at a time,
+ * unless {@link #concurrency} allows more, and {@link #check} from any thread.
  *
  * @param <I> the type of inputs
  * @param <O> the type of answers
@@ -30,6 +30,14 @@ public interface Model<I, O> extends AutoCloseable {
   /** The largest number of rows that {@link #predict} takes at once. */
   default int maxRows() {
     return Integer.MAX_VALUE;
+  }
+
+  /**
+   * The number of batches that a {@link ModelServer} may compute at once, 1 to 1,024. A thread-safe
+   * model that uses one core for a batch should return the number of cores.
+   */
+  default int concurrency() {
+    return 1;
   }
 
   /** An estimate of the memory that the model occupies, for {@link ModelServer}. */

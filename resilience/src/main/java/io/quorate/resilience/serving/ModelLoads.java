@@ -59,7 +59,12 @@ final class ModelLoads<I, O> {
   }
 
   long bytes(ModelSlot<I, O> slot) {
-    return bounded(slot, () -> loader.bytes(slot.key.name(), slot.key.version()));
+    return bounded(
+        slot,
+        () -> {
+          slot.fingerprint = loader.fingerprint(slot.key.name(), slot.key.version());
+          return loader.bytes(slot.key.name(), slot.key.version());
+        });
   }
 
   /** Completes when a model of unknown size may be loaded. The turn ends with the load. */

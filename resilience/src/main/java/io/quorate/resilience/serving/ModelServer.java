@@ -45,6 +45,19 @@ public final class ModelServer<I, O> implements AutoCloseable {
     default List<String> versions(String name) throws Exception {
       return List.of();
     }
+
+    /** The names of all models; empty if the loader knows none. May block. */
+    default List<String> names() throws Exception {
+      return List.of();
+    }
+
+    /**
+     * A text that changes with the files of a version, such as their sizes and times; empty if
+     * there are no files or the loader cannot tell. May block. See {@link ModelServer#follow}.
+     */
+    default String fingerprint(String name, String version) throws Exception {
+      return "";
+    }
   }
 
   /**
@@ -58,6 +71,10 @@ public final class ModelServer<I, O> implements AutoCloseable {
   private final ServingOptions options;
   private final Timer timer;
   private final ModelTable<I, O> models;
+  private final ServingVersions<I, O> serving;
+
+  /** True once {@link #isServing} has found a loaded model. */
+  private volatile boolean hasServed;
 
   private ModelServer(
       Loader<I, O> loader, ServingOptions options, LongSupplier clock, Timer timer) {
@@ -65,6 +82,7 @@ public final class ModelServer<I, O> implements AutoCloseable {
     this.loader = loader;
     this.timer = timer;
     this.models = new ModelTable<>(Objects.requireNonNull(loader, "loader"), options, clock, timer);
+    this.serving = new ServingVersions<>(this, loader, models, clock, timer);
   }
 
   public static <I, O> ModelServer<I, O> open(Loader<I, O> loader, ServingOptions options) {
@@ -187,11 +205,26 @@ public final class ModelServer<I, O> implements AutoCloseable {
    * serving. A version that is not loaded is simply loaded.
    */
   public CompletableFuture<Void> reload(String name, String version) {
-    if (models.isClosed() || !models.contains(new Key(name, version))) {
-      return load(name, version);
-    }
+    Key key = new Key(name, version);
+    CompletableFuture<Void> loaded =
+        models.isClosed() || !models.contains(key) ? load(name, version) : replace(key);
+    return serving.compareAfter(loaded, name);
+  }
+
+  /** Loads the files with this fingerprint, unless a copy of them is loaded. */
+  CompletableFuture<Void> loadFiles(Key key, String fingerprint) {
+    models.forgetFailure(key);
+    return whenLoaded(models.prepare(key), model -> key)
+        .thenCompose(
+            loaded ->
+                models.hasLoaded(key, fingerprint)
+                    ? CompletableFuture.completedFuture(null)
+                    : replace(key));
+  }
+
+  CompletableFuture<Void> replace(Key key) {
     // Held as by a request, so that the new copy cannot evict the one that is serving.
-    ModelSlot<I, O> former = models.use(new Key(name, version), true);
+    ModelSlot<I, O> former = models.use(key, false);
     CompletableFuture<Void> loaded = whenLoaded(models.replace(former), model -> null);
     // A copy, since cancelling a stage would skip its action.
     return loaded.whenComplete((done, failure) -> models.release(former)).copy();
@@ -205,6 +238,50 @@ public final class ModelServer<I, O> implements AutoCloseable {
     return models.isClosed()
         ? CompletableFuture.failedFuture(ModelTable.closedServer())
         : whenLoaded(models.use(new Key(name, version), false), Model::signature);
+  }
+
+  /**
+   * Makes the loaded models follow the loader, which is then asked once a second. A version is
+   * loaded again when its {@linkplain Loader#fingerprint files} change, and closed when they are
+   * gone. Files that cannot be loaded leave the former copy serving. Idempotent.
+   */
+  public void follow() {
+    serving.follow();
+  }
+
+  /**
+   * The version for requests that name none: the last of the loader's versions that could be
+   * loaded, or {@code 1} if the loader knows none. Only the first call waits for a load, and fails
+   * with its reason. Later versions are loaded in the background, and serve once they are ready.
+   * Implies {@link #follow}.
+   */
+  public CompletableFuture<String> serving(String name) {
+    Objects.requireNonNull(name, "name");
+    return models.isClosed()
+        ? CompletableFuture.failedFuture(ModelTable.closedServer())
+        : serving.serving(name);
+  }
+
+  /**
+   * Tells whether this server should get requests. Each model that was passed to {@link #load}
+   * needs a loaded version. If no model is loaded, this call loads the loader's {@linkplain
+   * Loader#names models} until one succeeds. Later loads do not withdraw a positive answer, since a
+   * new model would otherwise take all replicas out of service at once.
+   */
+  public CompletableFuture<Boolean> isServing() {
+    if (models.isClosed() || hasServed) {
+      return CompletableFuture.completedFuture(!models.isClosed());
+    }
+    List<Key> missing = models.missing();
+    // No request reaches a server that is not ready, so this call repeats the failed loads.
+    missing.forEach(key -> models.release(models.use(key, true)));
+    if (models.loaded().isEmpty()) {
+      return serving.loadsAny().thenApply(any -> any && models.missing().isEmpty());
+    }
+    if (missing.isEmpty()) {
+      hasServed = true;
+    }
+    return CompletableFuture.completedFuture(missing.isEmpty());
   }
 
   /** Asks the loader for the versions of a model, the default one last. */
@@ -221,7 +298,7 @@ public final class ModelServer<I, O> implements AutoCloseable {
         timer.executor());
   }
 
-  private <V> CompletableFuture<V> whenLoaded(ModelSlot<I, O> slot, Function<Model<I, O>, V> read) {
+  <V> CompletableFuture<V> whenLoaded(ModelSlot<I, O> slot, Function<Model<I, O>, V> read) {
     CompletableFuture<V> loaded = new CompletableFuture<>();
     slot.ready
         .thenApply(batcher -> read.apply(slot.model))

@@ -55,8 +55,14 @@ final class ModelSlot<I, O> extends ModelMemory.Share {
 
   boolean isFailed;
 
-  /** True if the application asked for the load, so that the model need not be popular yet. */
+  /** True if the model may close idle ones before it is popular. */
   boolean isWanted;
+
+  /** True if the application asked for the load, so that readiness depends on it. */
+  volatile boolean isRequired;
+
+  /** The identity of the files, read before they were loaded; empty if unknown. */
+  volatile String fingerprint = "";
 
   /** Increases with each slot, so that a slow reload cannot replace a later one. */
   final long number;

@@ -13,6 +13,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
@@ -20,6 +21,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -98,22 +101,80 @@ final class ModelTable<I, O> {
 
   /** Returns whether a version is loaded or being loaded. */
   boolean contains(Key key) {
+    return locked(() -> slots.containsKey(key));
+  }
+
+  /** Removes the memory of a failed load, so that the next request tries again. */
+  void forgetFailure(Key key) {
+    locked(() -> failures.remove(key));
+  }
+
+  /** Removes the memory of a failed load if it concerned other files than {@code fingerprint}. */
+  void forgetFailure(Key key, String fingerprint) {
+    locked(
+        () ->
+            failures.computeIfPresent(
+                key, (same, slot) -> slot.fingerprint.equals(fingerprint) ? slot : null));
+  }
+
+  private <V> V locked(Supplier<V> code) {
     lock.lock();
     try {
-      return slots.containsKey(key);
+      return code.get();
     } finally {
       lock.unlock();
     }
   }
 
-  /** Removes the memory of a failed load, so that the next request tries again. */
-  void forgetFailure(Key key) {
-    lock.lock();
-    try {
-      failures.remove(key);
-    } finally {
-      lock.unlock();
-    }
+  long retryNanos() {
+    return options.retryAfter().toNanos();
+  }
+
+  /** The loaded versions of each model. Leaves the order of use as it is. */
+  Map<String, List<ModelSlot<I, O>>> loadedByName() {
+    return locked(
+        () ->
+            slots.values().stream()
+                .filter(slot -> slot.model != null)
+                .collect(Collectors.groupingBy(slot -> slot.key.name())));
+  }
+
+  boolean hasLoaded(Key key, String fingerprint) {
+    return loadedByName().getOrDefault(key.name(), List.of()).stream()
+        .anyMatch(slot -> slot.key.equals(key) && slot.fingerprint.equals(fingerprint));
+  }
+
+  /** The versions that the application has asked for, of models without any loaded version. */
+  List<Key> missing() {
+    return locked(
+        () -> {
+          Set<String> loaded = loadedByName().keySet();
+          return required()
+              .map(slot -> slot.key)
+              .filter(key -> !loaded.contains(key.name()))
+              .toList();
+        });
+  }
+
+  private Stream<ModelSlot<I, O>> required() {
+    return Stream.concat(slots.values().stream(), failures.values().stream())
+        .filter(slot -> slot.isRequired);
+  }
+
+  /** Counts a request for a version that is being loaded. */
+  void countUse(Key key) {
+    locked(
+        () -> {
+          uses.getOrDefault(key, new ModelUse()).add(clock.getAsLong());
+          return key;
+        });
+  }
+
+  /** As {@link #use}, for a new version that may close idle models but does not delay readiness. */
+  ModelSlot<I, O> prepare(Key key) {
+    ModelSlot<I, O> slot = use(key, false);
+    locked(() -> slot.isWanted = true);
+    return slot;
   }
 
   CompletableFuture<Void> unload(Key key) {
@@ -174,11 +235,13 @@ final class ModelTable<I, O> {
           return failed;
         }
         slot = new ModelSlot<>(key, uses.get(key), slotCount++);
+        slot.isRequired = failed != null && failed.isRequired;
         slots.put(key, slot);
         load = true;
       }
       uses.put(key, slot.use);
       slot.isWanted |= isWanted;
+      slot.isRequired |= isWanted;
       slot.requests++;
     } finally {
       lock.unlock();
@@ -196,6 +259,7 @@ final class ModelTable<I, O> {
     try {
       slot = new ModelSlot<>(former.key, former.use, slotCount++);
       slot.isWanted = true;
+      slot.isRequired = former.isRequired;
       slot.requests++;
     } finally {
       lock.unlock();
@@ -289,7 +353,13 @@ final class ModelTable<I, O> {
     return room.thenRun(
             () -> {
               Batcher<I, O> batcher =
-                  Batcher.of(slot.key.toString(), model, options.batches(), clock, timer);
+                  new Batcher<>(
+                      slot.key.toString(),
+                      model,
+                      model.concurrency(),
+                      options.batches(),
+                      clock,
+                      timer);
               boolean isOver;
               ModelSlot<I, O> outdated;
               lock.lock();
@@ -527,26 +597,15 @@ final class ModelTable<I, O> {
   }
 
   private long usedBytes() {
-    lock.lock();
-    try {
-      return memory.usedBytes();
-    } finally {
-      lock.unlock();
-    }
+    return locked(memory::usedBytes);
   }
 
   CompletableFuture<Void> ready() {
-    lock.lock();
-    try {
-      return closed
-          ? CompletableFuture.failedFuture(closedServer())
-          : all(
-              Stream.concat(slots.values().stream(), failures.values().stream())
-                  .filter(slot -> slot.isWanted)
-                  .map(slot -> slot.ready));
-    } finally {
-      lock.unlock();
-    }
+    return locked(
+        () ->
+            closed
+                ? CompletableFuture.<Void>failedFuture(closedServer())
+                : all(required().map(slot -> slot.ready)));
   }
 
   CompletableFuture<Void> ended() {

@@ -40,9 +40,10 @@ final class SerialSteps {
     this.executor = timer.executor();
   }
 
-  /** Runs steps until none is left, unless another thread does. */
-  void start() {
-    if (!running.get() && running.compareAndSet(false, true)) {
+  /** Runs steps until none is left, unless another thread does; returns false in that case. */
+  boolean start() {
+    boolean isIdle = !running.get() && running.compareAndSet(false, true);
+    if (isIdle) {
       try {
         executor.execute(this::run);
       } catch (RuntimeException e) {
@@ -51,6 +52,7 @@ final class SerialSteps {
         } while (goesOn());
       }
     }
+    return isIdle;
   }
 
   private void run() {
