@@ -16,7 +16,8 @@
   <description>Trained models as ONNX, and replicas that serve them behind a balancer</description>
 
   <properties>
-    <onnxruntime.version>1.22.0</onnxruntime.version>
+    <!-- The last release without an uploader of telemetry. That of 1.29 is on by default, and Java cannot prevent its start. -->
+    <onnxruntime.version>1.28.0</onnxruntime.version>
   </properties>
 
   <dependencies>
@@ -33,6 +34,24 @@
 
   <build>
     <plugins>
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>build-helper-maven-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>python</id>
+            <phase>generate-test-sources</phase>
+            <goals>
+              <goal>add-test-source</goal>
+            </goals>
+            <configuration>
+              <sources>
+                <source>../../../replication/adapters/python/java</source>
+              </sources>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <plugin>
         <artifactId>maven-jar-plugin</artifactId>
         <configuration>

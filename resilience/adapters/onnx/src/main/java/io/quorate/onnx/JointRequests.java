@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.UnaryOperator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -19,7 +20,7 @@ import org.slf4j.LoggerFactory;
  * that a model declares do not show this: the first dimension of an output may be the number of
  * objects that were found in all images, and a model may compare its rows or quantise them with one
  * scale. So two different requests are first computed alone and together. Until there are two, one
- * request is computed with a copy.
+ * request is computed with a copy. Thread-safe.
  */
 final class JointRequests {
   private static final Logger log = LoggerFactory.getLogger(JointRequests.class);
@@ -37,11 +38,14 @@ final class JointRequests {
   /** False until it was tried. */
   private volatile boolean agree;
 
-  /** True once it was tried with different requests, or disproved. */
+  /** True once it was tried with different requests. */
   private volatile boolean proven;
 
   /** Requests may agree by accident, so the trial is repeated for batch 2, 4, 8 and so on. */
-  private long batches;
+  private final AtomicLong batches = new AtomicLong();
+
+  /** True once a trial has failed. A concurrent trial that passes must not undo that. */
+  private volatile boolean isDisproved;
 
   JointRequests(UnaryOperator<Tensors> model) {
     this.model = model;
@@ -56,12 +60,12 @@ final class JointRequests {
     while (!left.isEmpty()) {
       Tensors first = requests.get(left.get(0));
       List<Integer> alike =
-          left.size() > 1 && consistsOfRows(first) && (agree || !proven)
+          left.size() > 1 && consistsOfRows(first) && !isDisproved
               ? left.stream().filter(i -> isAlike(first, requests.get(i))).toList()
               : List.of(left.get(0));
-      if (alike.size() > 1 && (Long.bitCount(++batches) == 1 || !proven)) {
+      if (alike.size() > 1 && (Long.bitCount(batches.incrementAndGet()) == 1 || !proven)) {
         tryTogether(alike.stream().map(requests::get).toList());
-        alike = agree ? alike : alike.subList(0, 1);
+        alike = isDisproved ? alike.subList(0, 1) : alike;
       }
       left.removeAll(alike);
       compute(requests, alike, answers);
@@ -82,7 +86,9 @@ final class JointRequests {
             .findFirst();
     if (other.isPresent() || !agree) {
       setAgree(answersAgree(first, other.orElse(first)));
-      proven = proven || other.isPresent();
+      if (other.isPresent()) {
+        proven = true;
+      }
     }
   }
 
@@ -98,7 +104,7 @@ final class JointRequests {
   private void setAgree(boolean agree) {
     this.agree = agree;
     if (!agree) {
-      proven = true;
+      isDisproved = true;
       log.info("model computes each request alone: together, they get other answers");
     }
   }

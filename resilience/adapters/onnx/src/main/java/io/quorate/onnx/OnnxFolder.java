@@ -8,10 +8,14 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -19,20 +23,38 @@ import java.util.stream.Stream;
  * NAME/VERSION/model.onnx}, as in Triton's repositories, or {@code NAME.onnx} with the version
  * {@code 1}. Thread-safe.
  *
- * <p>Names are compared with the folder's entries and never resolved as paths. A missing model
- * fails with {@link NoSuchFileException}. Outputs of 16-bit floats keep their type.
+ * <p>A name cannot lead out of the folder. A missing model fails with {@link NoSuchFileException}.
+ * Outputs of 16-bit floats keep their type.
  */
 public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
-  /** Numbers last, so that a copy such as 9.bak is not the default; version 10 follows 9. */
+  /** A number such as 9, or numbers with dots such as 1.10.0. */
+  private static final Pattern RELEASE = Pattern.compile("[0-9]+(\\.[0-9]+)*");
+
+  /** The same after a prefix, such as v9, or with dashes, as in a date. */
+  private static final Pattern NAMED = Pattern.compile("[A-Za-z_-]*[0-9]+([._T-][0-9]+)*");
+
+  private static final Pattern NUMBER = Pattern.compile("[0-9]+");
+
+  /** Names with a suffix first, so that 9.bak or 2.0-rc1 is not the default; 10 follows 9. */
   private static final Comparator<String> VERSIONS =
-      Comparator.<String, Boolean>comparing(version -> version.matches("[0-9]+"))
-          .thenComparingInt(String::length)
+      Comparator.<String, Boolean>comparing(version -> RELEASE.matcher(version).matches())
+          .thenComparing(version -> NAMED.matcher(version).matches())
+          .thenComparing(OnnxFolder::withPaddedNumbers)
           .thenComparing(Comparator.naturalOrder());
+
+  /** One entry of a folder on any system: no separator, no drive, and not only dots. */
+  private static final Pattern ENTRY = Pattern.compile("(?![. ]*$)[^/\\\\:\\x00]+");
+
+  private static final String SUFFIX = ".onnx";
 
   private final Path folder;
 
-  private OnnxFolder(Path folder) {
+  /** The name of the only model if a file was given; empty for a whole folder. */
+  private final Optional<String> only;
+
+  private OnnxFolder(Path folder, Optional<String> only) {
     this.folder = folder;
+    this.only = only;
   }
 
   /**
@@ -44,14 +66,49 @@ public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
     if (!Files.isDirectory(folder)) {
       throw new IllegalArgumentException("folder must be a directory, was " + folder);
     }
-    return new OnnxFolder(folder);
+    return new OnnxFolder(folder, Optional.empty());
+  }
+
+  /**
+   * Creates a loader for the file {@code NAME.onnx} alone, whatever else its folder holds.
+   *
+   * @throws IllegalArgumentException if there is no such file, or it has another suffix
+   */
+  public static OnnxFolder ofFile(Path file) {
+    String name = String.valueOf(file.getFileName());
+    if (!Files.isRegularFile(file) || !name.endsWith(SUFFIX)) {
+      throw new IllegalArgumentException("model must be a file NAME.onnx, was " + file);
+    }
+    return new OnnxFolder(file.toAbsolutePath().getParent(), Optional.of(withoutSuffix(name)));
+  }
+
+  private static String withoutSuffix(String name) {
+    return name.endsWith(SUFFIX) ? name.substring(0, name.length() - SUFFIX.length()) : name;
+  }
+
+  private static String withPaddedNumbers(String version) {
+    return NUMBER
+        .matcher(version)
+        .replaceAll(number -> "0".repeat(Math.max(0, 40 - number.group().length())) + "$0");
   }
 
   @Override
   public Model<Tensors, Tensors> load(String name, String version) throws IOException {
     Path file = files(name).get(version);
     if (file == null) {
-      throw new NoSuchFileException(folder.toString(), null, "no model " + name + " " + version);
+      throw new NoSuchFileException(
+          folder.toString(),
+          null,
+          "no model "
+              + name
+              + " "
+              + version
+              + "; expected "
+              + name
+              + "/"
+              + version
+              + "/model.onnx"
+              + (version.equals("1") ? " or " + name + SUFFIX : ""));
     }
     return OnnxModel.open(file).withHalfOutputs();
   }
@@ -72,19 +129,56 @@ public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
     return List.copyOf(files(name).keySet());
   }
 
+  /** The names of the models that have a version, sorted. */
+  @Override
+  public List<String> names() throws IOException {
+    TreeSet<String> names = new TreeSet<>();
+    for (Path entry : entries(folder)) {
+      String name = entry.getFileName().toString();
+      name = Files.isDirectory(entry) ? name : withoutSuffix(name);
+      if (!name.startsWith(".") && Files.isReadable(entry) && !files(name).isEmpty()) {
+        names.add(name);
+      }
+    }
+    return List.copyOf(names);
+  }
+
+  /** The identity, size and time of the model's file, and of the file that PyTorch adds to it. */
+  @Override
+  public String fingerprint(String name, String version) throws IOException {
+    Path file = files(name).get(version);
+    return file == null
+        ? ""
+        : fingerprint(file) + fingerprint(file.resolveSibling(file.getFileName() + ".data"));
+  }
+
+  private static String fingerprint(Path file) throws IOException {
+    try {
+      BasicFileAttributes its = Files.readAttributes(file, BasicFileAttributes.class);
+      return its.fileKey() + " " + its.size() + " " + its.lastModifiedTime() + ";";
+    } catch (NoSuchFileException e) {
+      return "";
+    }
+  }
+
   private Map<String, Path> files(String name) throws IOException {
     Map<String, Path> files = new TreeMap<>(VERSIONS);
-    for (Path entry : entries(folder)) {
-      String entryName = entry.getFileName().toString();
-      if (entryName.equals(name + ".onnx") && Files.isRegularFile(entry)) {
-        files.putIfAbsent("1", entry);
-      } else if (entryName.equals(name) && Files.isDirectory(entry)) {
-        for (Path version : entries(entry)) {
-          String versionName = version.getFileName().toString();
-          // Hidden folders hold uploads in progress.
-          if (!versionName.startsWith(".") && Files.isRegularFile(version.resolve("model.onnx"))) {
-            files.put(versionName, version.resolve("model.onnx"));
-          }
+    // A folder that is not mounted must not look like one whose models were deleted.
+    if (!Files.isDirectory(folder)) {
+      throw new IOException("folder " + folder + " is gone");
+    }
+    if (!ENTRY.matcher(name).matches() || !only.orElse(name).equals(name)) {
+      return files;
+    }
+    if (Files.isRegularFile(folder.resolve(name + SUFFIX))) {
+      files.put("1", folder.resolve(name + SUFFIX));
+    }
+    if (only.isEmpty() && Files.isDirectory(folder.resolve(name))) {
+      for (Path version : entries(folder.resolve(name))) {
+        String versionName = version.getFileName().toString();
+        // Hidden folders hold uploads in progress.
+        if (!versionName.startsWith(".") && Files.isRegularFile(version.resolve("model.onnx"))) {
+          files.put(versionName, version.resolve("model.onnx"));
         }
       }
     }

@@ -1,6 +1,8 @@
 package io.quorate.onnx;
 
 import ai.onnxruntime.NodeInfo;
+import ai.onnxruntime.OnnxJavaType;
+import ai.onnxruntime.OnnxSequence;
 import ai.onnxruntime.OnnxTensor;
 import ai.onnxruntime.OnnxValue;
 import ai.onnxruntime.OrtEnvironment;
@@ -11,6 +13,9 @@ import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.Signature;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,6 +29,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 
 /**
  * A model in ONNX format, as frameworks export it: any number of inputs and outputs of the usual
@@ -34,13 +40,19 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * the steps of a sequence do, any other number is refused. Requests whose rows differ in shape,
  * such as texts of different length, are computed separately. So are those of a model whose outputs
  * do not have one row for each row of the input, such as the objects found in all images.
+ *
+ * <p>An output that maps classes to probabilities, scikit-learn's ZipMap, becomes a matrix with one
+ * column for each class in ascending order, as {@code predict_proba} returns it. Thread-safe.
  */
 public final class OnnxModel implements Model<Tensors, Tensors> {
   private static final OrtEnvironment RUNTIME = OrtEnvironment.getEnvironment();
+  private static final String WEIGHTS_FOLDER =
+      "session.model_external_initializers_file_folder_path";
+  private static final int CORES = Math.min(1_024, Runtime.getRuntime().availableProcessors());
 
   private final OrtSession session;
   private final Map<String, TensorInfo> inputs;
-  private final Map<String, TensorInfo> outputs;
+  private final Map<String, Signature.Port> outputs = new LinkedHashMap<>();
   private final long bytes;
 
   /** The number of rows for which the model was exported; 0 for any number. */
@@ -58,11 +70,21 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   /** Set before the model is shared. */
   private boolean keepsHalves;
 
-  private OnnxModel(OrtSession session, long bytes) throws OrtException {
+  /** True if the model takes texts apart, and would misread the encoding of Java's binding. */
+  private final boolean readsCharacters;
+
+  private OnnxModel(OrtSession session, long bytes, boolean readsCharacters) throws OrtException {
+    this.readsCharacters = readsCharacters;
     this.session = session;
     this.bytes = bytes;
-    this.inputs = tensors("input", session.getInputInfo().values());
-    this.outputs = tensors("output", session.getOutputInfo().values());
+    this.inputs = tensors(session.getInputInfo().values());
+    for (NodeInfo node : session.getOutputInfo().values()) {
+      outputs.put(
+          node.getName(),
+          ZipMaps.isZipMap(node.getInfo())
+              ? new Signature.Port(node.getName(), Tensor.Type.FP32, List.of(-1L, -1L))
+              : port(node.getName(), tensor("output", node)));
+    }
     if (inputs.isEmpty()) {
       throw new IllegalArgumentException("it has no inputs.");
     }
@@ -71,7 +93,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     boolean alike =
         rows != 0
             && inputs.values().stream().allMatch(info -> rowsOf(info) == rows)
-            && outputs.values().stream().allMatch(info -> rowsOf(info) == rows);
+            && outputs.values().stream().allMatch(port -> port.shape().indexOf(rows) == 0);
     this.joins = alike;
     this.fixedRows = alike && rows > 0 ? Math.toIntExact(rows) : 0;
   }
@@ -80,7 +102,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
    * Opens a model by its path. Weights in a second file are found beside it.
    *
    * @throws IllegalArgumentException if the runtime cannot read the model, or if an input or output
-   *     is not a tensor
+   *     is neither a tensor nor a ZipMap
    */
   public static OnnxModel open(Path path) {
     if (!Files.isReadable(path)) {
@@ -97,7 +119,20 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
         "The file must be an ONNX model, complete, and next to its weights if these are in a second"
             + " file",
         WeightFiles.totalBytes(path),
-        options -> RUNTIME.createSession(path.toString(), options));
+        new Opening() {
+          @Override
+          public OrtSession open(OrtSession.SessionOptions options) throws OrtException {
+            options.addConfigEntry(WEIGHTS_FOLDER, path.toAbsolutePath().getParent().toString());
+            return RUNTIME.createSession(path.toString(), options);
+          }
+
+          @Override
+          public ByteBuffer content() throws IOException {
+            try (FileChannel file = FileChannel.open(path)) {
+              return file.map(FileChannel.MapMode.READ_ONLY, 0, file.size());
+            }
+          }
+        });
   }
 
   /**
@@ -111,42 +146,67 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
         "If its weights are in a second file, open it by its path, or export it in one file"
             + " (PyTorch: external_data=False)",
         model.length,
-        options -> RUNTIME.createSession(model, options));
+        new Opening() {
+          @Override
+          public OrtSession open(OrtSession.SessionOptions options) throws OrtException {
+            return RUNTIME.createSession(model, options);
+          }
+
+          @Override
+          public ByteBuffer content() {
+            return ByteBuffer.wrap(model);
+          }
+        });
   }
 
   private interface Opening {
     OrtSession open(OrtSession.SessionOptions options) throws OrtException;
+
+    ByteBuffer content() throws IOException;
   }
 
   private static OnnxModel open(String model, String remedy, long bytes, Opening opening) {
     OrtSession session = null;
     try (OrtSession.SessionOptions options = new OrtSession.SessionOptions()) {
-      // Cores are shared by replicas and batches, not by the threads of one computation.
+      // Cores are shared by concurrent batches, which scales better than threads within a batch.
       options.setIntraOpNumThreads(1);
       session = opening.open(options);
-      return new OnnxModel(session, bytes);
-    } catch (OrtException | RuntimeException e) {
+      if (!hasTexts(session)) {
+        return new OnnxModel(session, bytes, false);
+      }
+      ModelTexts texts = ModelTexts.of(opening.content());
+      if (texts.recoded().isPresent()) {
+        OrtSession original = session;
+        session = RUNTIME.createSession(texts.recoded().orElseThrow(), options);
+        close(original);
+      }
+      return new OnnxModel(session, bytes, texts.readsCharacters());
+    } catch (OrtException | IOException | RuntimeException e) {
       close(session);
       throw new IllegalArgumentException(
           "cannot load " + model + ": " + e.getMessage() + " " + remedy, e);
     }
   }
 
-  private static Map<String, TensorInfo> tensors(String kind, Collection<NodeInfo> nodes) {
+  private static boolean hasTexts(OrtSession session) throws OrtException {
+    return Stream.concat(
+            session.getInputInfo().values().stream(), session.getOutputInfo().values().stream())
+        .anyMatch(
+            node -> node.getInfo() instanceof TensorInfo info && info.type == OnnxJavaType.STRING);
+  }
+
+  private static Map<String, TensorInfo> tensors(Collection<NodeInfo> inputs) {
     Map<String, TensorInfo> tensors = new LinkedHashMap<>();
-    for (NodeInfo node : nodes) {
-      if (!(node.getInfo() instanceof TensorInfo info)) {
-        throw new IllegalArgumentException(
-            kind
-                + " "
-                + node.getName()
-                + " must be a tensor, is "
-                + node.getInfo()
-                + " (scikit-learn: export with zipmap=False)");
-      }
-      tensors.put(node.getName(), info);
-    }
+    inputs.forEach(node -> tensors.put(node.getName(), tensor("input", node)));
     return tensors;
+  }
+
+  private static TensorInfo tensor(String kind, NodeInfo node) {
+    if (node.getInfo() instanceof TensorInfo info) {
+      return info;
+    }
+    throw new IllegalArgumentException(
+        kind + " " + node.getName() + " must be a tensor, is " + node.getInfo() + ".");
   }
 
   /** The first dimension: a number of rows, -1 for any, 0 without dimensions. */
@@ -164,34 +224,34 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     return List.copyOf(outputs.keySet());
   }
 
-  /** Makes outputs of 16-bit floats keep their type, as clients over a network expect. */
-  OnnxModel withHalfOutputs() {
+  /**
+   * Makes outputs of 16-bit floats keep their type, as clients over a network expect. Call it
+   * before the first prediction.
+   *
+   * @return this model
+   */
+  public OnnxModel withHalfOutputs() {
     keepsHalves = true;
     return this;
   }
 
   @Override
   public Optional<Signature> signature() {
-    return Optional.of(new Signature("onnx_onnxv1", ports(inputs), ports(outputs)));
+    List<Signature.Port> ports = new ArrayList<>();
+    inputs.forEach((name, info) -> ports.add(port(name, info)));
+    return Optional.of(new Signature("onnx_onnxv1", ports, List.copyOf(outputs.values())));
   }
 
-  private static List<Signature.Port> ports(Map<String, TensorInfo> tensors) {
-    List<Signature.Port> ports = new ArrayList<>();
-    tensors.forEach(
-        (name, info) ->
-            ports.add(
-                new Signature.Port(
-                    name,
-                    OrtTensors.typeOf(info),
-                    Arrays.stream(info.getShape()).boxed().toList())));
-    return ports;
+  private static Signature.Port port(String name, TensorInfo info) {
+    return new Signature.Port(
+        name, OrtTensors.typeOf(info), Arrays.stream(info.getShape()).boxed().toList());
   }
 
   TensorInfo input(String name) {
     return inputs.get(name);
   }
 
-  TensorInfo output(String name) {
+  Signature.Port output(String name) {
     return outputs.get(name);
   }
 
@@ -228,6 +288,21 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     if (tensor.values() instanceof String[] texts && Arrays.asList(texts).contains(null)) {
       throw new IllegalArgumentException("input " + name + " must not contain null");
     }
+    if (readsCharacters
+        && tensor.values() instanceof String[] texts
+        && Arrays.stream(texts).anyMatch(ModelTexts::isEncodedDifferently)) {
+      throw new IllegalArgumentException(
+          "input "
+              + name
+              + " must not contain NUL or characters above U+FFFF, such as emoji:"
+              + " ONNX Runtime for Java cannot pass them to a model that takes texts apart");
+    }
+  }
+
+  /** One batch for each core. */
+  @Override
+  public int concurrency() {
+    return CORES;
   }
 
   @Override
@@ -321,7 +396,10 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
         TreeMap<String, Tensor> answers = new TreeMap<>();
         for (Map.Entry<String, OnnxValue> output : result) {
           answers.put(
-              output.getKey(), OrtTensors.fromOrt((OnnxTensor) output.getValue(), keepsHalves));
+              output.getKey(),
+              output.getValue() instanceof OnnxSequence maps
+                  ? ZipMaps.matrix(maps)
+                  : OrtTensors.fromOrt((OnnxTensor) output.getValue(), keepsHalves));
         }
         return new Tensors(answers);
       }

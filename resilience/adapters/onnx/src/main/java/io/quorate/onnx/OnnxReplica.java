@@ -36,7 +36,7 @@ public final class OnnxReplica implements AutoCloseable {
           model.inputNames().size() == 1
               && model.input(input).getShape().length == 2
               && model.input(input).type == OnnxJavaType.FLOAT
-              && model.output(output).type == OnnxJavaType.FLOAT;
+              && model.output(output).type() == Tensor.Type.FP32;
       if (!fits) {
         String found =
             model.inputNames().stream()
@@ -45,7 +45,8 @@ public final class OnnxReplica implements AutoCloseable {
                 + " and "
                 + output
                 + " "
-                + OrtTensors.text(model.output(output));
+                + model.output(output).type()
+                + model.output(output).shape();
         model.close();
         throw new IllegalArgumentException(
             "replica "

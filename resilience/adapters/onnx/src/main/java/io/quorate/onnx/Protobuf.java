@@ -1,6 +1,7 @@
 package io.quorate.onnx;
 
 import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 
 /** Writes messages in the wire format of Protocol Buffers, as far as ONNX needs it. */
@@ -29,6 +30,14 @@ final class Protobuf {
 
   Protobuf message(int field, Protobuf value) {
     return bytes(field, value.toByteArray());
+  }
+
+  /** Appends fields that are encoded already. */
+  Protobuf fields(ByteBuffer encoded) {
+    byte[] bytes = new byte[encoded.remaining()];
+    encoded.get(bytes);
+    out.writeBytes(bytes);
+    return this;
   }
 
   byte[] toByteArray() {

@@ -160,6 +160,36 @@ class OnnxModelTest {
   }
 
   @Test
+  void a_folder_orders_the_numbers_within_versions(@TempDir Path folder) throws Exception {
+    for (String order : List.of("3.0-rc1 9.bak 1.9.0 1.10.0 2 2.0.0", "v9.old v9 v10")) {
+      String name = "of" + order.length();
+      for (String version : order.split(" ")) {
+        Files.createFile(
+            Files.createDirectories(folder.resolve(name).resolve(version)).resolve("model.onnx"));
+      }
+      assertThat(String.join(" ", OnnxFolder.of(folder).versions(name))).isEqualTo(order);
+    }
+  }
+
+  @Test
+  void a_fingerprint_changes_with_the_model_and_with_its_weights(@TempDir Path folder)
+      throws Exception {
+    Path file = Files.write(folder.resolve("a.onnx"), new byte[1]);
+    Files.write(folder.resolve("b.onnx"), new byte[1]);
+    OnnxFolder loader = OnnxFolder.ofFile(file);
+    String first = loader.fingerprint("a", "1");
+    assertThat(loader.fingerprint("a", "1")).isEqualTo(first);
+    Files.write(folder.resolve("a.onnx.data"), new byte[1]);
+    String second = loader.fingerprint("a", "1");
+    Files.write(file, new byte[2]);
+
+    assertThat(List.of(first, second, loader.fingerprint("a", "1"), "")).doesNotHaveDuplicates();
+    assertThat(loader.names()).containsExactly("a");
+    assertThat(OnnxFolder.of(folder).names()).containsExactly("a", "b");
+    assertThat(loader.fingerprint("b", "1")).isEmpty();
+  }
+
+  @Test
   void requests_get_their_own_objects_however_many_a_detector_finds() {
     List<Tensors> images =
         List.of(row(1, 0, 0, 0), row(1, 0, 0, 1), row(0, 0, 0, 0), row(0, 1, 0, 0));
