@@ -24,6 +24,11 @@
       <groupId>io.quorate</groupId>
       <artifactId>quorate-resilience</artifactId>
     </dependency>
+    <!-- Metrics in the format of Prometheus. -->
+    <dependency>
+      <groupId>io.quorate</groupId>
+      <artifactId>quorate-core</artifactId>
+    </dependency>
     <!-- HTTP and TLS without a thread for each connection. -->
     <dependency>
       <groupId>io.netty</groupId>
@@ -50,6 +55,24 @@
 
   <build>
     <plugins>
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>build-helper-maven-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>python</id>
+            <phase>generate-test-sources</phase>
+            <goals>
+              <goal>add-test-source</goal>
+            </goals>
+            <configuration>
+              <sources>
+                <source>../../../replication/adapters/python/java</source>
+              </sources>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <plugin>
         <artifactId>maven-jar-plugin</artifactId>
         <configuration>

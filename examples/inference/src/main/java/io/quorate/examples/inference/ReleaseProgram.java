@@ -178,9 +178,10 @@ public final class ReleaseProgram implements AutoCloseable {
             return CompletableFuture.failedFuture(e);
           }
         };
+    // A process with the spoiled file never becomes ready, so its step ends at this limit.
+    Duration step = Duration.ofSeconds(folder.equals(spoiled) ? 15 : 60);
     RollingDeploy.Options options =
-        new RollingDeploy.Options(
-            Duration.ofSeconds(30), Duration.ofMinutes(1), Duration.ofSeconds(2));
+        new RollingDeploy.Options(Duration.ofSeconds(30), step, Duration.ofSeconds(2));
     new RollingDeploy<>(replicas, restart, options, RealTime.timer()).run(targets).get();
   }
 

@@ -138,9 +138,10 @@ final class Connection extends ChannelInboundHandlerAdapter {
 
   private void refuse(StatusException reason, boolean isComplete) {
     isLast = true;
+    Reply reply = exchange == null ? Reply.of(reason) : endpoints.failed(exchange, reason);
     release();
     enter(State.DISCARDING);
-    context.writeAndFlush(response(Reply.of(reason)));
+    context.writeAndFlush(response(reply));
     if (isComplete) {
       closeAfterWrites();
     }
@@ -154,21 +155,20 @@ final class Connection extends ChannelInboundHandlerAdapter {
     enter(State.COMPUTING);
     endpoints
         .answer(current, context.executor())
-        .whenComplete(
-            (reply, failure) -> {
-              if (!context.channel().isActive()) {
-                return;
-              }
-              Reply outcome = failure == null ? reply : Reply.of(failure);
+        .thenAccept(
+            reply -> {
               if (context.executor().inEventLoop()) {
-                write(outcome);
-              } else {
-                context.executor().execute(() -> write(outcome));
+                write(reply);
+              } else if (context.channel().isActive()) {
+                context.executor().execute(() -> write(reply));
               }
             });
   }
 
   private void write(Reply reply) {
+    if (!context.channel().isActive()) {
+      return;
+    }
     enter(State.WRITING);
     context
         .writeAndFlush(response(reply))
@@ -204,7 +204,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
             Unpooled.wrappedBuffer(body.bytes(), 0, body.length()));
     response
         .headers()
-        .set(HttpHeaderNames.CONTENT_TYPE, body.contentType())
+        .set(HttpHeaderNames.CONTENT_TYPE, reply.contentType())
         .setInt(HttpHeaderNames.CONTENT_LENGTH, body.length());
     if (body.jsonLength() >= 0) {
       response.headers().setInt(Body.JSON_LENGTH, body.jsonLength());

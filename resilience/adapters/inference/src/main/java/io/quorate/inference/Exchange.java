@@ -15,6 +15,10 @@ final class Exchange {
   private static final int FREE_BYTES = 8192;
 
   final HttpRequest head;
+
+  /** The version that this request is for, once that is known. */
+  volatile Outcomes.Target target = Outcomes.Target.NONE;
+
   private final int maxBytes;
 
   /** The memory that all requests of the server may still take. */
@@ -67,6 +71,22 @@ final class Exchange {
       throw new StatusException(
           503, "the server has no memory for further large requests; try again later");
     }
+  }
+
+  /** The URI without its query. */
+  String path() {
+    int query = head.uri().indexOf('?');
+    return query < 0 ? head.uri() : head.uri().substring(0, query);
+  }
+
+  /** The user who is to keep their version during a release; empty if anonymous. */
+  String user() {
+    return head.headers().get("Quorate-User", "");
+  }
+
+  /** Returns whether the client has gone, or has its response. */
+  boolean isReleased() {
+    return held.get() < 0;
   }
 
   /** Returns whether decoding would delay the other connections of the event loop. */

@@ -1,5 +1,6 @@
 package io.quorate.inference;
 
+import io.quorate.core.MetricsRegistry;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -18,6 +19,8 @@ import javax.net.ssl.SSLContext;
  * @param clientTimeout the time that a client has to send a request or to read a response; an idle
  *     connection is closed after it
  * @param repository whether clients may list, load and unload models
+ * @param metrics the registry that the server reports to and shows at {@code /metrics}; empty for
+ *     one of its own
  */
 public record InferenceOptions(
     InetSocketAddress address,
@@ -25,8 +28,10 @@ public record InferenceOptions(
     int maxRequestBytes,
     Duration timeout,
     Duration clientTimeout,
-    boolean repository) {
+    boolean repository,
+    Optional<MetricsRegistry> metrics) {
   public InferenceOptions {
+    Objects.requireNonNull(metrics, "metrics");
     Objects.requireNonNull(address, "address");
     Objects.requireNonNull(tls, "tls");
     if (maxRequestBytes < 1 << 10 || maxRequestBytes > 1 << 30) {
@@ -35,6 +40,17 @@ public record InferenceOptions(
     }
     check("timeout", timeout);
     check("clientTimeout", clientTimeout);
+  }
+
+  /** Creates options for a server with metrics of its own. */
+  public InferenceOptions(
+      InetSocketAddress address,
+      Optional<SSLContext> tls,
+      int maxRequestBytes,
+      Duration timeout,
+      Duration clientTimeout,
+      boolean repository) {
+    this(address, tls, maxRequestBytes, timeout, clientTimeout, repository, Optional.empty());
   }
 
   private static void check(String name, Duration value) {
@@ -52,27 +68,44 @@ public record InferenceOptions(
   }
 
   public InferenceOptions withAddress(InetSocketAddress address) {
-    return new InferenceOptions(address, tls, maxRequestBytes, timeout, clientTimeout, repository);
+    return new InferenceOptions(
+        address, tls, maxRequestBytes, timeout, clientTimeout, repository, metrics);
   }
 
   public InferenceOptions withTls(SSLContext context) {
     return new InferenceOptions(
-        address, Optional.of(context), maxRequestBytes, timeout, clientTimeout, repository);
+        address,
+        Optional.of(context),
+        maxRequestBytes,
+        timeout,
+        clientTimeout,
+        repository,
+        metrics);
   }
 
   public InferenceOptions withMaxRequestBytes(int maxRequestBytes) {
-    return new InferenceOptions(address, tls, maxRequestBytes, timeout, clientTimeout, repository);
+    return new InferenceOptions(
+        address, tls, maxRequestBytes, timeout, clientTimeout, repository, metrics);
   }
 
   public InferenceOptions withTimeout(Duration timeout) {
-    return new InferenceOptions(address, tls, maxRequestBytes, timeout, clientTimeout, repository);
+    return new InferenceOptions(
+        address, tls, maxRequestBytes, timeout, clientTimeout, repository, metrics);
   }
 
   public InferenceOptions withClientTimeout(Duration clientTimeout) {
-    return new InferenceOptions(address, tls, maxRequestBytes, timeout, clientTimeout, repository);
+    return new InferenceOptions(
+        address, tls, maxRequestBytes, timeout, clientTimeout, repository, metrics);
   }
 
   public InferenceOptions withRepository(boolean repository) {
-    return new InferenceOptions(address, tls, maxRequestBytes, timeout, clientTimeout, repository);
+    return new InferenceOptions(
+        address, tls, maxRequestBytes, timeout, clientTimeout, repository, metrics);
+  }
+
+  /** Shares the metrics of a node, so that the server's and the node's pages both show all. */
+  public InferenceOptions withMetrics(MetricsRegistry registry) {
+    return new InferenceOptions(
+        address, tls, maxRequestBytes, timeout, clientTimeout, repository, Optional.of(registry));
   }
 }

@@ -61,7 +61,13 @@ public final class InferenceServer implements AutoCloseable {
     loops =
         new MultiThreadIoEventLoopGroup(
             threads, new DefaultThreadFactory("quorate-inference"), NioIoHandler.newFactory());
-    loops.terminationFuture().addListener(done -> ended.complete(null));
+    loops
+        .terminationFuture()
+        .addListener(
+            done -> {
+              endpoints.close();
+              ended.complete(null);
+            });
     connections = new DefaultChannelGroup(loops.next());
     ChannelFuture bound =
         new ServerBootstrap()
@@ -110,7 +116,19 @@ public final class InferenceServer implements AutoCloseable {
       Function<Tensors, I> toInput,
       Function<O, Tensors> toOutputs,
       InferenceOptions options) {
-    return new InferenceServer(new Endpoints<>(models, toInput, toOutputs, options), options);
+    return new InferenceServer(
+        new Endpoints<>(ModelSource.of(models), toInput, toOutputs, options), options);
+  }
+
+  /**
+   * Starts a server whose versions come from another source, such as a cluster's registry.
+   *
+   * @throws UncheckedIOException if the address cannot be bound
+   */
+  public static InferenceServer open(
+      ModelSource<Tensors, Tensors> source, InferenceOptions options) {
+    return new InferenceServer(
+        new Endpoints<>(source, Function.identity(), Function.identity(), options), options);
   }
 
   private void accept(Channel channel) {

@@ -15,7 +15,7 @@ import java.io.UncheckedIOException;
 final class Json {
   static final int MAX_DEPTH = 24;
 
-  /** Longer texts must be sent as binary data. */
+  /** The limit for names and other texts whose memory no request has reserved. */
   private static final int MAX_TEXT = 1 << 20;
 
   /** {@code NaN} and {@code Infinity} are bare words, as Python's clients write and read them. */
@@ -33,6 +33,14 @@ final class Json {
           .disable(JsonFactory.Feature.INTERN_FIELD_NAMES)
           .enable(StreamReadFeature.USE_FAST_DOUBLE_PARSER)
           .enable(StreamWriteFeature.USE_FAST_DOUBLE_WRITER)
+          .build();
+
+  /** Reads the elements of tensors of texts, which only the size of the body limits. */
+  static final JsonFactory TEXTS =
+      FACTORY
+          .rebuild()
+          .streamReadConstraints(
+              FACTORY.streamReadConstraints().rebuild().maxStringLength(Integer.MAX_VALUE).build())
           .build();
 
   /** Writes a JSON value. */

@@ -1,5 +1,6 @@
 package io.quorate.inference;
 
+import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.JsonToken;
@@ -51,7 +52,9 @@ final class MessageReader {
     Object values;
     long binarySize = -1;
 
-    /** The offset of data that came before the type or the shape; -1 if there is none. */
+    /**
+     * The offset of texts, or of data that came before the type or the shape; -1 if there is none.
+     */
     int dataAt = -1;
   }
 
@@ -226,7 +229,7 @@ final class MessageReader {
 
   /** Finds the name of a tensor whose defect comes before its name. */
   private String nameAt(int start) throws IOException {
-    try (JsonParser json = parserAt(start)) {
+    try (JsonParser json = parserAt(Json.FACTORY, start)) {
       for (String field = nextField(json); field != null; field = nextField(json)) {
         if (field.equals("name") && json.currentToken() == JsonToken.VALUE_STRING) {
           return json.getText();
@@ -237,8 +240,8 @@ final class MessageReader {
     }
   }
 
-  private JsonParser parserAt(int offset) throws IOException {
-    JsonParser json = Json.FACTORY.createParser(body.bytes(), offset, jsonLength - offset);
+  private JsonParser parserAt(JsonFactory dialect, int offset) throws IOException {
+    JsonParser json = dialect.createParser(body.bytes(), offset, jsonLength - offset);
     json.nextToken();
     return json;
   }
@@ -267,7 +270,7 @@ final class MessageReader {
       case "data" -> {
         requireFirst(fields.values == null && fields.dataAt < 0, field);
         expect(json, JsonToken.START_ARRAY, field, "an array");
-        if (fields.type != null && fields.shape != null) {
+        if (fields.type != null && fields.type != Tensor.Type.BYTES && fields.shape != null) {
           fields.values = readData(json, fields);
         } else {
           fields.dataAt = (int) json.currentTokenLocation().getByteOffset();
@@ -289,7 +292,8 @@ final class MessageReader {
       throw StatusException.invalid("either data or binary_data_size is required, not both");
     }
     if (fields.dataAt >= 0) {
-      try (JsonParser json = parserAt(fields.dataAt)) {
+      try (JsonParser json =
+          parserAt(fields.type == Tensor.Type.BYTES ? Json.TEXTS : Json.FACTORY, fields.dataAt)) {
         return readData(json, fields);
       }
     }

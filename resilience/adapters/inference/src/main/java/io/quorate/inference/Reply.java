@@ -1,5 +1,6 @@
 package io.quorate.inference;
 
+import io.quorate.core.RefusedException;
 import io.quorate.resilience.RejectedException;
 import io.quorate.resilience.TimedOutException;
 import java.io.FileNotFoundException;
@@ -7,12 +8,12 @@ import java.nio.file.NoSuchFileException;
 import java.util.Optional;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeoutException;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** An HTTP response, with its content encoding. */
-record Reply(int status, Body body, Optional<String> encoding) {
-  private static final Logger log = LoggerFactory.getLogger(InferenceServer.class);
+record Reply(int status, Body body, Optional<String> encoding, String contentType) {
+  Reply(int status, Body body, Optional<String> encoding) {
+    this(status, body, encoding, body.contentType());
+  }
 
   static Reply of(int status, Json.Content fields) {
     return new Reply(status, Json.object(fields), Optional.empty());
@@ -20,23 +21,27 @@ record Reply(int status, Body body, Optional<String> encoding) {
 
   /** The response to a failed request. Its status tells a client whether to try another server. */
   static Reply of(Throwable thrown) {
-    Throwable failure =
-        thrown instanceof CompletionException && thrown.getCause() != null
-            ? thrown.getCause()
-            : thrown;
+    Throwable failure = cause(thrown);
     int status = status(failure);
     String message;
+    // The exceptions of loaders and models may name paths on the server.
     if (status == 404 && !(failure instanceof StatusException)) {
-      // The exception may name a path on the server.
       message = "this server has no such model or version";
-    } else {
+    } else if (status == 500) {
       message =
-          status == 500 || failure.getMessage() == null ? failure.toString() : failure.getMessage();
-    }
-    if (status == 500) {
-      log.debug("request failed", failure);
+          "the model has failed or cannot be loaded ("
+              + failure.getClass().getSimpleName()
+              + "); the server's log has the reason";
+    } else {
+      message = failure.getMessage() == null ? failure.toString() : failure.getMessage();
     }
     return of(status, json -> json.writeStringField("error", message));
+  }
+
+  static Throwable cause(Throwable thrown) {
+    return thrown instanceof CompletionException && thrown.getCause() != null
+        ? thrown.getCause()
+        : thrown;
   }
 
   private static int status(Throwable failure) {
@@ -49,7 +54,7 @@ record Reply(int status, Body body, Optional<String> encoding) {
     if (failure instanceof NoSuchFileException || failure instanceof FileNotFoundException) {
       return 404;
     }
-    if (failure instanceof RejectedException) {
+    if (failure instanceof RejectedException || failure instanceof RefusedException) {
       return 503;
     }
     return failure instanceof TimeoutException || failure instanceof TimedOutException ? 504 : 500;

@@ -3,7 +3,9 @@ package io.quorate.inference;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.MetricsRegistry;
 import io.quorate.resilience.Deadline;
+import io.quorate.resilience.Guard;
 import io.quorate.resilience.RejectedException;
 import io.quorate.resilience.Verdict;
 import io.quorate.resilience.serving.Model;
@@ -172,6 +174,84 @@ class InferenceServerTest {
     assertThat(logged.toString(StandardCharsets.UTF_8))
         .contains("name=missing")
         .doesNotContain("\tat ");
+  }
+
+  @Test
+  void a_failing_model_is_logged_once_and_its_exception_reaches_no_client() {
+    ByteArrayOutputStream logged = new ByteArrayOutputStream();
+    PrintStream errors = System.err;
+    System.setErr(new PrintStream(logged, true, StandardCharsets.UTF_8));
+    try {
+      for (int i = 0; i < 3; i++) {
+        assertThat(infer("broken").handle((answer, failure) -> String.valueOf(failure)).join())
+            .contains("500")
+            .doesNotContain("out of order");
+      }
+    } finally {
+      System.setErr(errors);
+    }
+
+    assertThat(logged.toString(StandardCharsets.UTF_8))
+        .containsOnlyOnce("request failed model=broken version=1")
+        .contains("WARN", "out of order");
+  }
+
+  @Test
+  void metrics_count_each_status_of_each_version_but_no_unknown_name() throws Exception {
+    MetricsRegistry node = new MetricsRegistry();
+    node.include(Guard.named("caller").build()::samples);
+    reopen(InferenceOptions.port(0).withMetrics(node));
+    for (String model : List.of("echo", "echo", "strict", "broken", "missing")) {
+      infer(model).exceptionally(failure -> ROW).join();
+    }
+    post("/v2/models/echo/infer", new byte[] {'{'}, "identity");
+    post("/v2/models/unheard/versions/7/infer", new byte[] {'{'}, "identity");
+
+    assertThat(exchange("GET /metrics HTTP/1.0\r\n\r\n"))
+        .contains(
+            "text/plain; version=0.0.4",
+            "inference_requests_total{model=\"echo\",status=\"200\",version=\"1\"} 2\n",
+            "inference_requests_total{model=\"echo\",status=\"400\",version=\"1\"} 1\n",
+            "inference_requests_total{model=\"strict\",status=\"400\",version=\"1\"} 1\n",
+            "inference_requests_total{model=\"broken\",status=\"500\",version=\"1\"} 1\n",
+            "inference_requests_total{status=\"404\"} 1\n",
+            "inference_latency_nanos_count{model=\"echo\",version=\"1\"} 2\n",
+            "resilience_serving_model_batches_total{model=\"echo\",name=\"models\",version=\"1\"}"
+                + " 2\n",
+            "resilience_guard_calls_total{name=\"caller\"} 0\n")
+        .containsOnlyOnce("# TYPE resilience_serving_model_batches_total counter")
+        .doesNotContain("unheard", "missing");
+
+    server.close();
+    StringBuilder afterwards = new StringBuilder();
+    node.writePrometheus(afterwards);
+    assertThat(afterwards).contains("resilience_guard").doesNotContain("resilience_serving");
+  }
+
+  @Test
+  void the_server_is_not_ready_while_its_only_model_cannot_be_loaded() throws Exception {
+    assertThat(models.load("damaged", "1")).failsWithin(MINUTE);
+
+    assertThat(exchange("GET /v2/health/ready HTTP/1.0\r\n\r\n")).startsWith("HTTP/1.1 503");
+    assertThat(exchange("GET /v2/health/live HTTP/1.0\r\n\r\n")).startsWith("HTTP/1.1 200");
+  }
+
+  @Test
+  void only_the_size_of_the_body_limits_a_text_in_a_tensor() throws Exception {
+    reopen(InferenceOptions.port(0));
+    String photo = "A".repeat(3_000_000);
+    String request = REQUEST.replace("INT8", "BYTES").replace("[5]", "[\"" + photo + "\"]");
+    String longId = REQUEST.replace("7", photo);
+
+    assertThat(
+            post("/v2/models/echo/infer", request.getBytes(StandardCharsets.UTF_8), "identity")
+                .body()
+                .length())
+        .isGreaterThan(photo.length());
+    assertThat(
+            post("/v2/models/echo/infer", longId.getBytes(StandardCharsets.UTF_8), "identity")
+                .statusCode())
+        .isEqualTo(400);
   }
 
   @Test

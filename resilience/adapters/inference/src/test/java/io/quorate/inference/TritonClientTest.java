@@ -4,27 +4,24 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.onnx.CastModels;
 import io.quorate.onnx.OnnxFolder;
+import io.quorate.python.Python;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.ModelServer;
 import io.quorate.resilience.serving.ServingOptions;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * Lets NVIDIA's client call the server. The variable names a Python that has {@code tritonclient}.
- */
-@EnabledIfEnvironmentVariable(named = "TRITON_PYTHON", matches = ".+")
+/** Lets NVIDIA's client call the server. */
 class TritonClientTest {
   @Test
   void every_data_type_comes_back_from_onnx_runtime_as_binary_data_and_as_json(@TempDir Path folder)
       throws Exception {
+    Python.require("tritonclient.http");
     Set<Tensor.Type> outputsOnly =
         Set.of(Tensor.Type.UINT16, Tensor.Type.UINT32, Tensor.Type.UINT64);
     for (Tensor.Type type : Tensor.Type.values()) {
@@ -40,19 +37,8 @@ class TritonClientTest {
                 (name, version) -> name.equals("echo") ? echo : onnx.load(name, version),
                 ServingOptions.memory(1 << 30));
         InferenceServer server = InferenceServer.open(models, InferenceOptions.port(0))) {
-      Process python =
-          new ProcessBuilder(
-                  System.getenv("TRITON_PYTHON"),
-                  "src/test/resources/triton_client.py",
-                  server.uri().getAuthority())
-              .redirectErrorStream(true)
-              .start();
-      try {
-        assertThat(new String(python.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
-            .endsWith("54 answers are right\n");
-      } finally {
-        python.destroyForcibly();
-      }
+      assertThat(Python.run("triton_client.py", server.uri().getAuthority()))
+          .endsWith("54 answers are right");
     }
   }
 }

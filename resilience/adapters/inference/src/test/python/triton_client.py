@@ -9,6 +9,8 @@ client = http.InferenceServerClient(sys.argv[1])
 assert client.is_server_live() and client.is_server_ready()
 assert "binary_tensor_data" in client.get_server_metadata()["extensions"]
 assert client.get_model_metadata("FP16")["inputs"] == [{"name": "x", "datatype": "FP16", "shape": [-1, 3]}]
+config = client.get_model_config("BYTES")
+assert config["max_batch_size"] == 0 and config["output"] == [{"name": "y", "data_type": "TYPE_STRING", "dims": [-1, 3]}]
 assert client.is_model_ready("FP16") and not client.is_model_ready("missing")
 
 
