@@ -87,6 +87,8 @@ final class Restarts<S> {
     if (!isReadyWithin(machine, 20)) {
       faults.endAll();
       treatment.stabilize();
+      // A dead member is a fault too, and a new store may wait for it.
+      treatment.retireDead();
       if (!isReadyWithin(machine, 120)) {
         throw Check.PROGRESS.violated(
             machine + " is not ready two minutes after the faults have ended");

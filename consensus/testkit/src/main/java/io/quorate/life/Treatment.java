@@ -61,6 +61,15 @@ final class Treatment<S> {
     follow(false);
   }
 
+  /** Takes the members that are gone for good out of the cluster. */
+  void retireDead() {
+    for (Machine<S> member : List.copyOf(site.members)) {
+      if (member.dead && site.members.contains(member)) {
+        operator.changes.retire(member);
+      }
+    }
+  }
+
   private void follow(boolean fully) {
     Map<String, Long> seenNanos = new TreeMap<>();
     long endNanos = site.simulation.nowNanos() + PATIENCE_SECONDS * 1_000_000_000L;
