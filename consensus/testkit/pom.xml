@@ -39,6 +39,11 @@
       <artifactId>quorate-replication</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>io.quorate</groupId>
+      <artifactId>quorate-models</artifactId>
+      <scope>test</scope>
+    </dependency>
     <!-- Shows the nodes' logs when a seed is replayed. -->
     <dependency>
       <groupId>org.slf4j</groupId>

@@ -4,6 +4,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.sim.Simulation;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 
 /** One simulated life, as an {@link Application} sees it. */
 public final class Life {
@@ -13,6 +14,9 @@ public final class Life {
 
   /** The version of each node that has been updated. */
   final Map<NodeId, Integer> versions = new TreeMap<>();
+
+  /** Counts an event of the application in the table of occurrences. */
+  Consumer<String> occurred = kind -> {};
 
   /** True once an archive has been restored over present data. */
   boolean merged;

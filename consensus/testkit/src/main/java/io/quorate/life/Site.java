@@ -63,6 +63,7 @@ final class Site<S> implements AutoCloseable {
             SimulationOptions.seeded(plan.seed()).withBuggify(false).withMaxEvents(MAX_EVENTS));
     this.story = new Story(simulation);
     this.life = new Life(simulation, plan.seed(), founders.size());
+    life.occurred = story::count;
     this.application = applications.apply(life);
     this.program = new Machine.Program<>(application, founders);
     this.requests = simulation.random("requests");

@@ -5,6 +5,7 @@ import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.codec.Codec;
+import io.quorate.models.ModelRegistry;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.crdt.GCounter;
 import io.quorate.replication.eventual.EventualStore;
@@ -27,6 +28,9 @@ final class Shop {
   private final MergingStore<String, GCounter> views;
   final CheckpointStore checkpoints;
 
+  /** Present in one of four lives. */
+  final Optional<ModelRegistry<String, String>> models;
+
   /** The stores that updates have added, each as a write. */
   final List<Function<String, CompletableFuture<?>>> added = new ArrayList<>();
 
@@ -41,6 +45,7 @@ final class Shop {
         MergingStore.open(
             cluster, "views", Codec.STRING, GCounter.CODEC, GCounter.ZERO, GCounter::merge);
     this.checkpoints = CheckpointStore.open(cluster, "ranker");
+    this.models = seed % 4 == 2 ? Optional.of(ModelsWorkload.open(cluster)) : Optional.empty();
     for (int update = 1; update <= version; update++) {
       String name = "added" + update;
       if ((seed / 2 + update) % 2 == 0) {

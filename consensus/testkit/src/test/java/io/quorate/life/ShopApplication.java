@@ -11,6 +11,7 @@ final class ShopApplication implements Application<Shop> {
   private final StoresWorkload stores;
   private final OrdersWorkload orders;
   private final LocksWorkload locks;
+  private final ModelsWorkload models;
 
   /** Present in one of four lives. */
   private final Optional<TrainingWorkload> training;
@@ -20,6 +21,7 @@ final class ShopApplication implements Application<Shop> {
     this.stores = new StoresWorkload(life);
     this.orders = new OrdersWorkload(life);
     this.locks = new LocksWorkload(life);
+    this.models = new ModelsWorkload(life);
     this.training = Optional.of(new TrainingWorkload(life)).filter(any -> life.seed() % 4 == 1);
   }
 
@@ -34,7 +36,8 @@ final class ShopApplication implements Application<Shop> {
 
   @Override
   public CompletableFuture<?> work(Shop shop, RandomGenerator random) {
-    return switch (random.nextInt(10)) {
+    return switch (random.nextInt(shop.models.isPresent() ? 12 : 10)) {
+      case 10, 11 -> models.work(shop, random);
       case 0 -> locks.work(shop);
       case 1, 2, 3 -> orders.work(shop, random);
       default -> stores.work(shop, random);
@@ -43,7 +46,10 @@ final class ShopApplication implements Application<Shop> {
 
   @Override
   public CompletableFuture<?> probe(Shop shop, RandomGenerator random) {
-    return CompletableFuture.allOf(stores.probe(shop), orders.probe(shop));
+    return CompletableFuture.allOf(
+        stores.probe(shop),
+        orders.probe(shop),
+        shop.models.isPresent() ? models.probe(shop) : CompletableFuture.allOf());
   }
 
   @Override
@@ -52,6 +58,7 @@ final class ShopApplication implements Application<Shop> {
     return CompletableFuture.allOf(
         stores.check(shop),
         orders.check(shop),
+        shop.models.isPresent() ? models.check(shop) : CompletableFuture.allOf(),
         training.isPresent() ? training.get().check(shop.cluster) : CompletableFuture.allOf());
   }
 }

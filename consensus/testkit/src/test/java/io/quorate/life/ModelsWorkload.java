@@ -1,0 +1,116 @@
+package io.quorate.life;
+
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.codec.Codec;
+import io.quorate.models.ModelFiles;
+import io.quorate.models.ModelRegistry;
+import io.quorate.models.ReleaseOptions;
+import io.quorate.models.RolledBackException;
+import io.quorate.replication.checkpoint.ShardSource;
+import io.quorate.resilience.Deadline;
+import io.quorate.resilience.serving.Model;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.Map;
+import java.util.NoSuchElementException;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.random.RandomGenerator;
+
+/** Publishes and releases versions of a model that answers with the content of its file. */
+final class ModelsWorkload {
+  private static final String MODEL = "ranker";
+  private static final ReleaseOptions QUICK =
+      ReleaseOptions.defaults().withSteps(50).withStepTime(Duration.ofSeconds(1)).withMinCalls(0);
+
+  private final Life life;
+  private final Ledger releases;
+
+  ModelsWorkload(Life life) {
+    this.life = life;
+    this.releases = new Ledger(life, "the model registry");
+  }
+
+  static ModelRegistry<String, String> open(Cluster cluster) {
+    return ModelRegistry.open(cluster, ModelsWorkload::load);
+  }
+
+  private static Model<String, String> load(ModelFiles files) throws IOException {
+    try (InputStream in = files.open(files.names().get(0))) {
+      String content = new String(in.readAllBytes(), StandardCharsets.UTF_8);
+      return inputs -> Collections.nCopies(inputs.size(), content);
+    }
+  }
+
+  CompletableFuture<?> work(Shop shop, RandomGenerator random) {
+    return random.nextInt(4) == 0
+        ? releases.write(
+            Durability.TWO_DISKS, version -> release(shop.models.orElseThrow(), version))
+        : answer(shop, "user " + random.nextInt(100));
+  }
+
+  private CompletableFuture<?> release(ModelRegistry<String, String> models, String version) {
+    byte[] file = Codec.STRING.encode(version + " of " + releases.value());
+    return models
+        .publish(MODEL, version, Map.of("model.bin", ShardSource.of(file)))
+        .thenCompose(published -> models.release(MODEL, version, QUICK))
+        .handle(
+            (done, failure) -> {
+              if (Failures.cause(failure) instanceof RolledBackException rolledBack) {
+                // Faults may keep most replicas from loading a version.
+                throw new IndeterminateException(rolledBack.getMessage(), rolledBack);
+              } else if (failure != null) {
+                throw new CompletionException(Failures.cause(failure));
+              }
+              life.occurred.accept("release of a model");
+              return null;
+            });
+  }
+
+  /** The version that has answered; empty if the model has none. */
+  private CompletableFuture<Optional<String>> answer(Shop shop, String user) {
+    Deadline deadline =
+        Deadline.after(Duration.ofSeconds(100), shop.cluster.environment().clock()::monotonicNanos);
+    return shop.models
+        .orElseThrow()
+        .answer(MODEL, user, "input", deadline)
+        .handle(
+            (answer, failure) -> {
+              if (Failures.cause(failure) instanceof NoSuchElementException) {
+                return Optional.empty();
+              } else if (failure != null) {
+                throw new RefusedException(Failures.reason(failure), Failures.cause(failure));
+              } else if (!answer.value().equals(answer.version() + " of " + releases.value())) {
+                throw Check.DATA.violated(
+                    "version " + answer.version() + " answers " + answer.value());
+              }
+              return Optional.of(answer.version());
+            });
+  }
+
+  CompletableFuture<?> probe(Shop shop) {
+    return answer(shop, "probe");
+  }
+
+  /** Each node serves the last release. A restore over present data brings an earlier one back. */
+  CompletableFuture<?> check(Shop shop) {
+    return answer(shop, "check")
+        .thenAccept(
+            version -> {
+              Map<String, String> found = new TreeMap<>();
+              version.ifPresent(
+                  main -> releases.notAfter(main).forEach(key -> found.put(key, releases.value())));
+              if (!life.merged) {
+                releases.require(Check.DATA, found);
+              }
+            });
+  }
+}
