@@ -86,7 +86,8 @@ final class Backups<S> {
       }
       load(archive.beganNanos());
     }
-    site.life.losses.renewed(site.members.size());
+    // The new cluster owes every write from now on.
+    site.life.losses.healthy(site.simulation.nowNanos(), site.members.size());
     site.loaded = true;
   }
 

@@ -87,12 +87,6 @@ final class Losses {
     era += era % 2;
   }
 
-  /** A new cluster has begun, whose disks are all intact. */
-  void renewed(int members) {
-    destroyed = 0;
-    fewestMembers = members;
-  }
-
   /** Odd while a command replaces data. */
   int era() {
     return era;
