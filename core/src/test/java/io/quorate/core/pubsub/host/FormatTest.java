@@ -303,4 +303,15 @@ class FormatTest {
       }
     }
   }
+
+  @Test
+  void a_load_with_sequences_has_a_kind_of_its_own() {
+    BrokerCommand load =
+        new BrokerCommand.Load("t", 2, List.of("g"), List.of(MESSAGE), List.of(7L, 300L));
+    byte[] bytes = BrokerCommand.CODEC.encode(load);
+    assertThat(bytes)
+        .asHexString()
+        .isEqualToIgnoringCase("011701740201016701016b0101680176010170ac020268690207ac02");
+    assertThat(BrokerCommand.CODEC.decode(bytes)).isEqualTo(load);
+  }
 }
