@@ -78,6 +78,8 @@ final class Backups<S> {
       machine.program = site.program;
       site.life.versions.put(machine.id, site.version);
     }
+    // No machine boots before the last packets of the former cluster have arrived.
+    site.run(1_000);
     all.forEach(Machine::start);
     site.found();
     if (archive != null) {
