@@ -425,6 +425,7 @@
         <module>resilience/adapters/redis</module>
         <module>resilience/adapters/onnx</module>
         <module>resilience/adapters/inference</module>
+        <module>resilience/adapters/serve</module>
         <module>resilience/adapters/clients</module>
         <module>consensus/adapters/bucket4j</module>
         <module>consensus/adapters/shedlock</module>

@@ -23,7 +23,8 @@ import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
 
 /** One reading of a node's certificates, private key and authorities, with the checks of a peer. */
-record TlsFiles(List<X509Certificate> chain, PrivateKey key, List<X509Certificate> authorities) {
+public record TlsFiles(
+    List<X509Certificate> chain, PrivateKey key, List<X509Certificate> authorities) {
   private static final Pattern CERTIFICATE =
       Pattern.compile("-----BEGIN [A-Z0-9 ]*CERTIFICATE-----([A-Za-z0-9+/=\\s]+)-----END");
 
@@ -36,7 +37,7 @@ record TlsFiles(List<X509Certificate> chain, PrivateKey key, List<X509Certificat
    *
    * @throws IllegalArgumentException if the files allow no handshake at all
    */
-  static TlsFiles read(TlsOptions options) throws IOException, GeneralSecurityException {
+  public static TlsFiles read(TlsOptions options) throws IOException, GeneralSecurityException {
     List<X509Certificate> chain = certificates(options.certificates());
     X509Certificate own = chain.get(0);
     requireSignatures(own, options.certificates());
@@ -103,7 +104,7 @@ record TlsFiles(List<X509Certificate> chain, PrivateKey key, List<X509Certificat
   }
 
   /** The reason why the certificate cannot be used today; empty if there is none. */
-  String problemWithDates() {
+  public String problemWithDates() {
     try {
       chain.get(0).checkValidity();
       return "";

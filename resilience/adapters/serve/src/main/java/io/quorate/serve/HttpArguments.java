@@ -1,0 +1,80 @@
+package io.quorate.serve;
+
+import io.quorate.inference.InferenceOptions;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import picocli.CommandLine.Option;
+
+/** The arguments for the HTTP port. */
+final class HttpArguments {
+  @Option(
+      names = "--port",
+      paramLabel = "PORT",
+      description = "Default: 8000. 0 takes a free port.")
+  private int port = 8000;
+
+  @Option(
+      names = "--host",
+      paramLabel = "ADDRESS",
+      description = "Default: 127.0.0.1. 0.0.0.0 admits other machines.")
+  private String host = "127.0.0.1";
+
+  @Option(
+      names = "--https-certificate",
+      paramLabel = "FILE",
+      converter = Values.File.class,
+      description = "The server's certificate and its chain in PEM, for TLS.")
+  private Optional<Path> certificate = Optional.empty();
+
+  @Option(
+      names = "--https-key",
+      paramLabel = "FILE",
+      converter = Values.File.class,
+      description = "Its private key in PEM.")
+  private Optional<Path> key = Optional.empty();
+
+  @Option(
+      names = "--max-request",
+      paramLabel = "SIZE",
+      converter = Values.Size.class,
+      description = "The largest request. Default: 16m.")
+  private long maxRequestBytes = 16 << 20;
+
+  @Option(
+      names = "--timeout",
+      paramLabel = "TIME",
+      converter = Values.Time.class,
+      description = "The longest time for a request. Default: 60s.")
+  private Duration timeout = Duration.ofMinutes(1);
+
+  InferenceOptions options() {
+    require(port >= 0 && port <= 65_535, "--port must be 0 to 65535, was " + port);
+    InetSocketAddress address = new InetSocketAddress(host, port);
+    require(!address.isUnresolved(), "--host must be an address of this machine, was " + host);
+    require(
+        maxRequestBytes <= 1 << 30,
+        "--max-request must be at most 1g, was " + (maxRequestBytes >> 20) + "m");
+    require(
+        !timeout.isZero() && timeout.compareTo(Duration.ofDays(1)) <= 0,
+        "--timeout must be 1ms to a day, was " + timeout.toSeconds() + "s");
+    require(
+        certificate.isPresent() == key.isPresent(),
+        "--https-certificate and --https-key need each other");
+    InferenceOptions options =
+        InferenceOptions.port(port)
+            .withAddress(address)
+            .withMaxRequestBytes((int) maxRequestBytes)
+            .withTimeout(timeout);
+    return certificate
+        .map(file -> options.withTls(Https.context(file, key.orElseThrow())))
+        .orElse(options);
+  }
+
+  private static void require(boolean condition, String problem) {
+    if (!condition) {
+      throw new IllegalArgumentException(problem);
+    }
+  }
+}

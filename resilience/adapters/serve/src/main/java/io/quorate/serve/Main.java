@@ -1,0 +1,174 @@
+package io.quorate.serve;
+
+import com.sun.management.OperatingSystemMXBean;
+import io.quorate.core.MetricsRegistry;
+import io.quorate.inference.InferenceOptions;
+import io.quorate.inference.InferenceServer;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.UncheckedIOException;
+import java.lang.management.ManagementFactory;
+import java.nio.file.FileSystemException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import picocli.CommandLine;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** The program {@code quorate-serve}. */
+@Command(
+    name = "quorate-serve",
+    mixinStandardHelpOptions = true,
+    sortOptions = false,
+    usageHelpWidth = 100,
+    customSynopsis = {
+      "quorate-serve [OPTIONS] MODEL_OR_FOLDER",
+      "       quorate-serve [OPTIONS] --node NAME --founders LIST"
+    },
+    description = "Serves ONNX models by the Open Inference Protocol, with metrics at /metrics.",
+    footer =
+        "%nExit codes: 1 if the server cannot start or has failed, 2 for a wrong argument or file.")
+public final class Main implements Callable<Integer> {
+  @Spec private CommandSpec spec;
+
+  @Parameters(
+      arity = "0..1",
+      paramLabel = "MODEL_OR_FOLDER",
+      description = "NAME.onnx, or a folder with NAME.onnx or NAME/VERSION/model.onnx.")
+  private Optional<Path> path = Optional.empty();
+
+  @Mixin private HttpArguments http;
+
+  @Option(
+      names = "--memory",
+      paramLabel = "SIZE",
+      converter = Values.Size.class,
+      description = "The limit for all loaded models. Default: half of the machine's memory.")
+  private Optional<Long> memoryBytes = Optional.empty();
+
+  @Option(
+      names = "--drain",
+      paramLabel = "TIME",
+      converter = Values.Time.class,
+      description = "After SIGTERM, serve this long while reporting \"not ready\". Default: 0s.")
+  private Duration drain = Duration.ZERO;
+
+  /** Null without any of its options. */
+  @ArgGroup(exclusive = false, heading = "%nTo serve the registry of a cluster:%n")
+  private NodeArguments node;
+
+  private final CompletableFuture<Void> stop;
+
+  private Main(CompletableFuture<Void> stop) {
+    this.stop = stop;
+  }
+
+  /** Serves until the process is told to end. */
+  public static void main(String[] arguments) {
+    setLog("defaultLogLevel", "warn");
+    setLog("log.io.quorate.resilience.serving", "info");
+    setLog("log.io.quorate.models", "info");
+    setLog("showDateTime", "true");
+    setLog("dateTimeFormat", "yyyy-MM-dd'T'HH:mm:ss.SSSXXX");
+    setLog("showShortLogName", "true");
+    setLog("showThreadName", "false");
+    CompletableFuture<Void> stop = new CompletableFuture<>();
+    CompletableFuture<Integer> code = new CompletableFuture<>();
+    Runtime.getRuntime()
+        .addShutdownHook(
+            new Thread(
+                () -> {
+                  stop.complete(null);
+                  code.join();
+                }));
+    try {
+      code.complete(
+          run(
+              stop,
+              new PrintWriter(System.out, true),
+              new PrintWriter(System.err, true),
+              arguments));
+    } finally {
+      code.complete(1);
+    }
+    System.exit(code.join());
+  }
+
+  private static void setLog(String setting, String value) {
+    System.getProperties().putIfAbsent("org.slf4j.simpleLogger." + setting, value);
+  }
+
+  /** Serves until {@code stop} completes, and returns the exit code. */
+  static int run(
+      CompletableFuture<Void> stop, PrintWriter out, PrintWriter errors, String... arguments) {
+    CommandLine line = new CommandLine(new Main(stop)).setOut(out).setErr(errors);
+    String version = Main.class.getPackage().getImplementationVersion();
+    line.getCommandSpec()
+        .version("quorate-serve " + Objects.requireNonNullElse(version, "unknown"));
+    return line.setParameterExceptionHandler(
+            (wrong, given) -> {
+              errors.println("error: " + wrong.getMessage().replaceFirst("^Error: ", ""));
+              CommandLine.UnmatchedArgumentException.printSuggestions(wrong, errors);
+              errors.println("See quorate-serve --help.");
+              return 2;
+            })
+        .setExecutionExceptionHandler((failure, command, parsed) -> report(failure, errors))
+        .execute(arguments);
+  }
+
+  private static int report(Exception thrown, PrintWriter errors) {
+    Throwable failure =
+        thrown instanceof CompletionException || thrown instanceof UncheckedIOException
+            ? thrown.getCause()
+            : thrown;
+    // The message of a file system's exception is only a path.
+    boolean isBare = failure.getMessage() == null || failure instanceof FileSystemException;
+    errors.println("error: " + (isBare ? failure.toString() : failure.getMessage()));
+    return thrown instanceof IllegalArgumentException ? 2 : 1;
+  }
+
+  @Override
+  public Integer call() throws IOException {
+    if (path.isPresent() == (node != null)) {
+      throw new CommandLine.ParameterException(
+          spec.commandLine(), "give either MODEL_OR_FOLDER, or --node and --founders");
+    }
+    MetricsRegistry metrics = new MetricsRegistry();
+    InferenceOptions options = http.options().withMetrics(metrics);
+    PrintWriter out = spec.commandLine().getOut();
+    long bytes = memoryBytes.orElseGet(Main::halfOfMemory);
+    Models models =
+        node == null
+            ? FolderModels.open(path.orElseThrow(), bytes, out)
+            : ClusterModels.open(
+                node.options().withEnvironment(its -> its.withMetrics(metrics)),
+                bytes,
+                node.allowsNan);
+    try (InferenceServer server = InferenceServer.open(models.source(), options)) {
+      out.println("listening on " + server.uri());
+      CompletableFuture.anyOf(stop, models.ended()).join();
+      if (!stop.isDone()) {
+        throw new IllegalStateException("the node has stopped; its log has the reason");
+      }
+      server.drain(drain).join();
+    } finally {
+      models.closing().run();
+    }
+    return 0;
+  }
+
+  private static long halfOfMemory() {
+    return ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class).getTotalMemorySize()
+        / 2;
+  }
+}
