@@ -120,7 +120,10 @@ final class ModelLoads<I, O> {
     }
   }
 
-  /** Logs a failed load. Any client can name a missing model, so that gets no stack trace. */
+  /**
+   * Logs a failed load. Any client can name a missing model, so that gets no stack trace. Nor does
+   * a file that the loader refuses.
+   */
   static void report(ModelSlot.Key key, Throwable reason) {
     if (reason instanceof NoSuchFileException || reason instanceof FileNotFoundException) {
       log.warn(
@@ -128,6 +131,13 @@ final class ModelLoads<I, O> {
           key.name(),
           key.version(),
           reason.getMessage());
+    } else if (reason instanceof IllegalArgumentException) {
+      log.warn(
+          "model not loaded name={} version={} reason={}",
+          key.name(),
+          key.version(),
+          reason.getMessage());
+      log.debug("{} refused", key, reason);
     } else {
       log.warn("model not loaded name={} version={}", key.name(), key.version(), reason);
     }

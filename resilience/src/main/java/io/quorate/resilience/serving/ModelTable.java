@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
@@ -136,7 +137,9 @@ final class ModelTable<I, O> {
         () ->
             slots.values().stream()
                 .filter(slot -> slot.model != null)
-                .collect(Collectors.groupingBy(slot -> slot.key.name())));
+                .collect(
+                    Collectors.groupingBy(
+                        slot -> slot.key.name(), TreeMap::new, Collectors.toList())));
   }
 
   boolean hasLoaded(Key key, String fingerprint) {

@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongSupplier;
@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
  * version changes only after another one has been loaded. A model whose serving version is no
  * longer loaded has no state: its next request starts again from the loader's list.
  */
-@SuppressWarnings("FutureReturnValueIgnored") // each comparison reports its own failure
+@SuppressWarnings("FutureReturnValueIgnored") // each step logs its own failure
 final class ServingVersions<I, O> {
   private static final Logger log = LoggerFactory.getLogger(ModelServer.class);
   private static final long PERIOD_NANOS = 1_000_000_000;
@@ -40,7 +40,7 @@ final class ServingVersions<I, O> {
   private final long retryNanos;
   private final LongSupplier clock;
   private final Timer timer;
-  private final Map<String, State> states = new ConcurrentHashMap<>();
+  private final Map<String, State> states = new ConcurrentSkipListMap<>();
   private final AtomicBoolean isFollowing = new AtomicBoolean();
 
   ServingVersions(
@@ -76,7 +76,9 @@ final class ServingVersions<I, O> {
         (name, slots) -> {
           State state = states.computeIfAbsent(name, State::new);
           if (state.isIdle()) {
-            state.then(() -> state.renew(slots).thenCompose(done -> state.upgrade()));
+            state.then(
+                () -> state.renew(slots).thenCompose(done -> state.upgrade()),
+                new CompletableFuture<>());
           }
         });
     planSweep();
@@ -89,7 +91,9 @@ final class ServingVersions<I, O> {
       CompletableFuture<String> first = new CompletableFuture<>();
       if (state.serving.compareAndSet(null, first)) {
         follow();
-        timer.executor().execute(() -> state.then(() -> state.begin(first)));
+        timer
+            .executor()
+            .execute(() -> state.then(() -> state.begin(first), new CompletableFuture<>()));
       }
       version = state.serving.get();
     }
@@ -103,9 +107,12 @@ final class ServingVersions<I, O> {
   /** Compares a model as soon as {@code load} has succeeded, if the model is followed. */
   CompletableFuture<Void> compareAfter(CompletableFuture<Void> load, String name) {
     State state = states.get(name);
-    return state == null
-        ? load
-        : load.thenComposeAsync(done -> state.then(state::upgrade), timer.executor());
+    if (state == null) {
+      return load;
+    }
+    CompletableFuture<Void> compared = new CompletableFuture<>();
+    return load.thenRunAsync(() -> state.then(state::upgrade, compared), timer.executor())
+        .thenCompose(begun -> compared);
   }
 
   /** Returns whether any of the loader's models can be loaded; true if the loader lists none. */
@@ -146,7 +153,7 @@ final class ServingVersions<I, O> {
     final AtomicReference<CompletableFuture<String>> serving = new AtomicReference<>();
 
     final AtomicReference<CompletableFuture<Void>> lastStep = new AtomicReference<>(done());
-    final Map<String, Failure> failures = new ConcurrentHashMap<>();
+    final Map<String, Failure> failures = new ConcurrentSkipListMap<>();
     volatile Key loading;
     boolean isUnreadable;
 
@@ -170,8 +177,8 @@ final class ServingVersions<I, O> {
               || loaded.stream().anyMatch(slot -> slot.key.version().equals(version())));
     }
 
-    CompletableFuture<Void> then(Supplier<CompletableFuture<Void>> step) {
-      CompletableFuture<Void> ended = new CompletableFuture<>();
+    /** Runs a step after the earlier ones, logs its failure, and completes {@code ended}. */
+    void then(Supplier<CompletableFuture<Void>> step, CompletableFuture<Void> ended) {
       lastStep
           .getAndSet(ended)
           .thenCompose(earlier -> step.get())
@@ -183,7 +190,6 @@ final class ServingVersions<I, O> {
                 isUnreadable = failure != null;
                 ended.complete(null);
               });
-      return ended;
     }
 
     /** The loader's versions, the preferred one last. */
@@ -248,8 +254,15 @@ final class ServingVersions<I, O> {
         if (!files.isEmpty()) {
           loads.add(attempt(version, files, () -> server.replace(slot.key)));
         } else if (!version.equals(version()) || ask(() -> loader.versions(name)).isEmpty()) {
-          log.info("model closed, its files are gone name={} version={}", name, version);
-          table.unload(slot.key);
+          table
+              .unload(slot.key)
+              .whenComplete(
+                  (none, failure) ->
+                      log.info(
+                          "model closed, its files are gone name={} version={}",
+                          name,
+                          version,
+                          failure));
         }
       }
       return CompletableFuture.allOf(loads.toArray(CompletableFuture<?>[]::new));
