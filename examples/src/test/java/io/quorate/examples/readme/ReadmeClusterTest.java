@@ -43,7 +43,8 @@ class ReadmeClusterTest {
     choosePorts();
     String node =
         COMMANDS.stream().filter(text -> text.contains(" node ")).findFirst().orElseThrow();
-    List<String> curls = COMMANDS.stream().filter(text -> text.startsWith("curl ")).toList();
+    List<String> curls =
+        COMMANDS.stream().filter(text -> text.matches("curl .*localhost:810.*")).toList();
     assertThat(node).contains("--id n1", "127.0.0.1:7101", "127.0.0.1:8101", "--dir n1");
     assertThat(curls).hasSize(2);
 

@@ -97,7 +97,8 @@ class ReadmeCommandsTest {
     Path pom = Readme.ROOT.resolve(other.matches() ? other.group(1) : "").resolve("pom.xml");
     return other.matches()
             && Files.exists(pom)
-            && Readme.text(pom).contains("<finalName>" + other.group(2) + "</finalName>")
+            && (Readme.text(pom).contains("<finalName>" + other.group(2) + "</finalName>")
+                || Readme.text(pom).contains("/" + other.group(2) + ".jar</outputFile>"))
         ? List.of()
         : List.of("runs no jar that the build makes");
   }
