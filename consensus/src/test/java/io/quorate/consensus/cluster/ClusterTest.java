@@ -262,6 +262,27 @@ class ClusterTest {
   }
 
   @Test
+  void a_distant_voter_with_a_new_disk_votes_again_while_writes_continue() {
+    startAndWrite();
+    nodes.get("n2").kill();
+    nodes.get("n2").wipe();
+    simulation
+        .network()
+        .zone("far", NodeId.of("n2"))
+        .zone("near", NodeId.of("n1"), NodeId.of("n3"));
+    simulation.network().roundTrip("far", "near", Duration.ofMillis(200));
+    ConsistentStore<String, Long> busy = on("n1").cluster().store("busy", Codec.STRING, Codec.LONG);
+    simulation.every(Duration.ofMillis(50), () -> busy.put("time", simulation.nowNanos()));
+    nodes.get("n2").restart();
+    simulation.run(Duration.ofMillis(1));
+
+    simulation.await(on("n2").cluster().ready(), Duration.ofSeconds(30));
+    nodes.get("n3").kill();
+    simulation.run(Duration.ofSeconds(5));
+    assertThat(await(busy.put("last", 1L))).isPositive();
+  }
+
+  @Test
   void a_change_of_one_group_changes_the_list_instead_of_being_undone() {
     startAndWrite();
     start("n4", "n5");

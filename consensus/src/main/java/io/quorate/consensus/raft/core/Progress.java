@@ -20,6 +20,10 @@ public final class Progress {
   final NodeId peer;
   /** In which birth it spoke last; 0 if it has not spoken in this term. */
   long birth;
+
+  /** The leader's last index when the peer first spoke in {@link #birth}. */
+  long bornIndex;
+
   Mode mode = Mode.PROBE;
   long matchIndex;
   long nextIndex;

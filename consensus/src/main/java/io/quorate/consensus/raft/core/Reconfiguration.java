@@ -76,13 +76,19 @@ public final class Reconfiguration {
     append(current.jointWith(current.withBirths(births)));
   }
 
-  /** The directory id of {@code voter} if it has all committed entries, else {@code otherwise}. */
+  /**
+   * The directory id of {@code voter} if it has all committed entries that its former directory may
+   * have acknowledged, else {@code otherwise}.
+   */
   private long admittedBirth(NodeId voter, long otherwise) {
     if (voter.equals(state.self)) {
       return state.out.storedIndex() >= state.commitIndex ? state.member.birth() : otherwise;
     }
     Progress peer = replication.peer(voter);
-    return peer != null && peer.birth != 0 && peer.matchIndex >= state.commitIndex
+    // A distant voter trails the commit index for as long as writes continue.
+    return peer != null
+            && peer.birth != 0
+            && peer.matchIndex >= Math.min(state.commitIndex, peer.bornIndex)
         ? peer.birth
         : otherwise;
   }

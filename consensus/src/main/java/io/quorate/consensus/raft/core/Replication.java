@@ -53,6 +53,7 @@ public final class Replication {
     Progress peer = peer(from.id());
     if (peer != null && peer.birth != from.birth()) {
       peer.born(from.birth());
+      peer.bornIndex = state.log.lastIndex();
     }
     return peer;
   }
