@@ -1,5 +1,8 @@
 package io.quorate.core.sim;
 
+import java.util.LinkedHashSet;
+import java.util.Set;
+
 /** The way from one machine to another, in one direction. */
 final class Link {
   private static final double SLOW = 0.001;
@@ -28,6 +31,9 @@ final class Link {
   private long passedNanos;
 
   private long sentBytes;
+
+  /** The connections that use this link, the oldest first. */
+  final Set<Connection> connections = new LinkedHashSet<>();
 
   Link(SimNode<?> from, SimNode<?> to, SeededRandom chance, NetworkOptions options) {
     this.from = from;

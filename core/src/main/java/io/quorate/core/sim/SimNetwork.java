@@ -288,11 +288,13 @@ public final class SimNetwork {
 
   void add(Connection connection) {
     connections.add(connection);
+    connection.sides().forEach(side -> side.incoming.connections.add(connection));
   }
 
   void forgetIfGone(Connection connection) {
     if (connection.isGone()) {
       connections.remove(connection);
+      connection.sides().forEach(side -> side.incoming.connections.remove(connection));
     }
   }
 
@@ -349,7 +351,7 @@ public final class SimNetwork {
   }
 
   private void silence(Link link) {
-    for (Connection connection : new ArrayList<>(connections)) {
+    for (Connection connection : new ArrayList<>(link.connections)) {
       for (Connection.Side side : connection.sides()) {
         if (side.incoming == link) {
           side.expectSilence();
@@ -360,7 +362,7 @@ public final class SimNetwork {
 
   private void release(Link link) {
     if (!link.isBlocked(simulation.timeNanos())) {
-      for (Connection connection : new ArrayList<>(connections)) {
+      for (Connection connection : new ArrayList<>(link.connections)) {
         for (Connection.Side side : connection.sides()) {
           if (side.incoming == link) {
             side.releaseStuck();
