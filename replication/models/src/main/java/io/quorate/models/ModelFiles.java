@@ -6,6 +6,7 @@ import java.io.InputStream;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.SortedMap;
 
 /** The verified files of one version on this node's disk. They stay until the model is closed. */
 public final class ModelFiles {
@@ -14,13 +15,20 @@ public final class ModelFiles {
   private final String name;
   private final String version;
   private final List<String> names;
+  private final long bytes;
 
-  ModelFiles(Storage storage, String directory, String name, String version, List<String> names) {
+  ModelFiles(
+      Storage storage,
+      String directory,
+      String name,
+      String version,
+      SortedMap<String, Long> sizes) {
     this.storage = storage;
     this.directory = directory;
     this.name = name;
     this.version = version;
-    this.names = List.copyOf(names);
+    this.names = List.copyOf(sizes.keySet());
+    this.bytes = sizes.values().stream().mapToLong(size -> size).sum();
   }
 
   /** The name of the model. */
@@ -35,6 +43,11 @@ public final class ModelFiles {
   /** The paths of the files within their folder, sorted. */
   public List<String> names() {
     return names;
+  }
+
+  /** The size of all files, which stands for the memory of a model that does not state it. */
+  long bytes() {
+    return bytes;
   }
 
   /**

@@ -19,7 +19,6 @@ import io.quorate.replication.checkpoint.ShardSource;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.ModelServer;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -28,7 +27,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
@@ -94,19 +92,9 @@ public final class ModelRegistry<I, O> implements Lifecycle {
     this.catalog = new Catalog(cluster.store(NAME, Codec.STRING, Codec.BYTES));
     this.files = new VersionFiles(environment, scope, checkpoints, catalog);
     NodeTimer timer = new NodeTimer(environment, scope);
-    Map<String, ModelFiles> loadable = new ConcurrentHashMap<>();
-    this.server =
-        ModelServer.open(
-            (name, version) ->
-                loader.load(
-                    Optional.ofNullable(loadable.get(name + "/" + version))
-                        .orElseThrow(
-                            () ->
-                                new NoSuchFileException(
-                                    name + "/" + version, null, "the version is not in use"))),
-            options.serving(),
-            scope::nowNanos,
-            timer);
+    Loadable<I, O> loadable = new Loadable<>(loader);
+    this.server = ModelServer.open(loadable, options.serving(), scope::nowNanos, timer);
+    registrations.add(environment.metrics().include(server.measuredAs("registry")::samples));
     this.predictions = new Predictions<>(server, check, timer, scope::nowNanos);
     this.replica =
         new Replica(

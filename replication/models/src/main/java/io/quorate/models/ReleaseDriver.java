@@ -1,5 +1,6 @@
 package io.quorate.models;
 
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
@@ -29,6 +30,10 @@ import org.slf4j.LoggerFactory;
 final class ReleaseDriver {
   private static final Logger log = LoggerFactory.getLogger(ModelRegistry.class);
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
+
+  /** Short, since a bad version keeps its share while no node is elected. */
+  private static final Duration LEASE = Duration.ofSeconds(4);
+
   private static final long MIN_PAUSE_NANOS = 250_000_000L;
 
   /** Limits the reports to a hundred a second. */
@@ -48,12 +53,12 @@ final class ReleaseDriver {
   private List<NodeId> nodes = List.of();
   private boolean leads;
 
-  ReleaseDriver(ClusterNode cluster, Scope scope, Catalog catalog, CatalogCopy copy) {
+  ReleaseDriver(Cluster cluster, Scope scope, Catalog catalog, CatalogCopy copy) {
     this.environment = cluster.environment();
     this.scope = scope;
     this.catalog = catalog;
     this.copy = copy;
-    this.election = cluster.election(ModelRegistry.NAME);
+    this.election = cluster.coordination().election(ModelRegistry.NAME, LEASE);
     registrations.add(election.listen(token -> scope.execute(() -> leads = token.isPresent())));
     registrations.add(
         cluster.watchNodes(

@@ -42,7 +42,7 @@ final class ServedModel {
       NodeTimer timer,
       VersionFiles files,
       ModelServer<?, ?> server,
-      Map<String, ModelFiles> loadable,
+      Loadable<?, ?> loadable,
       Runnable onChange) {}
 
   /** A version that this node wants, or has not closed yet. */
@@ -155,7 +155,7 @@ final class ServedModel {
                 .thenCompose(info -> host.files().open(name, version, info))
                 .thenCompose(
                     files -> {
-                      host.loadable().put(name + "/" + version, files);
+                      host.loadable().add(files);
                       return host.server().load(name, version);
                     });
     host.scope().then(done, (value, failure) -> loaded(version, slot, failure));
@@ -168,7 +168,7 @@ final class ServedModel {
     slot.isBusy = false;
     slot.isDone = failure == null;
     if (failure != null) {
-      host.loadable().remove(name + "/" + version);
+      host.loadable().remove(name, version);
       slot.problem = Text.excerpt(Failures.reason(failure), 300);
       slot.retryNanos =
           host.scope().nowNanos() + (SECOND_NANOS << Math.min(slot.failures, MAX_DOUBLINGS));
@@ -189,7 +189,7 @@ final class ServedModel {
     slot.isBusy = true;
     Optional.ofNullable(slot.meters).ifPresent(Meters::close);
     slot.meters = null;
-    host.loadable().remove(name + "/" + version);
+    host.loadable().remove(name, version);
     // The server logs a model that fails to close.
     host.scope()
         .then(

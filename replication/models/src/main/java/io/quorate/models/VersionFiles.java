@@ -25,6 +25,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -188,9 +189,11 @@ final class VersionFiles {
   /** Makes the copy for a loader. */
   CompletableFuture<ModelFiles> open(String name, String version, CheckpointInfo info) {
     String folder = folderOf(name, version);
+    SortedMap<String, Long> sizes = new TreeMap<>();
+    info.shards().forEach(shard -> sizes.put(fileOf(info, shard.name()), shard.bytes()));
     return deleteAll(folder)
         .thenCompose(empty -> extract(checkpoints, info, folder, shard -> fileOf(info, shard)))
-        .thenApply(names -> new ModelFiles(storage, folder, name, version, names));
+        .thenApply(names -> new ModelFiles(storage, folder, name, version, sizes));
   }
 
   /** Deletes the copy of {@link #open}. */

@@ -33,8 +33,9 @@ class ManyReplicasTest {
     return sent;
   }
 
-  /** Releases a version at once; returns the most bytes that this has sent over one long link. */
-  private static long bytesOfRelease(Replicas all, List<String> zones, String word, int bytes) {
+  /** Releases a version at once; returns the bytes that each long link has carried. */
+  private static Map<String, Long> bytesOfRelease(
+      Replicas all, List<String> zones, String word, int bytes) {
     Map<String, Long> before = sent(all, zones);
     all.await(all.first().publish(MODEL, word, content(word, bytes)));
     all.await(all.first().release(MODEL, word, ReleaseOptions.defaults().withSteps()));
@@ -43,7 +44,7 @@ class ManyReplicasTest {
     Map<String, Long> after = sent(all, zones);
     after.replaceAll((link, count) -> count - before.get(link));
     System.out.println("a version of " + bytes + " bytes, with all other traffic: " + after);
-    return Collections.max(after.values());
+    return after;
   }
 
   @Test
@@ -52,7 +53,8 @@ class ManyReplicasTest {
     List<String> zones = List.of("eu", "us", "ap", "sa", "af");
     try (Replicas all = new Replicas(1, names(15, zones), RegistryOptions.defaults())) {
       int bytes = 1 << 20;
-      assertThat(bytesOfRelease(all, zones, "one", bytes)).isBetween((long) bytes, bytes * 3L / 2);
+      assertThat(Collections.max(bytesOfRelease(all, zones, "one", bytes).values()))
+          .isBetween((long) bytes, bytes * 3L / 2);
     }
   }
 
@@ -69,9 +71,11 @@ class ManyReplicasTest {
       note(all, "ready");
       // The simulated disks are in the heap, so the version is small beside the other traffic.
       int bytes = 1 << 20;
-      long usual = bytesOfRelease(all, ZONES, "one", 100);
-      assertThat(bytesOfRelease(all, ZONES, "two", bytes) - usual).isLessThan(2L * bytes);
-      note(all, "bytes");
+      Map<String, Long> usual = bytesOfRelease(all, ZONES, "one", 100);
+      Map<String, Long> more = bytesOfRelease(all, ZONES, "two", bytes);
+      more.replaceAll((link, sent) -> sent - usual.get(link));
+      assertThat(Collections.max(more.values())).isBetween((long) bytes, 2L * bytes);
+      note(all, "bytes beyond the other traffic: " + more);
 
       // One call a second for each replica: none of them could judge a version alone.
       all.traffic(count);
