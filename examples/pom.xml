@@ -42,6 +42,10 @@
       <artifactId>quorate-replication</artifactId>
     </dependency>
     <dependency>
+      <groupId>io.quorate</groupId>
+      <artifactId>quorate-models</artifactId>
+    </dependency>
+    <dependency>
       <!-- The HTTP interface of the program node. -->
       <groupId>io.netty</groupId>
       <artifactId>netty-codec-http</artifactId>

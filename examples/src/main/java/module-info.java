@@ -10,6 +10,7 @@ module io.quorate.examples {
   requires io.netty.transport;
   requires io.quorate.consensus;
   requires io.quorate.core;
+  requires io.quorate.models;
   requires io.quorate.partitioning;
   requires io.quorate.replication;
   requires io.quorate.resilience;

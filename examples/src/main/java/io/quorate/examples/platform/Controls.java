@@ -10,13 +10,19 @@ import java.util.concurrent.TimeUnit;
 /** Actions that an observer may apply to the nodes, one at a time. */
 final class Controls implements AutoCloseable {
   enum Action {
-    KILL,
-    START,
-    SLOW,
-    FAIL,
-    WELL,
-    CUT,
-    HEAL
+    KILL("is killed"),
+    START("is started"),
+    SLOW("is slow"),
+    FAIL("fails fast"),
+    WELL("is healthy"),
+    CUT("is cut off"),
+    HEAL("is reachable again");
+
+    final String effect;
+
+    Action(String effect) {
+      this.effect = effect;
+    }
   }
 
   private static final int MAX_QUEUED = 16;
@@ -39,7 +45,7 @@ final class Controls implements AutoCloseable {
   /**
    * Has something done to a node, soon.
    *
-   * @throws IllegalArgumentException if there is no such node or it cannot be done to it
+   * @throws IllegalArgumentException if there is no such node
    */
   void act(String id, Action action) {
     Platform platform = scene.platform();
@@ -47,14 +53,10 @@ final class Controls implements AutoCloseable {
       throw new IllegalArgumentException("the platform has not started yet");
     }
     PlatformNode node =
-        platform
-            .node(id)
+        platform.nodes().stream()
+            .filter(each -> each.id().value().equals(id))
+            .findFirst()
             .orElseThrow(() -> new IllegalArgumentException("no node has that name"));
-    boolean isMood = action == Action.SLOW || action == Action.FAIL || action == Action.WELL;
-    if (isMood && !(node instanceof ServingNode)) {
-      throw new IllegalArgumentException(
-          node.id() + " is not a serving replica: only replicas can be slowed or made to fail");
-    }
     try {
       executor.execute(() -> act(platform, node, action));
     } catch (RejectedExecutionException e) {
@@ -69,27 +71,15 @@ final class Controls implements AutoCloseable {
         case START -> node.start();
         case CUT -> platform.wiring.cut(List.of(node.id()));
         case HEAL -> platform.wiring.heal(List.of(node.id()));
-        case SLOW -> ((ServingNode) node).mood(ServingNode.Mood.SLOW);
-        case FAIL -> ((ServingNode) node).mood(ServingNode.Mood.FAILING);
-        case WELL -> ((ServingNode) node).mood(ServingNode.Mood.WELL);
+        case SLOW -> node.mood(PlatformNode.Mood.SLOW);
+        case FAIL -> node.mood(PlatformNode.Mood.FAILING);
+        case WELL -> node.mood(PlatformNode.Mood.WELL);
         default -> throw new AssertionError("unhandled action " + action);
       }
-      scene.chronicle.event("manual action: " + node.id() + " " + said(action));
+      scene.chronicle.event("manual action: " + node.id() + " " + action.effect);
     } catch (Exception e) {
       scene.chronicle.event("manual action: " + node.id() + " did not start: " + e.getMessage());
     }
-  }
-
-  private static String said(Action action) {
-    return switch (action) {
-      case KILL -> "is killed";
-      case START -> "is started";
-      case CUT -> "is cut off";
-      case HEAL -> "is reachable again";
-      case SLOW -> "is slow";
-      case FAIL -> "fails fast";
-      case WELL -> "is healthy";
-    };
   }
 
   @Override

@@ -8,7 +8,9 @@ interface Fault {
   String name();
 
   /** The time limit for the platform to recover. */
-  Duration limit();
+  default Duration limit() {
+    return Duration.ofSeconds(2);
+  }
 
   /** Breaks it; says what was done, for people. */
   String strike() throws Exception;

@@ -3,6 +3,7 @@ package io.quorate.examples.platform;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 
 /** Which faults come in which order and whom they meet: all by the seed. */
@@ -13,13 +14,14 @@ final class FaultSchedule {
   static List<Fault> of(long seed, Platform platform, Ledger ledger) {
     Random random = new Random(seed);
     List<Fault> faults = new ArrayList<>();
-    faults.add(new ReplicaKilled(one(platform.replicas(), random), platform));
-    faults.add(new ReplicaSlow(one(platform.replicas(), random), platform));
-    faults.add(new ReplicaFailing(one(platform.replicas(), random), platform));
-    faults.add(new StoreNodeKilled(one(platform.stores(), random), ledger));
+    for (ReplicaFault.Kind kind : ReplicaFault.Kind.values()) {
+      faults.add(new ReplicaFault(kind, one(platform.nodes(), random), platform));
+    }
+    faults.add(new NodeKilled(Optional.of(one(platform.nodes(), random)), platform, ledger));
     faults.add(new RegionCut(one(Platform.REGIONS, random), platform));
-    faults.add(new LeaderKilled(platform, ledger));
-    faults.add(new FileCorrupted(one(platform.stores(), random), random));
+    faults.add(new NodeKilled(Optional.empty(), platform, ledger));
+    faults.add(new FileCorrupted(one(platform.nodes(), random), platform, random));
+    faults.add(new BadModel(platform));
     Collections.shuffle(faults, random);
     return faults;
   }

@@ -1,12 +1,13 @@
 package io.quorate.examples.platform;
 
 import io.quorate.core.storage.CorruptionException;
+import io.quorate.examples.cli.TemporaryDirectory;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
+import java.util.Comparator;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -19,11 +20,13 @@ import java.util.stream.Stream;
 final class FileCorrupted implements Fault {
   private static final String LOGS = "features/cells";
 
-  private final StoreNode node;
+  private final PlatformNode node;
+  private final Platform platform;
   private final Random random;
 
-  FileCorrupted(StoreNode node, Random random) {
+  FileCorrupted(PlatformNode node, Platform platform, Random random) {
     this.node = node;
+    this.platform = platform;
     this.random = random;
   }
 
@@ -39,37 +42,34 @@ final class FileCorrupted implements Fault {
 
   @Override
   public String strike() throws Exception {
-    node.kill();
+    node.stop();
     // A crash leaves no new index: without one the log is read, and the damage found at once.
     Files.deleteIfExists(node.directory().resolve(LOGS).resolve("index"));
     Path file = largest(node.directory().resolve(LOGS));
     flip(file, random);
-    String refusal;
-    try {
-      node.start();
-      throw new IllegalStateException(node.id() + " has not noticed the damage of " + file);
-    } catch (CorruptionException e) {
-      refusal = e.getMessage();
-    }
-    node.wipe();
     node.start();
-    return "store node " + node.id() + " refuses to start: " + refusal
+    Throwable refusal = node.application().features.ready().handle((ready, why) -> why).get();
+    while (refusal != null && !(refusal instanceof CorruptionException)) {
+      refusal = refusal.getCause();
+    }
+    if (refusal == null) {
+      throw new IllegalStateException(node.id() + " has not noticed the damage of " + file);
+    }
+    node.stop();
+    TemporaryDirectory.delete(node.directory());
+    node.start();
+    return "store node " + node.id() + " refuses to start: " + refusal.getMessage()
         + "; restarting it with an empty disk";
   }
 
   /** A file among the node's logs. */
   private static Path largest(Path directory) throws IOException {
     try (Stream<Path> files = Files.walk(directory)) {
-      List<Path> bySize =
-          files.filter(Files::isRegularFile)
-              .sorted((a, b) -> Long.compare(size(b), size(a)))
-              .toList();
-      return bySize.get(0);
+      return files
+          .filter(Files::isRegularFile)
+          .max(Comparator.comparingLong(file -> file.toFile().length()))
+          .orElseThrow();
     }
-  }
-
-  private static long size(Path file) {
-    return file.toFile().length();
   }
 
   /** Changes one bit of what was acknowledged long ago: in the second quarter of the log. */
@@ -91,11 +91,12 @@ final class FileCorrupted implements Fault {
 
   @Override
   public boolean isOvercome() throws Exception {
-    return node.store().status().get(5, TimeUnit.SECONDS).caughtUp();
+    return node.application().features.status().get(10, TimeUnit.SECONDS).caughtUp();
   }
 
   @Override
-  public String mend() {
+  public String mend() throws Exception {
+    platform.revive(node);
     return node.id() + " has restored all its data from its peers";
   }
 }

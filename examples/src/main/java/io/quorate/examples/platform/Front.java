@@ -2,6 +2,7 @@ package io.quorate.examples.platform;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.resilience.Bulkhead;
@@ -75,7 +76,7 @@ final class Front implements AutoCloseable {
     String home = users.zone().orElseThrow();
     endpoints.put(
         home,
-        users.transport().open(ServingNode.PREDICT, users.eventLoop("predict"), Handler.NONE));
+        users.transport().open(PlatformNode.PREDICT, users.eventLoop("predict"), Handler.NONE));
     Map<String, LoadBalancer<NodeId>> nearestFirst = new LinkedHashMap<>();
     Platform.REGIONS.stream()
         .sorted(Comparator.comparing(region -> Platform.roundTrip(home, region)))
@@ -120,13 +121,13 @@ final class Front implements AutoCloseable {
   private static CompletionStage<Boolean> probe(
       Endpoint endpoint, NodeId replica, long timeoutNanos) {
     return endpoint
-        .request(replica, ServingNode.ping(), Duration.ofNanos(timeoutNanos))
+        .request(replica, new byte[0], Duration.ofNanos(timeoutNanos))
         .thenApply(pong -> true);
   }
 
   /** The answer for a user who lives in {@code region}. Fails once the deadline has passed. */
   CompletableFuture<Answer> predict(String region, String user, String text) {
-    byte[] question = ServingNode.ask(user, text);
+    byte[] question = question(user, text);
     return guard.callAsync(
         routers.get(region),
         // A late answer still counts. The hedge covers a slow replica, so no attempt is cut short.
@@ -140,7 +141,7 @@ final class Front implements AutoCloseable {
 
   /** Asks one replica from its own region, whatever anybody thinks of it. */
   CompletableFuture<Answer> predictAt(NodeId replica, String user, String text) {
-    return ask(replicas.get(replica), replica, ServingNode.ask(user, text), Duration.ofSeconds(2));
+    return ask(replicas.get(replica), replica, question(user, text), Duration.ofSeconds(2));
   }
 
   private CompletableFuture<Answer> ask(
@@ -152,11 +153,8 @@ final class Front implements AutoCloseable {
         .thenApply(bytes -> new Answer(Prediction.decode(bytes), replica, isLocal));
   }
 
-  /** Has one replica fetch the newest model; done when it serves it. */
-  CompletableFuture<byte[]> reload(NodeId replica) {
-    return endpoints
-        .get(replicas.get(replica))
-        .request(replica, ServingNode.reload(), Duration.ofSeconds(5));
+  private static byte[] question(String user, String text) {
+    return new ByteWriter().text(user).text(text).toByteArray();
   }
 
   /** The balancer of each region's users over its own replicas. */

@@ -1,7 +1,9 @@
 package io.quorate.examples.platform;
 
+import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.quorum.Consistency;
+import io.quorate.replication.quorum.Placement;
 import io.quorate.replication.quorum.ReadOptions;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -62,9 +64,11 @@ final class Ledger {
    * Returns whether a write that began after {@code nanoTime} and is for {@code node} is
    * acknowledged.
    */
-  boolean hasWrittenFeatureSince(long nanoTime, StoreNode node) {
+  boolean hasWrittenFeatureSince(long nanoTime, NodeId node) throws Exception {
+    Placement placement = platform.any().features.placement().get().current();
     return features.entrySet().stream()
-        .anyMatch(x -> x.getValue().beganNanos() - nanoTime > 0 && node.holds(x.getKey()));
+        .filter(x -> x.getValue().beganNanos() - nanoTime > 0)
+        .anyMatch(x -> placement.replicasOf(Codec.STRING.encode(x.getKey())).contains(node));
   }
 
   private void write() {
@@ -72,15 +76,11 @@ final class Ledger {
       String key = String.format("ledger-%09d", i);
       byte[] value = Codec.LONG.encode(i);
       Write write = new Write(i, System.nanoTime());
-      List<ControlNode> controls = platform.liveControls().toList();
-      List<StoreNode> stores = platform.liveStores().toList();
-      if (!controls.isEmpty()) {
-        ControlNode control = controls.get((int) (i % controls.size()));
-        record(facts, key, write, control.facts().put(key, value));
-      }
-      if (!stores.isEmpty()) {
-        StoreNode store = stores.get((int) (i % stores.size()));
-        record(features, key, write, store.store().put(key, value));
+      List<PlatformNode> nodes = platform.live().toList();
+      if (!nodes.isEmpty()) {
+        Application node = nodes.get((int) (i % nodes.size())).application();
+        record(facts, key, write, node.facts.put(key, value));
+        record(features, key, write, node.features.put(key, value));
       }
       Waiting.untilNanos(write.beganNanos() + INTERVAL_NANOS);
     }
@@ -100,12 +100,11 @@ final class Ledger {
 
   /** Acknowledged writes that cannot be read any more, at any node, by reads that promise it. */
   long lost() throws Exception {
-    ControlNode control = platform.liveControls().findFirst().orElseThrow();
-    StoreNode store = platform.liveStores().findFirst().orElseThrow();
+    Application node = platform.any();
     ReadOptions patiently =
         ReadOptions.at(Consistency.QUORUM).withTimeout(Duration.ofSeconds(READ_SECONDS));
-    return lost(facts, key -> control.facts().get(key).thenApply(its -> its.map(x -> x.value())))
-        + lost(features, key -> store.store().get(key, patiently).thenApply(its -> its.value()));
+    return lost(facts, key -> node.facts.get(key).thenApply(its -> its.map(x -> x.value())))
+        + lost(features, key -> node.features.get(key, patiently).thenApply(its -> its.value()));
   }
 
   /** Reads many keys at once, since each read crosses regions. */

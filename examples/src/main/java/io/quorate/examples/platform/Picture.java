@@ -2,9 +2,10 @@ package io.quorate.examples.platform;
 
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.core.NodeId;
-import io.quorate.partitioning.Partitioner;
+import io.quorate.partitioning.ConsistentHashRing;
+import io.quorate.partitioning.Member;
+import io.quorate.partitioning.RingOptions;
 import io.quorate.replication.quorum.ReplicaStatus;
-import io.quorate.resilience.StaleCache;
 import io.quorate.resilience.balance.LoadBalancer;
 import io.quorate.resilience.balance.RegionRouter;
 import java.util.ArrayList;
@@ -48,19 +49,19 @@ final class Picture {
     Platform platform = scene.platform();
     if (platform != null) {
       picture.put("serving", platform.front() != null);
-      picture.put("ring", ring(platform.ring));
+      picture.put("ring", ring(platform));
       picture.put("regions", Platform.REGIONS.stream().map(x -> region(platform, x)).toList());
     }
     return picture;
   }
 
-  /** The first owner of each piece of the ring, by index of its members. */
-  private static Map<String, Object> ring(Partitioner<NodeId> ring) {
-    List<String> members = ring.members().stream().map(x -> x.node().value()).toList();
+  /** The first owner of each piece of the feature store's ring, by index of its members. */
+  private static Map<String, Object> ring(Platform platform) {
+    List<String> members = platform.nodes().stream().map(node -> node.id().value()).toList();
+    var ring = ConsistentHashRing.of(Member.all(members, name -> name), RingOptions.defaults());
     List<Integer> owners = new ArrayList<>();
     for (int i = 0; i < RING_PIECES; i++) {
-      long hash = (long) (i * (0x1p63 / RING_PIECES)) << 1;
-      owners.add(members.indexOf(ring.ownerOfHash(hash).value()));
+      owners.add(members.indexOf(ring.ownerOfHash((long) (i * (0x1p63 / RING_PIECES)) << 1)));
     }
     return Map.of("members", members, "owners", owners);
   }
@@ -78,7 +79,7 @@ final class Picture {
     }
     picture.put(
         "nodes",
-        platform.nodes()
+        platform.nodes().stream()
             .filter(node -> node.region().equals(region))
             .map(node -> node(platform, node))
             .toList());
@@ -90,47 +91,36 @@ final class Picture {
     picture.put("id", node.id().value());
     picture.put("up", node.isUp());
     picture.put("cut", node.isCut());
-    if (node instanceof ControlNode control) {
-      picture.put("kind", "control");
-      if (node.isUp()) {
-        addControl(picture, control);
-      }
-    } else if (node instanceof StoreNode) {
-      picture.put("kind", "store");
-      ReplicaStatus status = pulse.stores().get(node.id());
-      if (node.isUp() && status != null) {
-        picture.put("keys", status.keys());
-        picture.put("hints", status.hints());
-        picture.put("caughtUp", status.caughtUp());
-      }
-    } else if (node instanceof ServingNode replica) {
-      picture.put("kind", "replica");
-      addReplica(picture, platform, replica);
-    } else {
-      throw new AssertionError("unhandled node " + node.id());
+    picture.put("kind", "replica");
+    if (node.isUp()) {
+      addRunning(picture, node);
     }
+    addCalls(picture, platform, node);
     return picture;
   }
 
-  private static void addControl(Map<String, Object> picture, ControlNode control) {
-    RaftStatus status = control.facts().node().status();
+  private void addRunning(Map<String, Object> picture, PlatformNode node) {
+    Application application = node.application();
+    RaftStatus status = application.facts.node().status();
     picture.put("role", status.role().name().toLowerCase(Locale.ROOT).replace('_', '-'));
     picture.put("term", status.term());
     picture.put("commitIndex", status.commitIndex());
-    picture.put("leadsTraining", control.leadsTraining());
-    picture.put("version", control.newest().version());
+    picture.put("leadsTraining", application.election.isLeader());
+    picture.put("version", application.version());
+    picture.put("mood", node.mood().name().toLowerCase(Locale.ROOT));
+    picture.put("breaker", application.profiles.breaker().name().toLowerCase(Locale.ROOT));
+    picture.put("cacheHits", application.profiles.stats().hits());
+    picture.put("staleHits", application.profiles.stats().staleHits());
+    ReplicaStatus store = pulse.stores().get(node.id());
+    if (store != null) {
+      picture.put("keys", store.keys());
+      picture.put("hints", store.hints());
+      picture.put("caughtUp", store.caughtUp());
+    }
   }
 
-  private static void addReplica(
-      Map<String, Object> picture, Platform platform, ServingNode replica) {
-    if (replica.isUp()) {
-      StaleCache.Stats cache = replica.profiles().stats();
-      picture.put("version", replica.version());
-      picture.put("mood", replica.mood().name().toLowerCase(Locale.ROOT));
-      picture.put("breaker", replica.profiles().breaker().name().toLowerCase(Locale.ROOT));
-      picture.put("cacheHits", cache.hits());
-      picture.put("staleHits", cache.staleHits());
-    }
+  private static void addCalls(
+      Map<String, Object> picture, Platform platform, PlatformNode replica) {
     Front front = platform.front();
     if (front == null) {
       return;

@@ -2,20 +2,21 @@ package io.quorate.examples.platform;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
-import io.quorate.partitioning.Partitioner;
+import io.quorate.resilience.balance.LoadBalancer.State;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * Three regions in one JVM, over real sockets and real files: in each a control node, two nodes of
- * the feature store, two serving replicas, and a node in front that its users come through.
+ * One cluster in three regions and one JVM, over real sockets and real files. Each region has two
+ * nodes of the application, and a node in front that its users come through.
  */
 final class Platform implements AutoCloseable {
   static final List<String> REGIONS = List.of("eu", "us", "ap");
@@ -26,38 +27,25 @@ final class Platform implements AutoCloseable {
           Set.of("us", "ap"), Duration.ofMillis(150),
           Set.of("eu", "ap"), Duration.ofMillis(220));
 
-  private static final int STORES = 2;
-  private static final int REPLICAS = 2;
-
   final Wiring wiring = new Wiring();
-  final Partitioner<NodeId> ring;
-  private final List<ControlNode> controls = new ArrayList<>();
-  private final List<StoreNode> stores = new ArrayList<>();
-  private final List<ServingNode> replicas = new ArrayList<>();
+  final Exam exam;
+
+  private final List<PlatformNode> nodes = new ArrayList<>();
   private final List<Environment> users = new ArrayList<>();
   private final Chronicle chronicle;
   private volatile Front front;
 
   /** All nodes, none of them up; their files are below {@code root}. */
   Platform(Exam exam, Path root, Chronicle chronicle) {
-    Map<NodeId, String> controlIds = ids("control", 1);
-    Map<NodeId, String> storeIds = ids("store", STORES);
-    Map<NodeId, String> replicaIds = ids("serve", REPLICAS);
-    ring = StoreNode.ring(storeIds);
-    List<NodeId> voters = List.copyOf(controlIds.keySet());
-    controlIds.forEach(
-        (id, region) -> controls.add(new ControlNode(id, region, voters, wiring, root)));
-    storeIds.forEach(
-        (id, region) -> stores.add(new StoreNode(id, region, ring, wiring, root)));
-    replicaIds.forEach(
-        (id, region) ->
-            replicas.add(new ServingNode(id, region, exam, controlIds, storeIds, wiring, root)));
-    ids("users", 1)
-        .forEach(
-            (id, region) ->
-                users.add(PlatformNode.environment(id, region, root.resolve(id.value()))));
-    users.forEach(wiring::add);
+    this.exam = exam;
     this.chronicle = chronicle;
+    for (String region : REGIONS) {
+      nodes.add(new PlatformNode(NodeId.of(region + "-serve-1"), this, root));
+      nodes.add(new PlatformNode(NodeId.of(region + "-serve-2"), this, root));
+      NodeId id = NodeId.of(region + "-users");
+      users.add(Environment.real(PlatformNode.options(id, region, root.resolve(id.value()))));
+    }
+    users.forEach(wiring::add);
   }
 
   /** The round trip between two regions; zero within one. */
@@ -65,47 +53,15 @@ final class Platform implements AutoCloseable {
     return region.equals(other) ? Duration.ZERO : ROUND_TRIPS.get(Set.of(region, other));
   }
 
-  private static Map<NodeId, String> ids(String kind, int perRegion) {
-    Map<NodeId, String> ids = new LinkedHashMap<>();
-    for (String region : REGIONS) {
-      for (int i = 1; i <= perRegion; i++) {
-        ids.put(NodeId.of(region + "-" + kind + (perRegion == 1 ? "" : "-" + i)), region);
-      }
-    }
-    return ids;
+  /** Opens the front to users. */
+  void serve() {
+    Map<NodeId, String> regions = new LinkedHashMap<>();
+    nodes.forEach(node -> regions.put(node.id(), node.region()));
+    front = new Front(users, regions, chronicle);
   }
 
-  /** Starts what trains and stores. */
-  void start() throws Exception {
-    for (PlatformNode node : Stream.of(controls, stores).flatMap(List::stream).toList()) {
-      node.start();
-    }
-  }
-
-  /** Starts the replicas, which load the newest model, and opens the front to users. */
-  void serve() throws Exception {
-    Map<NodeId, String> ids = new LinkedHashMap<>();
-    for (ServingNode replica : replicas) {
-      replica.start();
-      ids.put(replica.id(), replica.region());
-    }
-    front = new Front(users, ids, chronicle);
-  }
-
-  Stream<PlatformNode> nodes() {
-    return Stream.of(controls, stores, replicas).flatMap(List::stream);
-  }
-
-  List<ControlNode> controls() {
-    return controls;
-  }
-
-  List<StoreNode> stores() {
-    return stores;
-  }
-
-  List<ServingNode> replicas() {
-    return replicas;
+  List<PlatformNode> nodes() {
+    return nodes;
   }
 
   /** The users' way in; null before {@link #serve}. */
@@ -113,24 +69,33 @@ final class Platform implements AutoCloseable {
     return front;
   }
 
-  /** The node called {@code id}; empty if there is none. */
-  Optional<PlatformNode> node(String id) {
-    return nodes().filter(node -> node.id().value().equals(id)).findFirst();
+  /** The nodes that are up and can reach the others. */
+  Stream<PlatformNode> live() {
+    return nodes.stream().filter(node -> node.isUp() && !node.isCut());
   }
 
-  /** The nodes of {@code region}. */
-  List<NodeId> nodesOf(String region) {
-    return nodes().filter(node -> node.region().equals(region)).map(PlatformNode::id).toList();
+  /** The application on one of the {@link #live} nodes. */
+  Application any() {
+    return live().findFirst().orElseThrow().application();
   }
 
-  /** Control nodes that are up and can reach the others. */
-  Stream<ControlNode> liveControls() {
-    return controls.stream().filter(node -> node.isUp() && !node.isCut());
+  /** Waits until a live node passes {@code test}, such as being a leader, and returns that node. */
+  PlatformNode await(Predicate<Application> test, String what) throws Exception {
+    return Waiting.forValue(
+        () -> live().filter(node -> test.test(node.application())).findFirst(),
+        Duration.ofMinutes(2),
+        what);
   }
 
-  /** Store nodes that are up and can reach the others. */
-  Stream<StoreNode> liveStores() {
-    return stores.stream().filter(node -> node.isUp() && !node.isCut());
+  /** Starts a node if it is down, and waits until it has its data and gets calls again. */
+  void revive(PlatformNode node) throws Exception {
+    node.start();
+    node.application().cluster.ready().get(1, TimeUnit.MINUTES);
+    List<State> out = List.of(State.UNHEALTHY, State.EJECTED);
+    Waiting.until(
+        () -> !out.contains(front.balancers().get(node.region()).state(node.id()).orElseThrow()),
+        Duration.ofSeconds(10),
+        "the recovery of " + node.id());
   }
 
   @Override
@@ -138,7 +103,8 @@ final class Platform implements AutoCloseable {
     if (front != null) {
       front.close();
     }
-    nodes().forEach(PlatformNode::kill);
+    nodes.forEach(PlatformNode::kill);
+    nodes.forEach(PlatformNode::stop);
     users.forEach(Environment::close);
     wiring.close();
   }

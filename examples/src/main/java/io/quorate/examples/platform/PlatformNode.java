@@ -1,103 +1,184 @@
 package io.quorate.examples.platform;
 
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.topic.TopicsOptions;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
+import io.quorate.core.codec.ByteReader;
 import io.quorate.core.transport.Address;
-import io.quorate.examples.cli.TemporaryDirectory;
-import java.io.IOException;
+import io.quorate.core.transport.Handler;
+import io.quorate.core.transport.Request;
+import io.quorate.resilience.Deadline;
+import io.quorate.resilience.RealTime;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
 
 /**
- * A node of the platform, over a real socket and a real directory, that can be killed and started
- * again. Safe for use by many threads.
+ * A process of the {@link Application}, over a real socket and a real directory, that can be
+ * killed, started again, slowed down and made to fail. Safe for use by many threads.
  */
-abstract class PlatformNode implements AutoCloseable {
-  private final NodeId id;
-  private final String region;
-  private final Wiring wiring;
-  private final Path directory;
-  private volatile Environment environment;
+final class PlatformNode implements Handler {
+  /** The service for users. An empty request is a health check. */
+  static final String PREDICT = "predict";
 
-  PlatformNode(NodeId id, String region, Wiring wiring, Path root) {
+  /** The delay that a slow node adds to each answer: at least ten times the usual response time. */
+  static final Duration SLOWNESS = Duration.ofMillis(20);
+
+  enum Mood {
+    WELL,
+    SLOW,
+    FAILING
+  }
+
+  private final NodeId id;
+  private final Platform platform;
+  private final Path directory;
+
+  /** The running process, or the last one; null before the first start. */
+  private volatile Application application;
+
+  private volatile boolean isUp;
+  private volatile Mood mood = Mood.WELL;
+  private volatile long serviceNanos;
+  private CompletableFuture<Void> closed = CompletableFuture.allOf();
+
+  /** The time at which the delayed predictions end. Owned by the loop of the service. */
+  private long busyNanos = System.nanoTime();
+
+  PlatformNode(NodeId id, Platform platform, Path root) {
     this.id = id;
-    this.region = region;
-    this.wiring = wiring;
+    this.platform = platform;
     this.directory = root.resolve(id.value());
   }
 
-  final NodeId id() {
+  NodeId id() {
     return id;
   }
 
-  final String region() {
-    return region;
+  String region() {
+    return id.value().split("-")[0];
   }
 
-  /** Its files, and nobody else's. */
-  final Path directory() {
+  Path directory() {
     return directory;
   }
 
-  final boolean isUp() {
-    return environment != null;
+  Application application() {
+    return application;
   }
 
-  /** Returns whether others can reach it. */
-  final boolean isCut() {
-    return wiring.isCut(id);
+  boolean isUp() {
+    return isUp;
   }
 
-  /**
-   * Starts on the files that are there, and waits until it takes part. Does nothing if it is up.
-   *
-   * @throws Exception as whatever the node opens fails; it is down then
-   */
-  final synchronized void start() throws Exception {
-    if (environment != null) {
+  boolean isCut() {
+    return platform.wiring.isCut(id);
+  }
+
+  /** Starts on the files that are there, and returns at once. Does nothing if the node is up. */
+  synchronized void start() {
+    if (isUp) {
       return;
     }
-    Environment opening = environment(id, region, directory);
-    try {
-      wiring.add(opening);
-      open(opening);
-      environment = opening;
-    } catch (Exception e) {
-      wiring.remove(id);
-      opening.close();
-      throw e;
+    closed.join();
+    EnvironmentOptions options = options(id, region(), directory);
+    Environment environment = platform.wiring.add(Environment.real(options));
+    SortedSet<NodeId> founders =
+        new TreeSet<>(platform.nodes().stream().map(PlatformNode::id).toList());
+    Cluster cluster =
+        Cluster.open(
+            environment,
+            new ClusterOptions(
+                options,
+                founders,
+                RaftOptions.defaults(),
+                TopicsOptions.defaults(),
+                Optional.empty()));
+    application = new Application(cluster, platform.exam);
+    environment.transport().open(PREDICT, environment.eventLoop(PREDICT), this);
+    mood = Mood.WELL;
+    isUp = true;
+  }
+
+  /** Ends the node at once. It loses its network first, so it hands nothing over. */
+  synchronized void kill() {
+    if (isUp) {
+      isUp = false;
+      platform.wiring.remove(id);
+      closed =
+          CompletableFuture.runAsync(application.cluster::close, work -> new Thread(work).start());
     }
   }
 
-  /** Opens what the node is made of. */
-  abstract void open(Environment environment) throws Exception;
-
-  /** Ends it at once: nothing is said to anybody, nothing is written any more. */
-  final synchronized void kill() {
-    Environment killed = environment;
-    if (killed != null) {
-      environment = null;
-      wiring.remove(id);
-      killed.close();
+  /** Ends the node in order if it is up, and waits until it has released its files. */
+  synchronized void stop() {
+    if (isUp) {
+      application.cluster.close();
     }
-  }
-
-  /** Throws its files away, as if the disk had been replaced. The node must be down. */
-  final void wipe() throws IOException {
-    TemporaryDirectory.delete(directory);
+    kill();
+    closed.join();
   }
 
   @Override
-  public final void close() {
-    kill();
+  public void onRequest(Request request) {
+    if (request.payload().length == 0 && application.version() > 0) {
+      request.respond(new byte[0]);
+    } else if (request.payload().length == 0 || mood == Mood.FAILING) {
+      request.refuse(mood == Mood.FAILING ? "broken" : "no model yet");
+    } else if (mood == Mood.WELL && serviceNanos == 0) {
+      answer(request);
+    } else {
+      long nowNanos = System.nanoTime();
+      busyNanos = nowNanos + Math.max(0, busyNanos - nowNanos) + serviceNanos;
+      long delayNanos = busyNanos - nowNanos + (mood == Mood.SLOW ? SLOWNESS.toNanos() : 0);
+      application
+          .cluster
+          .environment()
+          .eventLoop(PREDICT)
+          .schedule(delayNanos, () -> answer(request));
+    }
   }
 
-  static Environment environment(NodeId id, String region, Path directory) {
-    return Environment.real(
-        EnvironmentOptions.of(id, "platform")
-            .withListen(new Address("127.0.0.1", 0))
-            .insecure()
-            .withZone(region)
-            .withDataDirectory(directory));
+  private void answer(Request request) {
+    ByteReader in = new ByteReader(request.payload());
+    application
+        .predict(
+            in.text(), in.text(), Deadline.afterNanos(request.remainingNanos(), RealTime.clock()))
+        .whenComplete(
+            (prediction, failure) -> {
+              if (failure == null) {
+                request.respond(prediction.encode());
+              } else {
+                request.refuse(String.valueOf(failure.getMessage()));
+              }
+            });
+  }
+
+  Mood mood() {
+    return mood;
+  }
+
+  void mood(Mood mood) {
+    this.mood = mood;
+  }
+
+  /** Makes each prediction take this much longer, one after the other. */
+  void serviceTime(Duration time) {
+    serviceNanos = time.toNanos();
+  }
+
+  static EnvironmentOptions options(NodeId id, String region, Path directory) {
+    return EnvironmentOptions.of(id, "platform")
+        .withListen(new Address("127.0.0.1", 0))
+        .insecure()
+        .withZone(region)
+        .withDataDirectory(directory);
   }
 }

@@ -2,6 +2,9 @@ package io.quorate.examples.platform;
 
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.examples.training.Task;
+import io.quorate.models.ModelRegistry;
+import java.util.Optional;
 
 /**
  * An answer.
@@ -13,6 +16,14 @@ import io.quorate.core.codec.ByteWriter;
  */
 record Prediction(int label, float probability, long version, boolean profiled) {
   private static final int FORMAT = 1;
+
+  /** The most probable class, given the model's probabilities and the user's profile. */
+  static Prediction of(ModelRegistry.Answer<float[]> answer, Optional<Profile> profile) {
+    float[] weighed = profile.orElse(Profile.UNKNOWN).weigh(answer.value());
+    int label = Task.mostProbable(weighed);
+    return new Prediction(
+        label, weighed[label], Long.parseLong(answer.version()), profile.isPresent());
+  }
 
   byte[] encode() {
     return new ByteWriter()

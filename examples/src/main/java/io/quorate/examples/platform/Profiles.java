@@ -1,8 +1,12 @@
 package io.quorate.examples.platform;
 
+import io.quorate.replication.quorum.Consistency;
+import io.quorate.replication.quorum.QuorumStore;
+import io.quorate.replication.quorum.ReadOptions;
 import io.quorate.resilience.CircuitBreaker;
+import io.quorate.resilience.CircuitBreakerOptions;
+import io.quorate.resilience.Guard;
 import io.quorate.resilience.StaleCache;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -20,11 +24,17 @@ final class Profiles {
 
   private static final int MAX_USERS = 10_000;
 
-  private final Nearest store;
+  private final CircuitBreaker breaker =
+      CircuitBreaker.create(
+          "features",
+          CircuitBreakerOptions.defaults()
+              .withOpen(Duration.ofMillis(500), Duration.ofSeconds(5), 0.2));
   private final StaleCache<String, Profile> cache;
 
-  Profiles(Nearest store) {
-    this.store = store;
+  Profiles(QuorumStore<String, byte[]> store) {
+    // A profile from another region would come too late.
+    ReadOptions local = ReadOptions.at(Consistency.LOCAL_QUORUM).withTimeout(READ_TIMEOUT);
+    Guard guard = Guard.named("features").breaker(breaker).build();
     this.cache =
         StaleCache.create(
             new StaleCache.Options(
@@ -36,9 +46,10 @@ final class Profiles {
                 Duration.ofSeconds(1),
                 MAX_USERS),
             user ->
-                store
-                    .ask(user.getBytes(StandardCharsets.UTF_8), READ_TIMEOUT)
-                    .thenApply(Profile::decode));
+                guard
+                    .callAsync(attempt -> store.get(user, local))
+                    .thenApply(
+                        found -> found.value().map(Profile::decode).orElse(Profile.UNKNOWN)));
   }
 
   /** The profile of {@code user}; empty if there is none to be had. Never fails. */
@@ -47,7 +58,7 @@ final class Profiles {
   }
 
   CircuitBreaker.State breaker() {
-    return store.breaker();
+    return breaker.state();
   }
 
   StaleCache.Stats stats() {

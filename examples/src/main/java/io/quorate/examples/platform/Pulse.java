@@ -49,7 +49,7 @@ final class Pulse implements AutoCloseable {
       beat();
       Platform platform = scene.platform();
       if (platform != null) {
-        platform.liveStores().forEach(this::look);
+        platform.live().forEach(this::look);
       }
     }
   }
@@ -84,9 +84,9 @@ final class Pulse implements AutoCloseable {
     beats.addLast(beat);
   }
 
-  private void look(StoreNode node) {
+  private void look(PlatformNode node) {
     try {
-      node.store().status().thenAccept(status -> stores.put(node.id(), status));
+      node.application().features.status().thenAccept(status -> stores.put(node.id(), status));
     } catch (RejectedExecutionException e) {
       // It has been killed since it was found up; the next beat sees that.
       stores.remove(node.id());

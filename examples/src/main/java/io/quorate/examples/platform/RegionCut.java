@@ -29,11 +29,6 @@ final class RegionCut implements Fault {
   }
 
   @Override
-  public Duration limit() {
-    return Duration.ofSeconds(2);
-  }
-
-  @Override
   public String strike() {
     platform.wiring.cut(nodes());
     return "region " + region + " loses its network";
@@ -53,7 +48,10 @@ final class RegionCut implements Fault {
   }
 
   private List<NodeId> nodes() {
-    return platform.nodesOf(region);
+    return platform.nodes().stream()
+        .filter(node -> node.region().equals(region))
+        .map(PlatformNode::id)
+        .toList();
   }
 
   /** The share of their calls that users near to the region send to it. */

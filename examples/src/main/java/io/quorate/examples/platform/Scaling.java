@@ -31,8 +31,7 @@ final class Scaling {
 
   /** Measures one replica, two, four and all. */
   List<Point> measure() throws InterruptedException {
-    List<ServingNode> replicas =
-        platform.replicas().stream().filter(PlatformNode::isUp).toList();
+    List<PlatformNode> replicas = platform.nodes().stream().filter(PlatformNode::isUp).toList();
     replicas.forEach(replica -> replica.serviceTime(SERVICE));
     List<Point> points = new ArrayList<>();
     for (int count : List.of(1, 2, 4, 6)) {
@@ -45,11 +44,11 @@ final class Scaling {
   }
 
   /** Keeps some questions waiting at each replica, so that it always has something to do. */
-  private double perSecond(List<ServingNode> replicas) throws InterruptedException {
+  private double perSecond(List<PlatformNode> replicas) throws InterruptedException {
     AtomicBoolean over = new AtomicBoolean();
     AtomicLong answered = new AtomicLong();
     long beganNanos = System.nanoTime();
-    for (ServingNode replica : replicas) {
+    for (PlatformNode replica : replicas) {
       for (int i = 0; i < OUTSTANDING; i++) {
         askOn(replica, i, answered, over);
       }
@@ -61,7 +60,7 @@ final class Scaling {
     return perSecond;
   }
 
-  private void askOn(ServingNode replica, int number, AtomicLong answered, AtomicBoolean over) {
+  private void askOn(PlatformNode replica, int number, AtomicLong answered, AtomicBoolean over) {
     Question question = questions.get(number % questions.size());
     platform
         .front()

@@ -1,13 +1,14 @@
 package io.quorate.examples.platform;
 
+import io.quorate.models.ReleaseOptions;
 import io.quorate.resilience.Guard;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicReference;
 
 /** The whole, from the data to the score: elect, train, publish, serve, survive. */
 final class Story {
@@ -18,12 +19,15 @@ final class Story {
   /** Of what as many single replicas would answer. */
   private static final double SCALING_LIMIT = 0.8;
 
+  private static final ReleaseOptions QUICK =
+      ReleaseOptions.defaults().withSteps(10, 50).withStepTime(Duration.ofSeconds(1))
+          .withMinCalls(30).withPatience(Duration.ofSeconds(15));
+
   private final Settings settings;
   private final Scene scene;
   private final Chronicle chronicle;
   private final Exam exam;
   private final Platform platform;
-  private final Rollout rollout;
   private final Training training;
   private final Scorecard score = new Scorecard();
 
@@ -34,7 +38,6 @@ final class Story {
     this.chronicle = scene.chronicle;
     this.exam = scene.exam;
     this.platform = platform;
-    this.rollout = new Rollout(platform, chronicle);
     this.training =
         new Training(exam, platform, root, settings.epochsOf(exam), out, chronicle);
   }
@@ -52,9 +55,9 @@ final class Story {
 
   private void train() throws Exception {
     chronicle.title("Three regions, 80 to 220 ms apart: elect, train, survive");
-    platform.start();
+    platform.nodes().forEach(PlatformNode::start);
     training.first();
-    for (ControlNode node : platform.controls().stream().filter(x -> !x.isUp()).toList()) {
+    for (PlatformNode node : platform.nodes().stream().filter(x -> !x.isUp()).toList()) {
       node.start();
       chronicle.event(node.id() + " is back");
     }
@@ -63,13 +66,12 @@ final class Story {
   private void publishFirst() throws Exception {
     chronicle.title("Publish and serve");
     Users users = new Users(exam);
-    users.introduce(platform.stores().get(0).store());
+    users.introduce(platform.any().features);
     chronicle.event(
         "the profiles of " + users.count() + " users are in the feature store, three copies each");
-    rollout.publish(1);
+    release(platform, 1);
     platform.serve();
-    rollout.requireServed(1);
-    chronicle.event("model 1 is in the checkpoints of all regions, and served by all replicas");
+    chronicle.event("model 1 is in the registry, and served by all replicas");
     Exam.Question question = exam.heldOut().get(0);
     Front.Answer first = firstAnswer(question);
     chronicle.event(
@@ -85,22 +87,28 @@ final class Story {
         String.format(Locale.ROOT, "replicas are warm after %,d synthetic requests", asked));
   }
 
+  /** Releases the newest checkpoint, and waits until all nodes that run serve it. */
+  static void release(Platform platform, long version) throws Exception {
+    PlatformNode master = platform.await(node -> node.election.isLeader(), "an election");
+    master.application().release(String.valueOf(version), QUICK).get(2, TimeUnit.MINUTES);
+    Waiting.until(
+        () -> platform.live().allMatch(node -> node.application().version() == version),
+        START_LIMIT,
+        "the arrival of model " + version + " on all replicas");
+  }
+
   /** Asks until there is an answer: connections have yet to be made. */
   private Front.Answer firstAnswer(Exam.Question question) throws Exception {
-    AtomicReference<Front.Answer> first = new AtomicReference<>();
-    Waiting.until(
-        () -> {
-          platform
-              .front()
-              .predict(Platform.REGIONS.get(0), Users.who(question.label(), 0), question.text())
-              .handle((answer, failure) -> answer)
-              .thenAccept(first::set)
-              .get(START_LIMIT.toSeconds(), TimeUnit.SECONDS);
-          return first.get() != null;
-        },
+    String user = Users.who(question.label(), 0);
+    return Waiting.forValue(
+        () ->
+            platform
+                .front()
+                .predict(Platform.REGIONS.get(0), user, question.text())
+                .handle((answer, failure) -> Optional.ofNullable(answer))
+                .get(),
         START_LIMIT,
         "the first prediction");
-    return first.get();
   }
 
   private void serve(double rate) throws Exception {
@@ -112,10 +120,9 @@ final class Story {
     chronicle.event("training continued in the background; its last checkpoint becomes model 2");
     Ledger ledger = new Ledger(platform);
     long failedBefore = load.failed();
-    rollout.publish(2);
-    rollout.rollOut(2);
+    release(platform, 2);
     long failedMeanwhile = load.failed() - failedBefore;
-    chronicle.event("all replicas have loaded model 2, one at a time in each region");
+    chronicle.event("model 2 has gone to 10 %, to 50 % and then to all of the users");
 
     chronicle.title("Serve while things break (seed " + settings.seed() + ")");
     List<Fault> faults = FaultSchedule.of(settings.seed(), platform, ledger);
@@ -189,7 +196,7 @@ final class Story {
               Locale.ROOT, "%d %-8s  %,6.0f per second",
               point.replicas(), point.replicas() == 1 ? "replica" : "replicas", point.perSecond()));
     }
-    int all = platform.replicas().size();
+    int all = platform.nodes().size();
     Scaling.Point most = points.isEmpty() ? null : points.get(points.size() - 1);
     boolean isWhole = most != null && most.replicas() == all;
     score.atLeast(

@@ -11,7 +11,10 @@ import java.io.PrintStream;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 
 /**
  * Training through failures: a straggler from the beginning, a worker killed after a third of the
@@ -40,7 +43,13 @@ final class Training {
   private final Map<String, Environment> workers = new TreeMap<>();
   private volatile long stepsDone;
   private volatile long lastStepNanos;
+  private long electedNanos;
   private double resumedAfterSeconds;
+
+  /** The running master and its node; null if there is none. */
+  private TrainingMaster master;
+
+  private volatile PlatformNode leader;
 
   /** A job of {@code epochs}; two thirds of it are for the first model. */
   Training(
@@ -80,22 +89,19 @@ final class Training {
       }
       ProgressBar bar = bar(firstSteps);
       bar.event("worker w0 is a straggler: its work takes " + STRAGGLING.toMillis() + " ms longer");
-      try (Reign reign = reign(firstSteps, bar)) {
-        reign.until(() -> stepsDone >= firstSteps / 3);
-        bar.event("worker w1 is killed");
-        wanted.remove("w1");
-        stop(workers.remove("w1"));
-        reign.until(() -> stepsDone >= 2 * firstSteps / 3);
-        bar.event(reign.node().id() + ", which leads the training, is killed");
-        reign.node().kill();
-        long killedNanos = System.nanoTime();
-        lastStepNanos = 0;
-        reign.until(() -> lastStepNanos != 0);
-        resumedAfterSeconds = (System.nanoTime() - killedNanos) / 1e9;
-        reign.end();
-      }
+      until(() -> stepsDone >= firstSteps / 3, firstSteps, bar);
+      bar.event("worker w1 is killed");
+      wanted.remove("w1");
+      stop(workers.remove("w1"));
+      until(() -> stepsDone >= 2 * firstSteps / 3, firstSteps, bar);
+      bar.event(leader.id() + ", which leads the training, is killed");
+      leader.kill();
+      long killedNanos = System.nanoTime();
+      until(() -> leader.isUp() && lastStepNanos - electedNanos > 0, firstSteps, bar);
+      resumedAfterSeconds = (System.nanoTime() - killedNanos) / 1e9;
+      until(() -> false, firstSteps, bar);
     } finally {
-      stopWorkers();
+      end();
     }
   }
 
@@ -103,26 +109,54 @@ final class Training {
   TrainingReport rest() throws Exception {
     wanted.clear();
     wanted.put("w2", Duration.ZERO);
-    try (Reign reign = reign(allSteps, bar(allSteps))) {
-      return reign.end();
+    try {
+      until(() -> false, allSteps, bar(allSteps));
+      return master.report().get();
     } finally {
-      stopWorkers();
+      end();
     }
   }
 
-  private Reign reign(long steps, ProgressBar bar) {
-    return new Reign(platform, master -> lead(master, steps, bar), bar);
+  /** Lets the elected node lead until {@code condition} holds, or the job has all its steps. */
+  private void until(BooleanSupplier condition, long steps, ProgressBar bar) throws Exception {
+    Waiting.until(
+        () -> {
+          if (master == null || !leads(leader) || master.report().isCompletedExceptionally()) {
+            elect(steps, bar);
+          }
+          CompletableFuture<?> report = master.report();
+          return condition.getAsBoolean() || report.isDone() && !report.isCompletedExceptionally();
+        },
+        Duration.ofMinutes(10),
+        "the training");
   }
 
-  private TrainingMaster lead(ControlNode master, long steps, ProgressBar bar) {
-    moveWorkers(master.region());
-    return TrainingMaster.builder(master.environment(), options, exam.optimizer())
-        .term(master.election().fencingToken().orElse(0))
-        .initial(exam.learnt().initial().clone())
-        .steps(steps)
-        .checkpoints(master.checkpoints())
-        .listener(bar)
-        .open();
+  private static boolean leads(PlatformNode node) {
+    return node.isUp() && !node.isCut() && node.application().election.isLeader();
+  }
+
+  private void elect(long steps, ProgressBar bar) throws Exception {
+    String task = master == null ? "leads the training" : "resumes from the newest checkpoint";
+    if (master != null) {
+      if (leader.isUp() && master.report().isCompletedExceptionally()) {
+        bar.event("training stopped: " + master.report().handle((any, why) -> why).get());
+        Waiting.pause(200_000_000);
+      }
+      master.close();
+    }
+    leader = platform.await(node -> node.election.isLeader(), "an election");
+    bar.event(leader.id() + " is elected and " + task);
+    moveWorkers(leader.region());
+    electedNanos = System.nanoTime();
+    master = leader.application().train(options, steps, bar);
+  }
+
+  private void end() {
+    if (master != null) {
+      master.close();
+    }
+    master = null;
+    stopWorkers();
   }
 
   private ProgressBar bar(long steps) {
@@ -157,9 +191,9 @@ final class Training {
 
   private Environment startWorker(String name, String region, Duration delay) {
     NodeId id = NodeId.of(name);
-    Environment worker = PlatformNode.environment(id, region, directory.resolve(name));
-    platform.wiring.add(worker);
-    exam.work(worker, options, () -> Reign.leading(platform).map(PlatformNode::id), delay);
+    Environment worker =
+        Environment.real(PlatformNode.options(id, region, directory.resolve(name)));
+    exam.work(platform.wiring.add(worker), options, () -> Optional.of(leader.id()), delay);
     return worker;
   }
 

@@ -1,9 +1,11 @@
 package io.quorate.examples.platform;
 
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 
 /** Waiting for what other threads bring about. */
@@ -26,6 +28,13 @@ final class Waiting {
       }
       pause(POLL_NANOS);
     }
+  }
+
+  /** As {@link #until}, for a value. */
+  static <T> T forValue(Callable<Optional<T>> value, Duration limit, String what) throws Exception {
+    AtomicReference<T> found = new AtomicReference<>();
+    until(() -> value.call().filter(it -> found.compareAndSet(null, it)).isPresent(), limit, what);
+    return found.get();
   }
 
   /** Waits for {@code nanos}; not at all if they are negative. */

@@ -3,8 +3,12 @@ package io.quorate.examples.platform;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
+import io.quorate.core.transport.Transport;
 import io.quorate.examples.distance.DelayProxy;
 import io.quorate.examples.distance.Line;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Map;
@@ -28,15 +32,36 @@ final class Wiring implements AutoCloseable {
   private final Map<NodeId, Integer> islands = new TreeMap<>();
   private int lastIsland = MAINLAND;
 
-  /** Introduces a node that has started to all that it can reach. */
-  synchronized void add(Environment environment) {
+  /**
+   * Introduces a node that has started to all that it can reach. Returns its environment with a
+   * transport that ignores the addresses in the cluster's list, which would bypass the proxy.
+   */
+  synchronized Environment add(Environment environment) {
     up.put(environment.self(), environment);
     wire();
+    Transport wired = replacing(Transport.class, environment.transport(), "suggestPeer", null);
+    return replacing(Environment.class, environment, "transport", wired);
   }
 
-  /** Forgets a node that has been killed. */
+  private static <T> T replacing(Class<T> type, T target, String name, Object result) {
+    InvocationHandler handler =
+        (proxy, method, arguments) -> {
+          try {
+            return method.getName().equals(name) ? result : method.invoke(target, arguments);
+          } catch (InvocationTargetException e) {
+            throw e.getCause();
+          }
+        };
+    return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, handler));
+  }
+
+  /** Closes all connections of a node that is being killed. */
   synchronized void remove(NodeId node) {
-    up.remove(node);
+    Environment killed = up.remove(node);
+    for (Environment other : up.values()) {
+      killed.transport().removePeer(other.self());
+      other.transport().removePeer(node);
+    }
     entrances.getOrDefault(node, Map.of()).values().forEach(DelayProxy.Entrance::close);
     entrances.remove(node);
   }

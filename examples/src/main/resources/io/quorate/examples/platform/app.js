@@ -119,30 +119,21 @@ function drawRing(ring, up) {
 }
 
 function condition(node) {
-  if (!node.up) {
-    const waits = node.kind === "replica" && !serving;
-    return waits ? ["idle", "waiting for a model"] : ["bad", "down"];
-  }
+  if (!node.up) return ["bad", "down"];
   if (node.cut) return ["bad", "cut off"];
-  if (node.kind === "replica") {
-    if (node.mood === "failing") return ["bad", "failing, " + (node.state || "")];
-    if (node.mood === "slow") return ["warn", "slow"];
-    if (node.state && !["available", "starting"].includes(node.state)) return ["warn", node.state];
-  }
-  if (node.kind === "store" && node.caughtUp === false) return ["warn", "catching up"];
+  if (node.mood === "failing") return ["bad", "failing, " + (node.state || "")];
+  if (node.mood === "slow") return ["warn", "slow"];
+  if (!node.version) return ["idle", "waiting for a model"];
+  if (node.state && !["available", "starting"].includes(node.state)) return ["warn", node.state];
+  if (node.caughtUp === false) return ["warn", "catching up"];
   return ["good", "healthy"];
 }
 
 function facts(node) {
   if (!node.up) return "";
-  if (node.kind === "control") {
-    return `${node.role}, term ${node.term}, ${count(node.commitIndex)} committed`;
-  }
-  if (node.kind === "store") {
-    return node.keys === undefined ? "" :
-      `${count(node.keys)} keys` + (node.hints ? `, ${count(node.hints)} hints` : "");
-  }
-  return `${count(node.picks || 0)} calls, ${count(node.failures || 0)} failed`
+  return `${node.role}, term ${node.term}, ${count(node.commitIndex)} committed; `
+    + `${count(node.keys || 0)} keys` + (node.hints ? `, ${count(node.hints)} hints` : "")
+    + `; ${count(node.picks || 0)} calls, ${count(node.failures || 0)} failed`
     + `, feature breaker ${node.breaker}`
     + (node.staleHits ? `, ${count(node.staleHits)} stale profiles` : "");
 }
@@ -169,7 +160,7 @@ function drawNode(node) {
   const below = element("div", "facts", facts(node));
   const buttons = element("span");
   buttons.append(node.up ? button(node, "kill", "kill") : button(node, "start", "start"), " ");
-  if (node.up && node.kind === "replica") {
+  if (node.up) {
     buttons.append(node.mood === "well"
       ? button(node, "slow", "slow down") : button(node, "well", "restore"), " ");
     if (node.mood === "well") buttons.append(button(node, "fail", "inject errors"), " ");

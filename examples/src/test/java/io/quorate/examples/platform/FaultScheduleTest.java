@@ -35,7 +35,8 @@ class FaultScheduleTest {
                 "store node killed",
                 "region cut off",
                 "Raft leader killed",
-                "data file corrupted");
+                "data file corrupted",
+                "bad model released");
       }
 
       assertThat(orders).hasSizeGreaterThan(10);

@@ -12,11 +12,6 @@ class MessagesTest {
   void messages_come_back_as_they_were() {
     Prediction prediction = new Prediction(33, 0.25f, 7, true);
     assertThat(Prediction.decode(prediction.encode())).isEqualTo(prediction);
-    ModelUpdated updated = new ModelUpdated(2, 300, "ab".repeat(32));
-    assertThat(ModelUpdated.decode(updated.encode())).isEqualTo(updated);
-    Model model = Model.decode(new Model(3, new float[] {1.5f, -2}).encode());
-    assertThat(model.version()).isEqualTo(3);
-    assertThat(model.parameters()).containsExactly(1.5f, -2);
     assertThat(Profile.decode(Profile.of(4, 2, 9).encode()).counts()).containsExactly(0, 0, 9, 0);
   }
 
@@ -27,8 +22,6 @@ class MessagesTest {
 
     assertThatThrownBy(() -> Prediction.decode(bytes)).isInstanceOf(MalformedException.class);
     assertThatThrownBy(() -> Profile.decode(new byte[] {1, 3, 0}))
-        .isInstanceOf(MalformedException.class);
-    assertThatThrownBy(() -> ModelUpdated.decode(new byte[] {9}))
         .isInstanceOf(MalformedException.class);
   }
 

@@ -51,9 +51,10 @@ class PlatformProgramTest {
             "worker w1 is killed",
             "which leads the training, is killed",
             "is elected and resumes from the newest checkpoint",
-            "model 1 is in the checkpoints of all regions, and served by all replicas",
+            "model 1 is in the registry, and served by all replicas",
             "first prediction: ",
-            "all replicas have loaded model 2, one at a time",
+            "model 2 has gone to 10 %, to 50 % and then to all",
+            "version 3 of classifier was not released",
             "the leader of the strong store, is killed",
             "refuses to start: corrupt file features/cells/segment-",
             "has restored all its data from its peers",
@@ -81,6 +82,7 @@ class PlatformProgramTest {
             "store node killed, recovered in 2 s",
             "region cut off, recovered in 2 s",
             "Raft leader killed, recovered in 2 s",
+            "bad model released, recovered in 10 s",
             "data file corrupted, recovered in 10 s");
     assertThat(met.keySet()).as("the table in README.md").isEqualTo(shownRequirements());
   }

@@ -57,11 +57,11 @@ class UiServerTest {
     scene.platform(platform);
     page = new UiServer(0, scene);
     assertThat(post("predict", "{\"text\":\"1,2\",\"region\":\"eu\"}").statusCode()).isEqualTo(503);
-    platform.start();
+    platform.nodes().forEach(PlatformNode::start);
     Training training =
         new Training(scene.exam, platform, directory, 2, nowhere, scene.chronicle);
     training.rest();
-    new Rollout(platform, scene.chronicle).publish(1);
+    Story.release(platform, 1);
     platform.serve();
   }
 
@@ -153,7 +153,7 @@ class UiServerTest {
 
     JsonArray regions = state.getAsJsonArray("regions");
     assertThat(regions).hasSize(3);
-    assertThat(regions.get(0).getAsJsonObject().getAsJsonArray("nodes")).hasSize(5);
+    assertThat(regions.get(0).getAsJsonObject().getAsJsonArray("nodes")).hasSize(2);
     assertThat(regions.get(0).getAsJsonObject().getAsJsonObject("routes").keySet())
         .containsExactly("eu", "us", "ap");
     assertThat(state.getAsJsonObject("ring").getAsJsonArray("owners")).hasSize(360);
@@ -219,8 +219,7 @@ class UiServerTest {
     assertRefused(post("predict", "{\"text\":\" \",\"region\":\"eu\"}"), 400, "1 to 200");
     assertRefused(post("predict", "x".repeat(5_000)), 413, "4096");
     assertRefused(post("act", "{\"node\":\"eu-nobody\",\"action\":\"kill\"}"), 400, "no node");
-    assertRefused(post("act", "{\"node\":\"eu-control\",\"action\":\"melt\"}"), 400, "MELT");
-    assertRefused(post("act", "{\"node\":\"eu-control\",\"action\":\"slow\"}"), 400, "serving");
+    assertRefused(post("act", "{\"node\":\"eu-serve-1\",\"action\":\"melt\"}"), 400, "MELT");
     assertRefused(
         send(request("predict").POST(BodyPublishers.ofString("{}"))), 415, "application/json");
   }
@@ -262,10 +261,10 @@ class UiServerTest {
     awaitNode("eu-serve-2", "mood", "slow");
     act("eu-serve-2", "well");
     awaitNode("eu-serve-2", "mood", "well");
-    act("us-store-1", "cut");
-    awaitNode("us-store-1", "cut", "true");
-    act("us-store-1", "heal");
-    awaitNode("us-store-1", "cut", "false");
+    act("us-serve-2", "cut");
+    awaitNode("us-serve-2", "cut", "true");
+    act("us-serve-2", "heal");
+    awaitNode("us-serve-2", "cut", "false");
     act("ap-serve-2", "kill");
     awaitNode("ap-serve-2", "up", "false");
     act("ap-serve-2", "start");
@@ -273,17 +272,17 @@ class UiServerTest {
     awaitNode("ap-serve-2", "version", "1");
 
     assertThat(state().getAsJsonArray("lines").toString())
-        .contains("manual action: ap-serve-2 is killed", "manual action: us-store-1 is cut off");
+        .contains("manual action: ap-serve-2 is killed", "manual action: us-serve-2 is cut off");
   }
 
   @Test
-  void a_control_node_that_was_killed_learns_of_the_model_again_when_it_is_back() throws Exception {
-    act("ap-control", "kill");
-    awaitNode("ap-control", "up", "false");
-    act("ap-control", "start");
-    awaitNode("ap-control", "up", "true");
+  void a_node_that_was_killed_learns_of_the_model_again_when_it_is_back() throws Exception {
+    act("ap-serve-2", "kill");
+    awaitNode("ap-serve-2", "up", "false");
+    act("ap-serve-2", "start");
+    awaitNode("ap-serve-2", "up", "true");
 
-    awaitNode("ap-control", "version", "1");
+    awaitNode("ap-serve-2", "version", "1");
     // It may have led the store, and other tests look for a leader there.
     Waiting.until(() -> state().toString().contains("\"role\":\"leader\""), SOON, "an election");
   }
@@ -305,7 +304,7 @@ class UiServerTest {
     try (Browser browser = browser()) {
       browser.await(text("#connection") + " === 'live'");
 
-      assertThat(browser.evaluate(text("#node-eu-control"))).contains("committed", "kill");
+      assertThat(browser.evaluate(text("#node-eu-serve-1"))).contains("committed", "kill");
       assertThat(browser.evaluate(text("#node-ap-serve-2"))).contains("model 1", "feature breaker");
       assertThat(browser.evaluate(text("#regions"))).contains("Raft leader");
       assertThat(browser.evaluate(text("#log"))).contains("<b id=\"unescaped\">not bold</b>");
@@ -317,7 +316,7 @@ class UiServerTest {
   @Test
   void what_a_browser_paints_has_the_colours_of_the_regions() throws Exception {
     try (Browser browser = browser()) {
-      browser.await("document.querySelectorAll('.region .node').length === 15");
+      browser.await("document.querySelectorAll('.region .node').length === 6");
 
       Set<Integer> painted = colours(browser.screenshot());
 
@@ -380,16 +379,16 @@ class UiServerTest {
   @Test
   void a_button_that_is_pressed_for_long_works_in_a_browser() throws Exception {
     try (Browser browser = browser()) {
-      browser.await("document.getElementById('node-eu-store-2') !== null");
-      browser.press("#node-eu-store-2 [data-action=cut]");
+      browser.await("document.getElementById('node-eu-serve-2') !== null");
+      browser.press("#node-eu-serve-2 [data-action=cut]");
       int lines = Integer.parseInt(browser.evaluate("lastLine"));
       scene.chronicle.event("while a button is pressed");
       browser.await("lastLine > " + lines);
       browser.release();
 
-      awaitNode("eu-store-2", "cut", "true");
-      act("eu-store-2", "heal");
-      browser.await(text("#node-eu-store-2 .state") + " === 'healthy'");
+      awaitNode("eu-serve-2", "cut", "true");
+      act("eu-serve-2", "heal");
+      browser.await(text("#node-eu-serve-2 .state") + " === 'healthy'");
     }
   }
 }

@@ -1,0 +1,106 @@
+package io.quorate.examples.platform;
+
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.election.LeaderElection;
+import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.Codec;
+import io.quorate.models.ModelFiles;
+import io.quorate.models.ModelRegistry;
+import io.quorate.models.RegistryOptions;
+import io.quorate.models.ReleaseOptions;
+import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.local.LocalOptions;
+import io.quorate.replication.quorum.QuorumOptions;
+import io.quorate.replication.quorum.QuorumStore;
+import io.quorate.replication.training.TrainingListener;
+import io.quorate.replication.training.TrainingMaster;
+import io.quorate.replication.training.TrainingOptions;
+import io.quorate.resilience.Deadline;
+import io.quorate.resilience.serving.Model;
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * The application, the same on every node: it leads training, releases models and answers users.
+ */
+final class Application {
+  static final String MODEL = "classifier";
+
+  /** Small, since six nodes share one disk and one heap. */
+  private static final LocalOptions CELLS =
+      LocalOptions.in("features/cells").withSegmentBytes(4 << 20).withCacheBytes(4 << 20);
+
+  final Cluster cluster;
+  final ConsistentStore<String, byte[]> facts;
+  final QuorumStore<String, byte[]> features;
+  final Profiles profiles;
+  final LeaderElection election;
+  private final CheckpointStore checkpoints;
+  final ModelRegistry<String, float[]> models;
+  private final Exam exam;
+
+  Application(Cluster cluster, Exam exam) {
+    this.cluster = cluster;
+    this.exam = exam;
+    facts = cluster.store("facts", Codec.STRING, Codec.BYTES);
+    QuorumOptions small = QuorumOptions.in("features").withLocal(CELLS);
+    features = QuorumStore.open(cluster, "features", Codec.STRING, Codec.BYTES, small);
+    profiles = new Profiles(features);
+    // A group of its own elects a successor without waiting for a lease.
+    election = LeaderElection.open(cluster.raft(), "master", List.of());
+    cluster.follow(election.node());
+    checkpoints = CheckpointStore.open(cluster, "training");
+    models =
+        ModelRegistry.open(
+            cluster, this::load, RegistryOptions.defaults(), p -> !Float.isNaN(p[0]));
+  }
+
+  /** Leads the training from the newest checkpoint. The node must have been elected. */
+  TrainingMaster train(TrainingOptions options, long steps, TrainingListener listener) {
+    return TrainingMaster.builder(cluster.environment(), options, exam.optimizer())
+        .term(election.fencingToken().orElse(0))
+        .initial(exam.learnt().initial().clone())
+        .steps(steps)
+        .checkpoints(checkpoints)
+        .listener(listener)
+        .open();
+  }
+
+  /** Publishes the newest checkpoint as {@code version}, and brings it to all users. */
+  CompletableFuture<Void> release(String version, ReleaseOptions plan) {
+    return checkpoints
+        .latest()
+        .thenCompose(saved -> models.publish(MODEL, version, checkpoints, saved.orElseThrow()))
+        .thenCompose(published -> models.release(MODEL, version, plan));
+  }
+
+  private Model<String, float[]> load(ModelFiles files) throws IOException {
+    try (InputStream in = files.open("parameters")) {
+      ByteReader bytes = new ByteReader(in.readAllBytes());
+      float[] parameters = new float[bytes.remaining() / Float.BYTES];
+      for (int i = 0; i < parameters.length; i++) {
+        parameters[i] = bytes.float32();
+      }
+      return texts -> texts.stream().map(text -> exam.probabilities(parameters, text)).toList();
+    }
+  }
+
+  /** Classifies {@code text} with the user's version of the model, and the user's profile. */
+  CompletableFuture<Prediction> predict(String user, String text, Deadline deadline) {
+    return models
+        .answer(MODEL, user, text, deadline)
+        .thenCombine(profiles.of(user), Prediction::of);
+  }
+
+  /** The version that this node gives to most users; 0 for none. */
+  long version() {
+    return Long.parseLong(
+        models.models().stream()
+            .flatMap(model -> model.serving().stream())
+            .findFirst()
+            .orElse("0"));
+  }
+}
