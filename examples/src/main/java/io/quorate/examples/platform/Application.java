@@ -3,6 +3,7 @@ package io.quorate.examples.platform;
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.election.LeaderElection;
 import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.core.NodeId;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.Codec;
 import io.quorate.models.ModelFiles;
@@ -20,7 +21,7 @@ import io.quorate.resilience.Deadline;
 import io.quorate.resilience.serving.Model;
 import java.io.IOException;
 import java.io.InputStream;
-import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -42,7 +43,7 @@ final class Application {
   final ModelRegistry<String, float[]> models;
   private final Exam exam;
 
-  Application(Cluster cluster, Exam exam) {
+  Application(Cluster cluster, Set<NodeId> founders, Exam exam) {
     this.cluster = cluster;
     this.exam = exam;
     facts = cluster.store("facts", Codec.STRING, Codec.BYTES);
@@ -50,8 +51,7 @@ final class Application {
     features = QuorumStore.open(cluster, "features", Codec.STRING, Codec.BYTES, small);
     profiles = new Profiles(features);
     // A group of its own elects a successor without waiting for a lease.
-    election = LeaderElection.open(cluster.raft(), "master", List.of());
-    cluster.follow(election.node());
+    election = LeaderElection.open(cluster.raft(), "master", founders);
     checkpoints = CheckpointStore.open(cluster, "training");
     models =
         ModelRegistry.open(

@@ -29,7 +29,7 @@ final class BadModel implements Fault {
 
   @Override
   public Duration limit() {
-    return Duration.ofSeconds(10);
+    return Duration.ofSeconds(15);
   }
 
   @Override

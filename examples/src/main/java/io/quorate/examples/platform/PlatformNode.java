@@ -101,7 +101,7 @@ final class PlatformNode implements Handler {
                 RaftOptions.defaults(),
                 TopicsOptions.defaults(),
                 Optional.empty()));
-    application = new Application(cluster, platform.exam);
+    application = new Application(cluster, founders, platform.exam);
     environment.transport().open(PREDICT, environment.eventLoop(PREDICT), this);
     mood = Mood.WELL;
     isUp = true;

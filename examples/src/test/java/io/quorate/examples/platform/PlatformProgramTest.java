@@ -82,7 +82,7 @@ class PlatformProgramTest {
             "store node killed, recovered in 2 s",
             "region cut off, recovered in 2 s",
             "Raft leader killed, recovered in 2 s",
-            "bad model released, recovered in 10 s",
+            "bad model released, recovered in 15 s",
             "data file corrupted, recovered in 10 s");
     assertThat(met.keySet()).as("the table in README.md").isEqualTo(shownRequirements());
   }

@@ -14,6 +14,7 @@ import io.quorate.replication.checkpoint.CheckpointId;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
 /**
@@ -49,9 +50,8 @@ final class Catalog {
     this.store = store;
   }
 
-  /** Reads all entries, linearizably. */
-  CompletableFuture<Scan<String, byte[]>> scan() {
-    return store.scanPrefix(MODELS, MAX_MODELS, Read.LINEARIZABLE);
+  CompletableFuture<Scan<String, byte[]>> scan(Read mode) {
+    return store.scanPrefix(MODELS, MAX_MODELS, mode);
   }
 
   /** Calls {@code listener} after each change of an entry that follows {@code scan}. */
@@ -59,9 +59,9 @@ final class Catalog {
     return store.watch(WatchOptions.prefix(MODELS).from(scan.index() + 1), event -> listener.run());
   }
 
-  CompletableFuture<Optional<Content>> content(String name, String version) {
+  CompletableFuture<Optional<Content>> content(String name, String version, Read mode) {
     return store
-        .get(keyOf(name, version))
+        .get(keyOf(name, version), mode)
         .thenApply(found -> found.map(item -> Content.decode(item.value())));
   }
 
@@ -73,48 +73,47 @@ final class Catalog {
             found -> {
               ModelEntry now = entryOf(name, found);
               ModelEntry next = change.apply(now);
+              // A rollback must succeed on full disks too.
               return next.equals(now)
                   ? CompletableFuture.completedFuture(now)
-                  // A rollback must succeed on full disks too.
-                  : replacing(found, next)
-                      .evenIfFull()
-                      .commit()
-                      .thenCompose(
-                          outcome ->
-                              outcome.held()
-                                  ? CompletableFuture.completedFuture(next)
-                                  : update(name, change));
+                  : commit(replacing(found, next).evenIfFull(), next, () -> update(name, change));
             });
   }
 
-  /** Adds a version unless it is there, and completes with the checkpoint that the entry names. */
-  CompletableFuture<CheckpointId> add(String name, String version, Content content, int keep) {
-    // Each write of a version also writes the entry, so the entry's condition covers both reads.
-    return store
-        .get(MODELS + name)
+  /** Adds a version unless it is there, and keeps the newest {@code keep}. */
+  CompletableFuture<ModelEntry> add(String name, String version, Content content, int keep) {
+    return store.get(MODELS + name).thenCompose(found -> add(name, version, content, keep, found));
+  }
+
+  /** Each write of a version also writes the entry, so the entry's condition covers all reads. */
+  private CompletableFuture<ModelEntry> add(
+      String name, String version, Content content, int keep, Optional<Versioned<byte[]>> found) {
+    ModelEntry now = entryOf(name, found);
+    Read mode = Read.atLeast(found.map(Versioned::version).orElse(0L));
+    return content(name, version, mode)
         .thenCompose(
-            found ->
-                content(name, version)
-                    .thenCompose(
-                        known -> {
-                          requireSame(name, version, known, content);
-                          ModelEntry now = entryOf(name, found);
-                          if (now.versions().containsKey(version)) {
-                            return CompletableFuture.completedFuture(now.versions().get(version));
-                          }
-                          long wallMillis = store.environment().clock().wallMillis();
-                          ModelEntry next =
-                              now.published(version, content.files(), keep, wallMillis);
-                          return dropping(now, next, replacing(found, next))
-                              .thenCompose(
-                                  change ->
-                                      change.put(keyOf(name, version), content.encode()).commit())
-                              .thenCompose(
-                                  outcome ->
-                                      outcome.held()
-                                          ? CompletableFuture.completedFuture(content.files())
-                                          : add(name, version, content, keep));
-                        }));
+            known -> {
+              requireSame(name, version, known, content);
+              if (now.versions().containsKey(version)) {
+                return CompletableFuture.completedFuture(now);
+              }
+              long wallMillis = store.environment().clock().wallMillis();
+              ModelEntry next = now.published(version, content.files(), keep, wallMillis);
+              Transaction<String, byte[]> change =
+                  replacing(found, next).put(keyOf(name, version), content.encode());
+              return dropping(now, next, change, mode)
+                  .thenCompose(all -> commit(all, next, () -> add(name, version, content, keep)));
+            });
+  }
+
+  private static CompletableFuture<ModelEntry> commit(
+      Transaction<String, byte[]> change,
+      ModelEntry next,
+      Supplier<CompletableFuture<ModelEntry>> again) {
+    return change
+        .commit()
+        .thenCompose(
+            outcome -> outcome.held() ? CompletableFuture.completedFuture(next) : again.get());
   }
 
   private static void requireSame(
@@ -130,13 +129,13 @@ final class Catalog {
   }
 
   private CompletableFuture<Transaction<String, byte[]>> dropping(
-      ModelEntry now, ModelEntry next, Transaction<String, byte[]> change) {
+      ModelEntry now, ModelEntry next, Transaction<String, byte[]> change, Read mode) {
     CompletableFuture<Transaction<String, byte[]>> all = CompletableFuture.completedFuture(change);
     for (Map.Entry<String, CheckpointId> old : now.versions().entrySet()) {
       if (!next.versions().containsKey(old.getKey())) {
         all =
             all.thenCombine(
-                content(now.name(), old.getKey()),
+                content(now.name(), old.getKey(), mode),
                 (earlier, known) ->
                     known
                         .map(

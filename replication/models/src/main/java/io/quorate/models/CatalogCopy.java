@@ -1,5 +1,6 @@
 package io.quorate.models;
 
+import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.StoreWatch;
 import io.quorate.core.Environment;
@@ -52,6 +53,9 @@ final class CatalogCopy {
   /** The read that has not begun yet; null if there is none. Reads follow each other. */
   private CompletableFuture<Void> waiting;
 
+  /** False if that read follows only changes that this node has applied. */
+  private boolean needsLeader;
+
   private CompletableFuture<Void> last;
 
   CatalogCopy(Environment environment, Scope scope, Catalog catalog, Runnable onChange) {
@@ -65,7 +69,7 @@ final class CatalogCopy {
   /** Reads the file, and follows the store from then on. */
   void begin() {
     last = scope.blocking(disk, this::readFile).handleAsync(this::beginWith, scope);
-    refreshSoon();
+    refreshSoon(true);
   }
 
   private Void beginWith(Optional<List<ModelEntry>> seen, Throwable failure) {
@@ -93,8 +97,13 @@ final class CatalogCopy {
 
   /** Any thread: completes once the copy has all earlier changes, however long that takes. */
   CompletableFuture<Void> refresh() {
+    return refresh(true);
+  }
+
+  private CompletableFuture<Void> refresh(boolean asksLeader) {
     return scope.call(
         () -> {
+          needsLeader |= asksLeader;
           if (waiting == null) {
             waiting = last.thenComposeAsync(before -> read(), scope);
             last = waiting;
@@ -104,13 +113,15 @@ final class CatalogCopy {
   }
 
   /** A refresh fails only if the registry has closed. */
-  private void refreshSoon() {
-    scope.then(refresh(), (done, closed) -> {});
+  private void refreshSoon(boolean asksLeader) {
+    scope.then(refresh(asksLeader), (done, closed) -> {});
   }
 
   private CompletableFuture<Void> read() {
+    Read mode = needsLeader ? Read.LINEARIZABLE : Read.LOCAL;
     waiting = null;
-    return scope.repeat(() -> catalog.scan().thenAcceptAsync(this::follow, scope), INSISTING);
+    needsLeader = false;
+    return scope.repeat(() -> catalog.scan(mode).thenAcceptAsync(this::follow, scope), INSISTING);
   }
 
   private void follow(Scan<String, byte[]> scan) {
@@ -118,7 +129,7 @@ final class CatalogCopy {
       return;
     }
     if (watch == null) {
-      watch = catalog.watchAfter(scan, this::refreshSoon);
+      watch = catalog.watchAfter(scan, () -> refreshSoon(false));
     }
     problem = Optional.empty();
     List<ModelEntry> next = new ArrayList<>();

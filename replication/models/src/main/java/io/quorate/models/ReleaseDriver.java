@@ -161,9 +161,8 @@ final class ReleaseDriver {
       change = now -> now.advanced(wallMillis);
     }
     progress.remove(name);
-    return catalog
-        .update(name, now -> now.release().equals(entry.release()) ? change.apply(now) : now)
-        .thenCompose(stored -> copy.refresh());
+    return catalog.update(
+        name, now -> now.release().equals(entry.release()) ? change.apply(now) : now);
   }
 
   Optional<NodeId> elected() {

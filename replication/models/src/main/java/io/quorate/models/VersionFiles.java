@@ -1,5 +1,6 @@
 package io.quorate.models;
 
+import io.quorate.consensus.raft.Read;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
@@ -281,7 +282,7 @@ final class VersionFiles {
   private CompletableFuture<Void> sweep(CheckpointInfo info) {
     String[] job = (info.metadata().get("job") + "/").split("/", -1);
     return catalog
-        .content(job[0], job[1])
+        .content(job[0], job[1], Read.LINEARIZABLE)
         .thenComposeAsync(
             content -> {
               long sinceNanos = unnamedNanos.computeIfAbsent(info.id(), first -> scope.nowNanos());
