@@ -115,7 +115,9 @@ class ModelCommandsTest {
     try (Simulated cluster = new Simulated(2, 3, this::open)) {
       assertThat(cluster.quorate("models").text()).contains("no models");
       Path file = Files.write(directory.resolve("backup"), archive.toByteArray());
-      cluster.quorate("restore " + file + " --from-cluster quorate --execute").text();
+      // An open registry alone must not count as data that a restore would overwrite.
+      cluster.await(cluster.on(1).prices().delete("mug"));
+      cluster.quorate("restore " + file + " --execute").text();
       cluster.run(5);
       for (String node : registries.keySet()) {
         assertThat(predict(cluster, node, "variables/data")).isEqualTo(weights);
