@@ -8,7 +8,6 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.RejectedExecutionException;
 
 /** Looks at the platform again and again, and keeps what it has seen in the last minutes. */
 final class Pulse implements AutoCloseable {
@@ -85,12 +84,7 @@ final class Pulse implements AutoCloseable {
   }
 
   private void look(PlatformNode node) {
-    try {
-      node.application().features.status().thenAccept(status -> stores.put(node.id(), status));
-    } catch (RejectedExecutionException e) {
-      // It has been killed since it was found up; the next beat sees that.
-      stores.remove(node.id());
-    }
+    node.application().features.status().thenAccept(status -> stores.put(node.id(), status));
   }
 
   /** The last beats, the oldest first. */

@@ -199,10 +199,9 @@ final class Story {
     int all = platform.nodes().size();
     Scaling.Point most = points.isEmpty() ? null : points.get(points.size() - 1);
     boolean isWhole = most != null && most.replicas() == all;
-    score.atLeast(
-        String.format(Locale.ROOT, "%d replicas, at least %.1f times one", all, SCALING_LIMIT * all),
-        isWhole ? most.perSecond() / points.get(0).perSecond() : Double.NaN,
-        SCALING_LIMIT * all,
-        "times");
+    double limit = SCALING_LIMIT * all;
+    String title = String.format(Locale.ROOT, "%d replicas, at least %.1f times one", all, limit);
+    double times = isWhole ? most.perSecond() / points.get(0).perSecond() : Double.NaN;
+    score.atLeast(title, times, limit, "times");
   }
 }

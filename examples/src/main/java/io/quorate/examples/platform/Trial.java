@@ -8,8 +8,6 @@ import java.util.concurrent.TimeoutException;
 
 /** Lets faults strike one after the other while users ask, and measures how each is overcome. */
 final class Trial {
-  private static final double ONE_SECOND = 1e9;
-
   /**
    * The result of one fault.
    *
@@ -45,7 +43,7 @@ final class Trial {
       // A person who uses the controls meanwhile can cause this; the table shows it.
       chronicle.event(fault.name() + ": " + e.getMessage());
     }
-    results.add(new Result(fault.name(), seconds, fault.limit().toNanos() / ONE_SECOND));
+    results.add(new Result(fault.name(), seconds, fault.limit().toNanos() / 1e9));
     Waiting.pause(beganNanos + slot.toNanos() * 2 / 3 - System.nanoTime());
     String overcome =
         Double.isInfinite(seconds)
@@ -80,6 +78,6 @@ final class Trial {
       chronicle.event(e.getMessage());
       return Double.POSITIVE_INFINITY;
     }
-    return (System.nanoTime() - beganNanos) / ONE_SECOND;
+    return (System.nanoTime() - beganNanos) / 1e9;
   }
 }
