@@ -13,6 +13,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 
 /**
@@ -28,7 +29,8 @@ import java.util.function.Predicate;
  *     cannot have taken effect are retried
  * @param mayHaveTakenEffect whether a failed attempt may have changed something all the same
  * @param backoff the wait before each further attempt
- * @param retryAfter what the callee asks for, read from a failure; it replaces the back-off
+ * @param retryAfter what the callee asks for, read from a failure; it replaces the back-off. If it is
+ *     empty, a failure that is a {@link LongSupplier} may state the wait in nanoseconds itself
  * @param retryAfterCap the longest wait that a callee may ask for; more is cut to this
  * @param only which failures are worth another attempt, whatever breaker and classifier make of
  *     them; empty: those that the classifier counts as failures
@@ -195,6 +197,10 @@ public record Retry(
   /** The wait before attempt {@code attempt}, which follows {@code failure}. */
   long delayNanos(int attempt, Throwable failure, double unit) {
     OptionalLong asked = retryAfterOf(failure);
+    if (asked.isEmpty() && failure instanceof LongSupplier pause && pause.getAsLong() >= 0) {
+      // An earlier attempt would ignore the callee's wish, so a longer pause ends the call.
+      return pause.getAsLong() > retryAfterCap.toNanos() ? Long.MAX_VALUE : pause.getAsLong();
+    }
     return asked.isPresent()
         ? Math.max(0, Math.min(asked.getAsLong(), retryAfterCap.toNanos()))
         : Math.max(0, backoff.nanosBefore(attempt, unit));

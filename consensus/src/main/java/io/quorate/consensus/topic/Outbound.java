@@ -1,5 +1,6 @@
 package io.quorate.consensus.topic;
 
+import io.quorate.consensus.raft.client.CommandWindow;
 import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
@@ -19,6 +20,7 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
@@ -112,6 +114,9 @@ final class Outbound {
     /** True if it has come before its predecessor and is to be sent again. */
     boolean waiting;
 
+    /** The place of its last attempt in the window. */
+    CommandWindow.Batch attempt;
+
     Batch(long number, List<Pending> content) {
       this.number = number;
       this.content = content;
@@ -132,6 +137,7 @@ final class Outbound {
   /** In the order of their numbers. */
   private final Deque<Batch> underWay = new ArrayDeque<>();
 
+  private final CommandWindow window;
   private long nextNumber = 1;
   private Runnable whenEmpty;
 
@@ -152,6 +158,7 @@ final class Outbound {
     this.clock = clock;
     this.options = options;
     this.log = log;
+    this.window = new CommandWindow(PATIENCE_NANOS, clock.monotonicNanos());
   }
 
   /** For one broker of this node on the topics called {@code name}. */
@@ -275,9 +282,15 @@ final class Outbound {
       first.waiting = false;
       send(first, 0);
     }
-    while (!queue.isEmpty() && underWay.size() < options.maxBatchesUnderWay()) {
+    refuseHopeless();
+    while (!queue.isEmpty() && (underWay.size() < options.maxBatchesUnderWay() || fillsBatch())) {
+      // Commands wait here, where a refusal does not break the order of the batches.
+      long roomBytes = window.roomBytes(clock.monotonicNanos());
+      if (roomBytes <= 0) {
+        break;
+      }
       long after = underWay.isEmpty() ? 0 : underWay.peekLast().number;
-      Batch batch = new Batch(nextNumber++, take());
+      Batch batch = new Batch(nextNumber++, take(roomBytes));
       underWay.addLast(batch);
       send(batch, after);
     }
@@ -286,12 +299,32 @@ final class Outbound {
     }
   }
 
-  private List<Pending> take() {
+  /** A batch that cannot grow gains nothing by waiting, and a long link needs many of them. */
+  private boolean fillsBatch() {
+    long bytes = 0;
+    for (Iterator<Pending> rest = queue.iterator(); rest.hasNext(); ) {
+      bytes += rest.next().size();
+      if (bytes > options.batchBytes()) {
+        return underWay.stream().noneMatch(batch -> batch.waiting);
+      }
+    }
+    return false;
+  }
+
+  /** Under overload, the oldest commands would use the link and still end without an answer. */
+  private void refuseHopeless() {
+    long endNanos = clock.monotonicNanos() + window.expectedNanos();
+    while (!underWay.isEmpty() && !queue.isEmpty() && queue.peekFirst().lastNanos - endNanos < 0) {
+      queue.pollFirst().abort("overloaded: earlier commands are still under way", null);
+    }
+  }
+
+  private List<Pending> take(long roomBytes) {
     List<Pending> content = new ArrayList<>();
     long bytes = 0;
     while (!queue.isEmpty()) {
       bytes += queue.peekFirst().size();
-      if (bytes > options.batchBytes() && !content.isEmpty()) {
+      if (bytes > Math.min(roomBytes, options.batchBytes()) && !content.isEmpty()) {
         break;
       }
       Pending next = queue.pollFirst();
@@ -308,6 +341,7 @@ final class Outbound {
     long now = clock.monotonicNanos();
     long leftNanos =
         batch.content.stream().mapToLong(pending -> pending.lastNanos - now).min().orElseThrow();
+    batch.attempt = window.sent((int) batch.content.stream().mapToLong(Pending::size).sum(), now);
     CompletableFuture<TopicResult> sent;
     try {
       sent =
@@ -321,6 +355,7 @@ final class Outbound {
   }
 
   private void answered(Batch batch, TopicResult result, Throwable error) {
+    batch.attempt.ended(result instanceof TopicResult.Applied, clock.monotonicNanos());
     if (result instanceof TopicResult.OutOfOrder) {
       batch.waiting = true;
       drain();
@@ -398,7 +433,7 @@ final class Outbound {
     queue.clear();
     queue.addAll(first);
     while (!queue.isEmpty()) {
-      underWay.addLast(waiting(take()));
+      underWay.addLast(waiting(take(Long.MAX_VALUE)));
     }
     for (Batch batch : before) {
       List<Pending> rest = new ArrayList<>(batch.content);

@@ -16,6 +16,9 @@ import io.quorate.core.MemoryBudget;
  * jump from one answer to the next, unlike those of a queue, and the window grows to cover them.
  * Only a loss or a probe shrinks it below a few milliseconds of its recent peak rate.
  *
+ * <p>On a long link, a lost packet holds up all answers until it is sent again. Such a delay is
+ * sudden too, and the window grows to cover it for as long as it recurs.
+ *
  * <p>The first answers may be slow, for example from a process that has just started. The window
  * would then mistake its own queue for distance. It therefore probes from time to time, as BBR
  * does: it shrinks for as long as that shortens the round trip.
@@ -64,6 +67,11 @@ public final class Window {
   /** Larger jumps count as this much, so that jitter excuses a queue of less than 100 ms. */
   private static final long MAX_JUMP_NANOS = 20_000_000;
 
+  /** A sudden delay is taken for a retransmission between these limits. */
+  private static final long MIN_RESEND_NANOS = 50_000_000;
+
+  private static final long MAX_RESEND_NANOS = 400_000_000;
+
   /** The rounds between two probes; the interval doubles after each probe that finds nothing. */
   private static final int MIN_PROBE_ROUNDS = 16;
 
@@ -88,6 +96,11 @@ public final class Window {
   private long jitterNanos;
 
   private long jumpNanos;
+
+  /** The smoothed value of the longest retransmission in each round, and that of this round. */
+  private long resendNanos;
+
+  private long stallNanos;
 
   /** The shortest round trip of the last round, and that of the present round so far. */
   private long standingNanos;
@@ -201,7 +214,7 @@ public final class Window {
   }
 
   private void adjust(Piece piece, long nanos) {
-    long quietNanos = baseNanos + NOISE_NANOS;
+    long quietNanos = quietNanos();
     long lastingNanos = Math.min(nanos, standingNanos);
     double stretch = (double) (nanos + NOISE_NANOS) / (quietNanos + 2 * jitterNanos);
     double forDelay = stretch < EMPTY_STRETCH ? 2 : TARGET_STRETCH / stretch;
@@ -240,8 +253,13 @@ public final class Window {
 
   /** The factor for the bytes in flight that would just fill the allowed queue. */
   private double factorForQueue(Piece piece, long nanos) {
-    double partOnTheWay = (double) (baseNanos + NOISE_NANOS) / (nanos + NOISE_NANOS);
+    double partOnTheWay = (double) quietNanos() / (nanos + NOISE_NANOS);
     return partOnTheWay + (double) maxQueueBytes / piece.flyingBytes;
+  }
+
+  /** The round trip that shows no queue. */
+  private long quietNanos() {
+    return baseNanos + NOISE_NANOS + Math.max(resendNanos, stallNanos);
   }
 
   /** Begins, continues or ends a probe. Returns true if that has lowered the limit. */
@@ -250,7 +268,10 @@ public final class Window {
       probeRounds = shorter ? MIN_PROBE_ROUNDS : Math.min(MAX_PROBE_ROUNDS, 2 * probeRounds);
     }
     // Large windows are not probed: few of their bytes are queued, and they grow back slowly.
-    boolean due = roundsSinceProbe >= probeRounds && limitBytes < 4 * maxQueueBytes;
+    boolean due =
+        roundsSinceProbe >= probeRounds
+            && limitBytes < 4 * maxQueueBytes
+            && resendNanos < MIN_RESEND_NANOS;
     probing = limitBytes > MIN_BYTES && (probing ? shorter : due);
     if (probing) {
       roundsSinceProbe = 0;
@@ -264,6 +285,11 @@ public final class Window {
     double fewer = Math.max(0, lastFlyingBytes - piece.flyingBytes + piece.bytes);
     long explainedNanos = NOISE_NANOS + (long) (lastNanos * fewer / Math.max(1, lastFlyingBytes));
     jumpNanos = Math.max(jumpNanos, Math.min(MAX_JUMP_NANOS, lastNanos - nanos - explainedNanos));
+    double more = Math.max(0, piece.flyingBytes - lastFlyingBytes) + piece.bytes;
+    long suddenNanos = nanos - lastNanos - (long) (lastNanos * more / Math.max(1, lastFlyingBytes));
+    if (baseNanos >= MIN_RESEND_NANOS && suddenNanos > baseNanos / 2) {
+      stallNanos = Math.max(stallNanos, Math.min(MAX_RESEND_NANOS, nanos - lastNanos));
+    }
     shortestNanos = Math.min(shortestNanos, nanos);
     lastNanos = nanos;
     lastFlyingBytes = piece.flyingBytes;
@@ -271,6 +297,8 @@ public final class Window {
       // Only stalls that recur are worth a longer queue.
       jitterNanos += (Math.min(jumpNanos, 32 * jitterNanos + NOISE_NANOS) - jitterNanos) / 8;
       jumpNanos = 0;
+      resendNanos = (resendNanos + stallNanos) / 2;
+      stallNanos = 0;
       standingNanos = shortestNanos;
       shortestNanos = Long.MAX_VALUE;
       lastOfRound = sentPieces;

@@ -8,8 +8,10 @@ import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
 import java.util.concurrent.Executor;
 
 /** A circumstance of production. In a pair, the conditions take effect in the order below. */
@@ -48,7 +50,7 @@ enum Condition {
     @Override
     void drive(Trial trial, Cluster cluster) {
       trial.work(Duration.ofSeconds(10));
-      trial.measureTransfer(NARROW_BITS_PER_SECOND);
+      trial.measureTransfer(NARROW_BITS_PER_SECOND, 0.7);
       trial.measureTraffic();
       trial.restAfterwards();
     }
@@ -198,7 +200,76 @@ enum Condition {
       }
       trial.work(Duration.ofSeconds(25));
     }
+  },
+
+  /** Writes use 80 % of the links between three regions, which stall for a second. */
+  BUSY {
+    /** The option maxSavesInFlight limits checkpoints before a link does. */
+    @Override
+    boolean appliesTo(Workload workload) {
+      return workload instanceof Workload.Filling && !(workload instanceof CheckpointWorkload);
+    }
+
+    @Override
+    void arrange(Cluster cluster) {
+      FAR.arrange(cluster);
+    }
+
+    @Override
+    void drive(Trial trial, Cluster cluster) {
+      trial.underLoad(Load::busy);
+    }
+  },
+
+  /** For a minute, writes ask for three times the capacity of those links. */
+  OVERLOADED {
+    @Override
+    boolean appliesTo(Workload workload) {
+      return BUSY.appliesTo(workload);
+    }
+
+    @Override
+    void arrange(Cluster cluster) {
+      FAR.arrange(cluster);
+    }
+
+    @Override
+    void drive(Trial trial, Cluster cluster) {
+      trial.underLoad(Load::overloaded);
+    }
+  },
+
+  /**
+   * Round trips of 150 ms at 100 Mbit/s. The simulator loses whole messages: 7 %, for 1 % of
+   * packets.
+   */
+  LOSSY {
+    @Override
+    void arrange(Cluster cluster) {
+      SimNetwork network = cluster.sim().network();
+      List<NodeId> nodes = new ArrayList<>(cluster.members());
+      nodes.add(Cluster.CLIENT);
+      for (int i = 0; i < nodes.size(); i++) {
+        network.zone("zone" + i, nodes.get(i));
+        for (int other = 0; other < i; other++) {
+          network.roundTrip("zone" + i, "zone" + other, Duration.ofMillis(150));
+        }
+      }
+      network.bandwidth(NARROW_BITS_PER_SECOND);
+    }
+
+    @Override
+    void drive(Trial trial, Cluster cluster) {
+      SimNetwork network = cluster.sim().network();
+      cluster.fault();
+      network.options(network.options().withLoss(0.07));
+      trial.work(Duration.ofSeconds(20));
+      trial.measureTransfer(NARROW_BITS_PER_SECOND, 1 / 3.0);
+    }
   };
+
+  /** The conditions that set up the network themselves, and are combined with no other. */
+  static final Set<Condition> OF_LOAD = Set.of(BUSY, OVERLOADED, LOSSY);
 
   /** The longest round trip between two members under {@link #FAR}. */
   static final Duration MEMBER_TRIP = Duration.ofMillis(250);

@@ -75,7 +75,10 @@ class ConditionsTest {
   private static Cell pair(long seed) {
     SplittableRandom random = new SplittableRandom(seed);
     Component component = Component.ALL.get(random.nextInt(Component.ALL.size()));
-    Condition[] all = Condition.values();
+    Condition[] all =
+        Stream.of(Condition.values())
+            .filter(each -> !Condition.OF_LOAD.contains(each))
+            .toArray(Condition[]::new);
     List<Condition> two = List.of(all[random.nextInt(all.length)], all[random.nextInt(all.length)]);
     return new Cell(component, two, seed);
   }

@@ -71,6 +71,11 @@ class ConsistentStoreWorkload extends KeyValueWorkload
     restoreOlderBackup(store::backup, work, store::restore);
   }
 
+  @Override
+  long term() {
+    return stores.apply(cluster.victim()).node().status().term();
+  }
+
   private long appliedIndex(NodeId node) {
     return stores.apply(node).node().status().appliedIndex();
   }

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 
 /** One run of a workload. Conditions call its steps, and each step records the checks it makes. */
 final class Trial {
@@ -152,8 +153,8 @@ final class Trial {
         "operations take " + secondSlowest.toMillis() + " ms, the limit is " + limit.toMillis());
   }
 
-  /** Runs the bulk transfer of the workload, if it has one. */
-  void measureTransfer(long bitsPerSecond) {
+  /** Runs the bulk transfer of the workload, if it has one. It must use this share of the link. */
+  void measureTransfer(long bitsPerSecond, double share) {
     if (!(workload instanceof Workload.Bulk bulk)) {
       return;
     }
@@ -169,7 +170,7 @@ final class Trial {
     double idealSeconds = transfer.bytes() * 8.0 / bitsPerSecond;
     findings.require(
         Check.PROGRESS,
-        seconds <= idealSeconds / 0.7 + RAMP_TRIPS * memberTrip.toNanos() / 1e9,
+        seconds <= idealSeconds / share + RAMP_TRIPS * memberTrip.toNanos() / 1e9,
         "the transfer uses " + Math.round(100 * idealSeconds / seconds) + " % of the link");
   }
 
@@ -195,6 +196,12 @@ final class Trial {
       cluster.retry("a write after deleting 90 % of a full disk", () -> filling.store(item));
       hold(liveBytes + filling.itemBytes());
     }
+  }
+
+  void underLoad(Consumer<Load> steps) {
+    Load load = new Load(workload);
+    steps.accept(load);
+    hold(load.bytes());
   }
 
   void goBack() {

@@ -48,6 +48,11 @@ abstract class Workload {
     return OptionalInt.empty();
   }
 
+  /** A number that each election raises; 0 if the component shows none. */
+  long term() {
+    return 0;
+  }
+
   /** Returns incompressible bytes that depend only on the arguments. */
   static byte[] payload(long seed, int size) {
     byte[] bytes = new byte[size];

@@ -9,12 +9,13 @@ import java.util.concurrent.atomic.AtomicLong;
 /**
  * Limits the number of operations in flight at a store, and makes callers wait at the limit.
  *
- * <p>The limit is the number of operations that the store completes in a quarter of a second. A
- * thread that exceeds it waits, so that a plain loop of writes succeeds without time-outs, and
- * large values do not fill the heap. The limit follows the measured throughput: low on a busy
- * machine, high on a fast one. Callers on an event loop of the library never wait: up to {@code
- * most} operations may be in flight there, and further ones are refused. Call {@link #leave} on the
- * store's event loop; all other methods are thread-safe.
+ * <p>The limit is the work that the store completes in a quarter of a second, plus the work that is
+ * on its way to distant replicas. A large value counts as several operations. A thread that exceeds
+ * the limit waits, so that a plain loop of writes succeeds without time-outs, and large values do
+ * not fill the heap. The limit follows the measured throughput: low on a busy machine, high on a
+ * fast one. Callers on an event loop of the library never wait: up to {@code most} operations may
+ * be in flight there, and further ones are refused. Call {@link #leave} on the store's event loop;
+ * all other methods are thread-safe.
  */
 public final class Admission {
   /** This many never wait; the limit rises above it only after some have been answered. */
@@ -33,17 +34,26 @@ public final class Admission {
   private static final long MAX_WAIT_NANOS = 10_000_000_000L;
 
   private static final long SLICE_MILLIS = 5;
+  private static final long QUEUE_NANOS = 250_000_000;
   private static final int LOOK_EVERY = 64;
+  private static final int BYTES_PER_OPERATION = 16 << 10;
 
   private final Environment environment;
   private final int most;
-  private final AtomicInteger inFlight = new AtomicInteger();
-  private final AtomicLong bytes = new AtomicLong();
+
+  /** The operations and bytes of all {@linkplain #lane lanes} together. */
+  private final AtomicInteger inFlight;
+
+  private final AtomicLong bytes;
+
+  /** The weight of this lane's operations. */
+  private final AtomicInteger load = new AtomicInteger();
+
   private final long maxBytes = Runtime.getRuntime().maxMemory() / SHARE_OF_HEAP;
   private final AtomicInteger waiting = new AtomicInteger();
   private final Semaphore turn = new Semaphore(0);
 
-  /** The current limit: as many operations as are answered in a quarter of a second. */
+  /** The current limit for {@link #load}. */
   private volatile int window = FREE;
 
   /** True if the clock stands still while a thread waits, as in the simulator. */
@@ -55,6 +65,19 @@ public final class Admission {
   private volatile long answered;
   private long measuredAnswers;
   private long measuredAtNanos;
+  private long unmeasured;
+  private double weightedNanos;
+
+  /** The mean latency without a queue. */
+  private long baseNanos;
+
+  /** The result of {@link #enter}. */
+  public enum Entry {
+    WITHIN_LIMIT,
+    /** Admitted because its caller cannot wait, or has waited in vain. */
+    BEYOND_LIMIT,
+    REFUSED
+  }
 
   /**
    * Creates an admission with no operations in flight.
@@ -62,56 +85,64 @@ public final class Admission {
    * @param most the absolute limit for operations in flight
    */
   public Admission(Environment environment, int most) {
+    this(environment, most, new AtomicInteger(), new AtomicLong());
+  }
+
+  private Admission(Environment environment, int most, AtomicInteger inFlight, AtomicLong bytes) {
+    this.inFlight = inFlight;
+    this.bytes = bytes;
     this.environment = environment;
     this.most = most;
     this.measuredAtNanos = environment.clock().monotonicNanos();
   }
 
+  /** Another queue under the same absolute limits, for operations that must not wait for these. */
+  public Admission lane() {
+    return new Admission(environment, most, inFlight, bytes);
+  }
+
   /**
-   * Admits an operation, perhaps after a wait; false if the absolute limit is reached.
+   * Admits an operation, perhaps after a wait; refuses it at the absolute limit.
    *
    * @param itsBytes memory that the operation holds
    */
-  public boolean enter(long timeoutNanos, long itsBytes) {
-    if (take(itsBytes) <= window() && bytes.get() <= maxBytes) {
-      return true;
+  public Entry enter(long timeoutNanos, long itsBytes) {
+    if (isFull(itsBytes) && !timeStands && !environment.inEventLoop()) {
+      awaitTurn(timeoutNanos, itsBytes);
     }
-    giveBack(itsBytes);
-    if (!timeStands && !environment.inEventLoop()) {
-      awaitTurn(timeoutNanos);
+    Entry entry = isFull(itsBytes) ? Entry.BEYOND_LIMIT : Entry.WITHIN_LIMIT;
+    if (count(1, itsBytes) <= most) {
+      return entry;
     }
-    if (take(itsBytes) <= most) {
-      return true;
-    }
-    giveBack(itsBytes);
-    return false;
+    count(-1, itsBytes);
+    return Entry.REFUSED;
   }
 
-  private int take(long itsBytes) {
-    bytes.addAndGet(itsBytes);
-    return inFlight.incrementAndGet();
+  private int count(int sign, long itsBytes) {
+    bytes.addAndGet(sign * itsBytes);
+    load.addAndGet(sign * weightOf(itsBytes));
+    return inFlight.addAndGet(sign);
   }
 
-  private int giveBack(long itsBytes) {
-    bytes.addAndGet(-itsBytes);
-    return inFlight.decrementAndGet();
+  private static int weightOf(long itsBytes) {
+    return 1 + (int) (itsBytes / BYTES_PER_OPERATION);
   }
 
   private int window() {
     return stalled ? Math.max(window, STALLED) : window;
   }
 
-  private boolean isFull() {
-    return inFlight.get() >= window() || bytes.get() > maxBytes;
+  private boolean isFull(long itsBytes) {
+    return load.get() >= window() || itsBytes > 0 && bytes.get() > maxBytes;
   }
 
-  private void awaitTurn(long timeoutNanos) {
+  private void awaitTurn(long timeoutNanos, long itsBytes) {
     long startNanos = environment.clock().monotonicNanos();
     long heardNanos = startNanos;
     long heard = answered;
     waiting.incrementAndGet();
     try {
-      while (isFull()) {
+      while (isFull(itsBytes)) {
         long beforeNanos = environment.clock().monotonicNanos();
         if (beforeNanos - startNanos > Math.min(timeoutNanos, MAX_WAIT_NANOS)) {
           return;
@@ -141,28 +172,38 @@ public final class Admission {
    *
    * @param isAnswer whether the store has answered, rather than abandoned the operation
    * @param itsBytes the same value as for {@link #enter}
+   * @param tookNanos its latency; 0 if it has asked no other node
    */
-  public void leave(boolean isAnswer, long itsBytes) {
-    giveBack(itsBytes);
+  public void leave(boolean isAnswer, long itsBytes, long tookNanos) {
+    count(-1, itsBytes);
     if (isAnswer) {
+      int weight = weightOf(itsBytes);
       stalled = false;
-      answered++;
-      if (answered % LOOK_EVERY == 0) {
+      answered += weight;
+      weightedNanos += (double) weight * tookNanos;
+      unmeasured += weight;
+      if (unmeasured >= LOOK_EVERY) {
+        unmeasured = 0;
         measure(environment.clock().monotonicNanos());
       }
     }
-    if (waiting.get() > 0 && !isFull() && turn.availablePermits() < waiting.get()) {
+    if (waiting.get() > 0 && !isFull(itsBytes) && turn.availablePermits() < waiting.get()) {
       turn.release();
     }
   }
 
   private void measure(long nowNanos) {
     long tookNanos = nowNanos - measuredAtNanos;
-    if (tookNanos >= MEASURE_NANOS) {
-      long aQuarterSecond = (answered - measuredAnswers) * 250_000_000L / tookNanos;
-      window = (int) Math.max(FREE, Math.min(most, aQuarterSecond));
+    if (tookNanos >= Math.max(MEASURE_NANOS, baseNanos)) {
+      long done = answered - measuredAnswers;
+      long meanNanos = (long) (weightedNanos / done);
+      // The smallest limit builds no queue, so the latency is then that of the way.
+      baseNanos = window == FREE ? meanNanos : Math.min(baseNanos, meanNanos);
+      long spanNanos = Math.min(STALLED_NANOS, QUEUE_NANOS + 2 * baseNanos);
+      window = (int) Math.max(FREE, Math.min(most, done * spanNanos / tookNanos));
       measuredAnswers = answered;
       measuredAtNanos = nowNanos;
+      weightedNanos = 0;
     }
   }
 
@@ -171,7 +212,7 @@ public final class Admission {
     return inFlight.get();
   }
 
-  /** The reason why {@link #enter} returned false. */
+  /** The reason why {@link #enter} has refused. */
   public String refusal() {
     return most + " operations are in flight, the maximum";
   }

@@ -4,6 +4,7 @@ import java.util.Iterator;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
+import java.util.function.IntPredicate;
 
 /**
  * Runs many operations, a limited number at a time: each that ends starts the next. Thread-safe.
@@ -13,6 +14,7 @@ public final class Bulk<T> {
 
   private final Iterator<? extends T> rest;
   private final Function<T, CompletableFuture<?>> operation;
+  private final IntPredicate hasRoom;
   private final CompletableFuture<Void> done = new CompletableFuture<>();
   private final AtomicInteger inFlight = new AtomicInteger();
 
@@ -21,7 +23,11 @@ public final class Bulk<T> {
 
   private volatile Throwable failure;
 
-  private Bulk(Iterator<? extends T> all, Function<T, CompletableFuture<?>> operation) {
+  private Bulk(
+      Iterator<? extends T> all,
+      IntPredicate hasRoom,
+      Function<T, CompletableFuture<?>> operation) {
+    this.hasRoom = hasRoom;
     this.rest = all;
     this.operation = operation;
   }
@@ -37,7 +43,7 @@ public final class Bulk<T> {
     }
     int answered = 1;
     do {
-      while (failure == null && inFlight.get() < AT_ONCE && rest.hasNext()) {
+      while (failure == null && hasRoom.test(inFlight.get()) && rest.hasNext()) {
         inFlight.incrementAndGet();
         begin(rest.next()).whenComplete(this::ended);
       }
@@ -75,7 +81,13 @@ public final class Bulk<T> {
    */
   public static <T> CompletableFuture<Void> each(
       Iterable<? extends T> all, Function<T, CompletableFuture<?>> operation) {
-    return new Bulk<T>(all.iterator(), operation).run();
+    return new Bulk<T>(all.iterator(), count -> count < AT_ONCE, operation).run();
+  }
+
+  /** As {@link #each(Iterable, Function)}, for operations that {@code pace} counts. */
+  public static <T> CompletableFuture<Void> each(
+      Iterator<? extends T> all, BulkWindow pace, Function<T, CompletableFuture<?>> operation) {
+    return new Bulk<T>(all, count -> count == 0 || pace.hasRoom(count), operation).run();
   }
 
   /** The failure of an operation that the store does not support. */

@@ -95,12 +95,12 @@ public final class Calls {
   /** As {@link #begin(Duration, Work)}, for an operation that holds {@code bytes} of memory. */
   public <T> CompletableFuture<T> begin(Duration timeout, long bytes, Work<T> work) {
     long timeoutNanos = nanosOf(timeout);
-    if (!admission.enter(timeoutNanos, bytes)) {
+    if (admission.enter(timeoutNanos, bytes) == Admission.Entry.REFUSED) {
       return CompletableFuture.failedFuture(new RefusedException(admission.refusal()));
     }
     Result<T> result = new Result<>();
     CompletableFuture<T> reply = Reply.of(environment, result);
-    result.whenComplete((value, failure) -> admission.leave(failure == null, bytes));
+    result.whenComplete((value, failure) -> admission.leave(failure == null, bytes, 0));
     if (!scope.offer(() -> run(timeoutNanos, work, result))) {
       result.completeExceptionally(new RefusedException(store + " is closed"));
     }

@@ -14,7 +14,9 @@ import io.quorate.replication.cluster.Adoption;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -44,6 +46,14 @@ final class Copies implements AutoCloseable {
   private final Upkeep upkeep;
 
   private Keepers keepers;
+
+  /**
+   * The running copy to each peer, and those that follow it. A slow peer skips a checkpoint that has
+   * enough copies once a newer one of its job waits. Only looked up, never iterated.
+   */
+  private final Map<Line, Deque<Replication>> lines = new HashMap<>();
+
+  private record Line(NodeId peer, String job) {}
 
   /**
    * Copies of the checkpoints in {@code files}.
@@ -197,9 +207,33 @@ final class Copies implements AutoCloseable {
       NodeId peer = unused.poll();
       if (peer != null) {
         busy.hold(info.id());
-        push(peer, info, PUSH_ATTEMPTS)
-            .whenCompleteAsync((done, failure) -> pushed(peer, failure), loop);
+        Line line = new Line(peer, Retention.jobOf(info));
+        Deque<Replication> waiting = lines.computeIfAbsent(line, first -> new ArrayDeque<>());
+        waiting.stream().skip(1).filter(older -> older.result.isDone()).toList().forEach(older -> {
+          waiting.remove(older);
+          busy.release(older.info.id());
+        });
+        waiting.add(this);
+        if (waiting.size() == 1) {
+          begin(line);
+        }
       }
+    }
+
+    private void begin(Line line) {
+      push(line.peer, info, PUSH_ATTEMPTS)
+          .whenCompleteAsync(
+              (done, failure) -> {
+                Deque<Replication> waiting = lines.get(line);
+                waiting.remove();
+                if (waiting.isEmpty()) {
+                  lines.remove(line);
+                } else {
+                  waiting.element().begin(line);
+                }
+                pushed(line.peer, failure);
+              },
+              loop);
     }
 
     private void pushed(NodeId peer, Throwable failure) {

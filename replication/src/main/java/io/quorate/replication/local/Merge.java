@@ -50,8 +50,7 @@ final class Merge {
       return;
     }
     long garbage = store.logBytes() - store.liveBytes() - files.segmentBytes();
-    boolean due =
-        garbage > store.liveBytes() + files.segmentBytes() || isDueForRoom(oldest, garbage);
+    boolean due = garbage > store.liveBytes() || isDueForRoom(oldest, garbage);
     if (due && oldest < store.tailSegment()) {
       running = true;
       next(oldest, RecordFormat.SEGMENT_HEADER_BYTES);

@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
+import java.util.function.Function;
 
 /**
  * The operations that all replicated maps of this library support, and that another database can
@@ -95,10 +96,22 @@ public interface KeyValue<K, V> extends AutoCloseable {
    * @param keys is copied, but the keys themselves must not change until the future completes
    */
   default CompletableFuture<Map<K, Versioned<V>>> getAll(Collection<? extends K> keys) {
+    return getEach(keys, this::get);
+  }
+
+  /** As {@link #getAll(Collection)}, with {@code options} for each read. */
+  default CompletableFuture<Map<K, Versioned<V>>> getAll(
+      Collection<? extends K> keys, ReadOptions options) {
+    required("options", options);
+    return getEach(keys, key -> get(key, options));
+  }
+
+  private CompletableFuture<Map<K, Versioned<V>>> getEach(
+      Collection<? extends K> keys, Function<K, CompletableFuture<Versioned<V>>> get) {
     Map<K, Versioned<V>> found = Collections.synchronizedMap(new LinkedHashMap<>());
     List<K> wanted = new ArrayList<>(required("keys", keys));
     wanted.forEach(key -> found.put(key, Versioned.absent()));
-    return Bulk.each(wanted, (K key) -> get(key).thenAccept(its -> found.put(key, its)))
+    return Bulk.each(wanted, (K key) -> get.apply(key).thenAccept(its -> found.put(key, its)))
         .thenApply(read -> found);
   }
 

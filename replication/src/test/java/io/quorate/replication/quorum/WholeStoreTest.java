@@ -3,6 +3,8 @@ package io.quorate.replication.quorum;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.Environment;
+import io.quorate.core.MemoryBudget;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.replication.Versioned;
@@ -16,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 
 /** Operations on all keys: counting, visiting, bulk writes and reads, backup and restore. */
@@ -67,8 +70,16 @@ class WholeStoreTest {
   /** The keys of a page are visited at one moment of virtual time. */
   @Test
   void a_visit_holds_the_values_of_few_keys_at_a_time() {
-    try (QuorumCluster cluster = new QuorumCluster(3, 3).ready()) {
-      await(cluster, cluster.store(0).putAll(entries(450)));
+    Function<Environment, QuorumOptions> smallHeap =
+        environment -> {
+          MemoryBudget.limit(environment, 4 << 20);
+          return QuorumOptions.in("store");
+        };
+    Placement all = Placement.everywhere(1, QuorumCluster.ids(3));
+    try (QuorumCluster cluster = new QuorumCluster(3, 3, all, smallHeap).ready()) {
+      Map<String, String> large = new TreeMap<>(entries(450));
+      large.replaceAll((key, value) -> "x".repeat(20_000));
+      await(cluster, cluster.store(0).putAll(large));
       Map<Long, Integer> pages = new TreeMap<>();
 
       await(

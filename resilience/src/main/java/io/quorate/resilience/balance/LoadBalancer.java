@@ -16,6 +16,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -399,6 +400,24 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
   /** Share of the weight that is available, 0 to 1: neither draining nor unhealthy nor ejected. */
   public double availability() {
     return roster.current().availability;
+  }
+
+  /**
+   * Returns whether another healthy replica is in doubt only because no call has tried it for a
+   * minute since its ejection ended.
+   */
+  boolean hasIdleBesides(T target) {
+    long thenNanos = clock.getAsLong() - TimeUnit.MINUTES.toNanos(1);
+    List<Member<T>> idle = new ArrayList<>();
+    roster.forEach(
+        member -> {
+          if (member.healthy && !member.draining && member.pause.isOver(thenNanos)) {
+            idle.add(member);
+          }
+        });
+    return idle.stream()
+        .filter(member -> member.inFlight() == 0 && member.replica.weight() > 0)
+        .anyMatch(member -> (member.ejected || member.onProbation) && !member.target.equals(target));
   }
 
   /** Returns whether nothing is known of the replicas yet, or there has never been one. */

@@ -324,7 +324,7 @@ public final class RollingDeploy<T> {
                     !stats.replica().target().equals(target)
                         && stats.replica().weight() > 0
                         && isWell(stats.state()));
-    if (!another) {
+    if (!another && !balancer.hasIdleBesides(target)) {
       throw new IllegalStateException("no other replica is available to take over from " + target);
     }
   }

@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /** The evidence about the versions on trial. Guarded by the lock of {@link SplitRouter}. */
 final class Canaries {
@@ -36,6 +37,9 @@ final class Canaries {
     final String version;
     final Comparison comparison;
 
+    /** The same without refusals, which may hide other failures if they hit both versions. */
+    final Comparison accepted;
+
     /** Calls without a verdict, the oldest first. */
     final Set<Call> pending = new LinkedHashSet<>();
 
@@ -45,6 +49,7 @@ final class Canaries {
     Trial(String version, long nowNanos) {
       this.version = version;
       this.comparison = new Comparison(nowNanos);
+      this.accepted = new Comparison(nowNanos);
     }
   }
 
@@ -99,6 +104,9 @@ final class Canaries {
     }
     if (verdict == Verdict.ANSWERED || verdict.isAgainstTarget()) {
       trials.values().forEach(trial -> trial.comparison.addPeer(verdict.isAgainstTarget()));
+      if (verdict != Verdict.REFUSED) {
+        trials.values().forEach(trial -> trial.accepted.addPeer(verdict.isAgainstTarget()));
+      }
     }
   }
 
@@ -107,6 +115,9 @@ final class Canaries {
     call.trial.pending.remove(call);
     if (!call.isJudged && (verdict == Verdict.ANSWERED || verdict.isAgainstTarget())) {
       call.trial.comparison.addCandidate(verdict.isAgainstTarget(), nowNanos);
+      if (verdict != Verdict.REFUSED) {
+        call.trial.accepted.addCandidate(verdict.isAgainstTarget(), nowNanos);
+      }
     }
     call.isJudged = true;
   }
@@ -115,9 +126,9 @@ final class Canaries {
    * Records a call that the main version has failed too. Such calls count, as they do for the main
    * version, but once for each user: all requests of one user go to the same version.
    */
-  void failedAtBoth(Call call, String user, long nowNanos) {
+  void failedAtBoth(Call call, Verdict verdict, String user, long nowNanos) {
     Set<String> users = call.trial.failingUsers;
-    end(call, user.isEmpty() || users.add(user) ? Verdict.FAILED : Verdict.INVALID, nowNanos);
+    end(call, user.isEmpty() || users.add(user) ? verdict : Verdict.INVALID, nowNanos);
     if (users.size() > MAX_USERS) {
       users.remove(users.iterator().next());
     }
@@ -136,9 +147,10 @@ final class Canaries {
       oldest.remove();
       end(pending, Verdict.TIMED_OUT, nowNanos);
     }
-    return trials.get(trial.version) == trial
-            && trial.comparison.result() == Comparison.Result.WORSE
-        ? Optional.of(trial.comparison.toString())
-        : Optional.empty();
+    return Stream.of(trial.comparison, trial.accepted)
+        .filter(each -> trials.get(trial.version) == trial)
+        .filter(each -> each.result() == Comparison.Result.WORSE)
+        .findFirst()
+        .map(Comparison::toString);
   }
 }

@@ -283,6 +283,7 @@ public final class SplitRouter {
       boolean hadTime =
           !isDone()
               && !(ModelServer.unwrapped(failure) instanceof RejectedException.DeadlineExceeded);
+      Verdict blame = ofTrial == Verdict.REFUSED ? ofTrial : Verdict.FAILED;
       boolean hasOtherCalls = split.percentOf(split.main()) > 0;
       record(
           now -> {
@@ -293,9 +294,9 @@ public final class SplitRouter {
               return;
             }
             if (ofMain == Verdict.ANSWERED || !hadTime && ofTrial.isAgainstTarget()) {
-              canaries.end(trial.get(), Verdict.FAILED, now);
+              canaries.end(trial.get(), blame, now);
             } else if (ofMain.isAgainstTarget() && ofTrial.isAgainstTarget()) {
-              canaries.failedAtBoth(trial.get(), user, now);
+              canaries.failedAtBoth(trial.get(), blame, user, now);
             } else {
               canaries.end(trial.get(), Verdict.INVALID, now);
             }

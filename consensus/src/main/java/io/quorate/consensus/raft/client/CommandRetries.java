@@ -13,10 +13,14 @@ import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.InFlight;
+import io.quorate.core.callback.Wakeup;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -48,6 +52,8 @@ public final class CommandRetries<C, R> {
   /** Replicas keep the results of all commands after an unanswered one, so the wait is limited. */
   private static final int MAX_AFTER_EXTENDED = 10_000;
 
+  private static final String OVERLOADED = "overloaded: earlier commands are still under way";
+
   public static final int MAX_BATCH_BYTES = 512 << 10;
 
   private final Routes<R> routes;
@@ -72,7 +78,13 @@ public final class CommandRetries<C, R> {
   /** True once a command had less time than usual. */
   private volatile boolean shortened;
 
-  private List<Operation<R>> ready = new ArrayList<>();
+  private final Deque<Operation<R>> ready = new ArrayDeque<>();
+  private final CommandWindow window;
+  private final Wakeup roomFreed;
+
+  /** True while commands wait for room in the window. */
+  private volatile boolean held;
+
   private long session;
   private boolean opening;
   private long nextSequence;
@@ -144,6 +156,8 @@ public final class CommandRetries<C, R> {
     this.own = own;
     this.options = options;
     this.timeoutNanos = options.operationTimeout().toNanos();
+    this.window = new CommandWindow(timeoutNanos, routes.nowNanos());
+    this.roomFreed = new Wakeup(loop, this::proceed);
     this.nextSequence = routes.firstSequence();
     this.budget = routes.budget();
     this.memory = budget.account("waiting commands");
@@ -248,6 +262,9 @@ public final class CommandRetries<C, R> {
   public void leaderChanged() {
     opening = false;
     pauseNanos = 0;
+    window.restart(routes.nowNanos());
+    List<Operation<R>> unsent = List.copyOf(ready);
+    ready.clear();
     for (Operation<R> operation : operations.all()) {
       if (operation.underWay) {
         operation.underWay = false;
@@ -255,6 +272,7 @@ public final class CommandRetries<C, R> {
         ready.add(operation);
       }
     }
+    ready.addAll(unsent);
     drain();
   }
 
@@ -289,7 +307,9 @@ public final class CommandRetries<C, R> {
 
   /** The reason why {@code late} has not been accepted until now. */
   private String whyNot(Operation<R> late) {
-    return late.refusal == null ? routes.whyNoLeader() : late.refusal.getMessage();
+    return late.refusal != null
+        ? late.refusal.getMessage()
+        : held ? OVERLOADED : routes.whyNoLeader();
   }
 
   /** Fails everything, now and from now on. */
@@ -303,6 +323,24 @@ public final class CommandRetries<C, R> {
       applied = true;
     }
     memory.release(operation.command.length + MEMORY_BYTES);
+    leaveWindow(operation, successful);
+  }
+
+  private void leaveWindow(Operation<R> operation, boolean successful) {
+    CommandWindow.Batch batch = operation.batch;
+    if (batch != null) {
+      operation.batch = null;
+      // The answer to a repeated command may belong to any attempt, so it measures nothing.
+      batch.ended(successful && !operation.uncertain, routes.nowNanos());
+      if (held) {
+        roomFreed.wake();
+      }
+    }
+  }
+
+  /** The time to wait for the answer to an attempt: {@code least}, or longer on a slow path. */
+  public Duration patience(Duration least) {
+    return Duration.ofNanos(Math.max(least.toNanos(), window.expectedNanos()));
   }
 
   /** An attempt did not succeed: it is made again, unless that could apply the command twice. */
@@ -315,6 +353,7 @@ public final class CommandRetries<C, R> {
       return;
     }
     operation.underWay = false;
+    leaveWindow(operation, false);
     operation.uncertain |= cause.mayHaveTakenEffect();
     operation.refusal = cause;
     if (!cause.mayHaveTakenEffect()) {
@@ -350,12 +389,7 @@ public final class CommandRetries<C, R> {
 
   private void begin(List<Operation<R>> arrived) {
     arrived.forEach(operation -> operation.sequence = nextSequence++);
-    Optional<NodeId> leader = routes.leader();
-    if (ready.isEmpty() && session != 0 && leader.isPresent() && !isPaused(routes.nowNanos())) {
-      send(leader.get(), arrived);
-    } else {
-      ready.addAll(arrived);
-    }
+    ready.addAll(arrived);
     proceed();
   }
 
@@ -365,6 +399,7 @@ public final class CommandRetries<C, R> {
   }
 
   private void proceed() {
+    held = false;
     if (!ready.isEmpty() && !isPaused(routes.nowNanos())) {
       routes.leader().ifPresent(this::sendReady);
     }
@@ -378,8 +413,25 @@ public final class CommandRetries<C, R> {
       openSession(leader);
       return;
     }
-    List<Operation<R>> sending = ready;
-    ready = new ArrayList<>();
+    long nowNanos = routes.nowNanos();
+    // Set before the room is read, so that a batch which ends meanwhile wakes this loop.
+    held = true;
+    long roomBytes = window.roomBytes(nowNanos);
+    // A command that is refused at once returns to the queue, and must not be sent again now.
+    List<Operation<R>> sending = new ArrayList<>(ready.size());
+    for (Operation<R> next = ready.peek(); next != null; next = ready.peek()) {
+      if (next.isDone()) {
+        ready.remove();
+      } else if (roomBytes > 0) {
+        roomBytes -= next.command.length + OVERHEAD_BYTES;
+        sending.add(ready.remove());
+      } else if (!next.uncertain && next.deadlineNanos() - nowNanos < window.expectedNanos()) {
+        ready.remove().fail(new RefusedException(OVERLOADED));
+      } else {
+        break;
+      }
+    }
+    held = !ready.isEmpty();
     send(leader, sending);
   }
 
@@ -390,11 +442,8 @@ public final class CommandRetries<C, R> {
     List<Operation<R>> sent = new ArrayList<>(sending.size());
     int bytes = 0;
     for (Operation<R> operation : sending) {
-      if (operation.isDone()) {
-        continue;
-      }
       if (bytes > 0 && bytes + operation.command.length > MAX_BATCH_BYTES) {
-        routes.send(leader, batch, sent);
+        send(leader, batch, sent, bytes);
         batch = new ArrayList<>();
         sent = new ArrayList<>();
         bytes = 0;
@@ -411,8 +460,18 @@ public final class CommandRetries<C, R> {
       sent.add(operation);
     }
     if (!batch.isEmpty()) {
-      routes.send(leader, batch, sent);
+      send(leader, batch, sent, bytes);
     }
+  }
+
+  private void send(NodeId leader, List<Proposal> batch, List<Operation<R>> sent, int bytes) {
+    Operation<R> last = sent.get(sent.size() - 1);
+    last.batch = window.sent(bytes, routes.nowNanos());
+    if (last.isDone()) {
+      // The answer to an earlier attempt has arrived on another thread.
+      leaveWindow(last, false);
+    }
+    routes.send(leader, batch, sent);
   }
 
   private void openSession(NodeId leader) {

@@ -287,7 +287,7 @@ public final class GroupClient<C, R> {
           .attempt(
               host,
               out.toByteArray(),
-              options.electionTimeout().multipliedBy(TIMEOUTS_PER_ATTEMPT),
+              commands.patience(options.electionTimeout().multipliedBy(TIMEOUTS_PER_ATTEMPT)),
               tell)
           .whenComplete(
               (answer, error) -> {

@@ -24,6 +24,9 @@ public final class Operation<R> extends InFlight.Operation implements Completion
   public long session;
   public long sequence;
 
+  /** The batch that this command has ended, in its last attempt; otherwise null. */
+  volatile CommandWindow.Batch batch;
+
   /** True if an attempt is in progress. */
   boolean underWay;
 

@@ -129,7 +129,8 @@ public final class Callers<C, R> implements CommandRetries.Routes<R>, ReadQueue.
 
   @Override
   public void send(NodeId leader, List<Proposal> batch, List<? extends Completion<R>> completions) {
-    relay.send(leader, batch, completions);
+    Duration least = state.node().options().electionTimeout().multipliedBy(4);
+    relay.send(leader, batch, completions, client.patience(least));
   }
 
   @Override

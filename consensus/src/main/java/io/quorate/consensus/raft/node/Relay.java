@@ -49,7 +49,11 @@ final class Relay<C, R> {
   }
 
   /** Passes the commands of this node to {@code leader}, which may be this node. */
-  void send(NodeId leader, List<Proposal> batch, List<? extends Completion<R>> completions) {
+  void send(
+      NodeId leader,
+      List<Proposal> batch,
+      List<? extends Completion<R>> completions,
+      Duration patience) {
     if (leader.equals(state.self())) {
       proposals.propose(batch, completions);
       return;
@@ -58,7 +62,7 @@ final class Relay<C, R> {
     wire.int64(group.id());
     Forwarding.writeBatch(wire, batch);
     node.endpoint()
-        .request(leader, wire.toByteArray(), options.electionTimeout().multipliedBy(4))
+        .request(leader, wire.toByteArray(), patience)
         .whenComplete(
             (answer, error) -> {
               if (error != null) {

@@ -104,6 +104,7 @@ final class Publisher {
   private final EventLoop loop;
   private final BusOptions options;
   private final String producer;
+  private final BatchLimit batchLimit;
   private final InFlight<Waiting> messages;
   private final AtomicInteger pending = new AtomicInteger();
   private final Admission memory;
@@ -127,6 +128,7 @@ final class Publisher {
     this.loop = loop;
     this.options = options;
     this.producer = producer;
+    this.batchLimit = new BatchLimit(options);
     this.memory = memory;
     this.messages =
         new InFlight<>(loop, this::begin, this::close).expiring(bus::nowNanos, this::expire);
@@ -228,7 +230,7 @@ final class Publisher {
         && batch.size() < options.maxBatch()
         && (takesLater || lane.queue.peek().message.deliverAt().isPresent() == later)) {
       bytes += encodedBytes(lane.queue.peek().message);
-      if (!batch.isEmpty() && bytes > options.maxBatchBytes()) {
+      if (!batch.isEmpty() && bytes > batchLimit.bytes()) {
         break;
       }
       batch.add(lane.queue.poll());
@@ -296,6 +298,7 @@ final class Publisher {
                 return;
               }
               if (failure == null) {
+                batchLimit.ended(bus.nowNanos() - lane.sentNanos, lanes.size() == 1);
                 lane.gathering.answered(lane.inFlight.size(), lane.sentNanos, bus.nowNanos());
                 complete(lane, outcomes);
               } else {

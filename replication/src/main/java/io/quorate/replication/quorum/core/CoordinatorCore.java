@@ -59,6 +59,11 @@ public final class CoordinatorCore {
     /** The replica lets an operation wait: to be found out why. */
     default void isSilent(NodeId replica) {}
 
+    /** Returns whether a write of {@code operation} would wait too long for the replica's link. */
+    default boolean isOverloaded(NodeId replica, long operation) {
+      return false;
+    }
+
     /** Why the replica does not answer, as far as that is known. */
     default String whySilent(NodeId replica) {
       return "it has not answered";
@@ -113,6 +118,12 @@ public final class CoordinatorCore {
   /** Returns whether anything waits for {@link #tick}. */
   public boolean isIdle() {
     return operations.isEmpty();
+  }
+
+  /** Returns whether answers to requests with this number still count. */
+  public boolean awaits(long wireId) {
+    Operation operation = operations.get(Operation.idOf(wireId));
+    return operation != null && operation.wireId() == wireId;
   }
 
   /** Begins an operation under the placement of {@code epoch}. */
@@ -374,6 +385,15 @@ public final class CoordinatorCore {
   }
 
   private void write(Operation operation, Cell cell, long nowNanos) {
+    long able = operation.plan.all();
+    for (int i = 0; i < operation.plan.replicas().size(); i++) {
+      able &= effects.isOverloaded(operation.plan.replicas().get(i), operation.id) ? ~(1L << i) : -1;
+    }
+    if (able != operation.plan.all() && !Quota.allMet(operation.plan.write(), able)) {
+      List<NodeId> slow = operation.plan.nodesOf(operation.plan.all() & ~able);
+      end(operation, new Outcome.Refused("overloaded: earlier writes still wait for " + slow));
+      return;
+    }
     operation.phase = Operation.Phase.WRITE;
     operation.cell = cell;
     operation.refused = 0;
@@ -481,7 +501,8 @@ public final class CoordinatorCore {
     }
     long before = operation.asked;
     askOneMore(operation, nowNanos);
-    if (operation.fetching && waitedNanos > peers.patienceNanos()) {
+    if (operation.fetching && (!operation.fetchesFromAll || mayResend(operation, waitedNanos))) {
+      operation.fetchesFromAll = true;
       operation.fetching = false;
       decideByOthers(operation, nowNanos);
     }

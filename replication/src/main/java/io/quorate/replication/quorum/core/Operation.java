@@ -93,6 +93,9 @@ public final class Operation {
   /** True if a replica was asked for the value of the version that is to be returned. */
   boolean fetching;
 
+  /** True once all holders were asked for that value. */
+  boolean fetchesFromAll;
+
   public Operation(
       long id,
       Kind kind,
@@ -149,6 +152,7 @@ public final class Operation {
     lagging = 0;
     lags = 0;
     fetching = false;
+    fetchesFromAll = false;
   }
 
   /**

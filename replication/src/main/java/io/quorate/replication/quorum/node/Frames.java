@@ -23,6 +23,7 @@ final class Frames implements AutoCloseable {
   static final String SERVICE = "quorum";
   private static final int FRAME_BYTES = 256 << 10;
   private static final int EMPTY_BYTES = 9;
+  private static final int LARGE_BYTES = 16 << 10;
 
   /** Limit for the number of idle lanes that keep their buffers. */
   private static final int MAX_IDLE_LANES = 16;
@@ -101,6 +102,14 @@ final class Frames implements AutoCloseable {
     if (lane.replies.size() == 0) {
       lane.repliesTo = incarnation;
       QuorumFrames.begin(lane.replies, incarnation);
+    }
+    if (bytes > LARGE_BYTES && endpoint.isCrowded(to)) {
+      // The coordinator asks again later; a full queue would refuse heartbeats too.
+      QuorumFrames.write(
+          lane.replies,
+          new QuorumMessage.Refused(reply.operation(), QuorumMessage.Reason.NOT_CAUGHT_UP, 0));
+      written(to, lane.replies);
+      return;
     }
     // Of a value that cannot be carried the peer hears that it is not to be had here.
     QuorumFrames.write(

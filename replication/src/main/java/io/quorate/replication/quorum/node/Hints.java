@@ -33,7 +33,7 @@ final class Hints {
   private static final int KEYS_PER_TURN = 256;
 
   /** No placement has this epoch, so replicas of all releases refuse it without a sync. */
-  private static final long NO_EPOCH = 0;
+  static final long NO_EPOCH = 0;
 
   private final HintLog hintLog;
   private final QuorumNode node;

@@ -54,6 +54,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -65,6 +66,9 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   private static final Logger log =
       LoggerFactory.getLogger("io.quorate.replication.quorum.QuorumNode");
   private static final long TICK_NANOS = 5_000_000;
+
+  /** A write is refused if earlier ones have waited for more than one such part of its time. */
+  private static final int PARTS_OF_TIMEOUT = 6;
 
   /**
    * The time that running operations have once the store closes; the environment waits for two
@@ -93,6 +97,11 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   private final Queue<Submission> submitted = new ConcurrentLinkedQueue<>();
   private final Wakeup submissions;
   private final Admission admission;
+
+  /** One lane for the reads and one for the writes of each level, which differ in latency. */
+  private final List<Admission> lanes;
+
+  private final WriteQueues writes;
 
   /** Of this store's metrics. */
   private final String[] labels;
@@ -140,6 +149,8 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
       byte[] value,
       long ttlMillis,
       long timeoutNanos,
+      long enteredNanos,
+      Admission.Entry entry,
       CompletableFuture<CoordinatorCore.Outcome> result) {
     long bytes() {
       return value == null ? 0 : value.length;
@@ -168,6 +179,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
     StoreName name = new StoreName(options.name());
     this.labels = name.labels();
     this.admission = new Admission(environment, options.limits().maxOperations());
+    this.lanes = Stream.generate(admission::lane).limit(2L * Consistency.values().length).toList();
     this.calls = new Calls(environment, loop, "the store", options.limits().maxOperations());
     this.frames =
         new Frames(
@@ -177,6 +189,12 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
             identity.epoch(),
             new LeftOut(environment.metrics(), name.service(Frames.SERVICE)),
             this);
+    this.writes =
+        new WriteQueues(
+            environment.clock(),
+            frames::request,
+            coordinator::awaits,
+            () -> Window.of(environment));
     this.hints = new Hints(hintLog, this, scope, () -> Window.of(environment));
     this.repair =
         new Repair(
@@ -268,6 +286,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   private void replan() {
     topology().state().nodes().forEach(environment.transport()::reserveConnection);
     hints.placementChanged();
+    writes.retain(topology().state().nodes());
     zoneMemory.placementChanged();
     nodeChanges.ifPresent(NodeChanges::placementChanged);
     coordinator.replan(topology().epoch(), scope.nowNanos());
@@ -341,15 +360,28 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
       result.completeExceptionally(new RefusedException("the store is closed"));
       return result;
     }
-    if (!admission.enter(timeoutNanos, value == null ? 0 : value.length)) {
+    Admission.Entry entry =
+        laneOf(kind, level).enter(timeoutNanos, value == null ? 0 : value.length);
+    if (entry == Admission.Entry.REFUSED) {
       result.completeExceptionally(new RefusedException(admission.refusal()));
       return result;
     }
-    submitted.add(new Submission(kind, key, level, value, ttlMillis, timeoutNanos, result));
+    submitted.add(
+        new Submission(
+            kind, key, level, value, ttlMillis, timeoutNanos, scope.nowNanos(), entry, result));
     if (!submissions.wake()) {
       refuseSubmitted();
     }
     return result;
+  }
+
+  private Admission laneOf(Operation.Kind kind, Consistency level) {
+    return lanes.get(2 * level.ordinal() + (kind == Operation.Kind.GET ? 0 : 1));
+  }
+
+  private void leave(Submission submission, boolean isAnswer) {
+    long tookNanos = scope.nowNanos() - submission.enteredNanos;
+    laneOf(submission.kind, submission.level).leave(isAnswer, submission.bytes(), tookNanos);
   }
 
   private void drain() {
@@ -413,7 +445,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   }
 
   private void refuse(Submission submission, String reason) {
-    admission.leave(false, submission.bytes());
+    leave(submission, false);
     submission.result.completeExceptionally(new RefusedException(reason));
   }
 
@@ -472,9 +504,19 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   public void send(NodeId to, QuorumMessage.Request request) {
     if (to.equals(self)) {
       replica.handle(request, this::answerOwn);
+    } else if (request instanceof QuorumMessage.Write write && !Hints.isHint(write.operation())) {
+      writes.send(to, write);
     } else {
       frames.request(to, request);
     }
+  }
+
+  /** Callers that have waited for their turn are slowed down already, and are never refused. */
+  @Override
+  public boolean isOverloaded(NodeId replica, long operation) {
+    Submission submission = waiting.get(operation);
+    return submission.entry == Admission.Entry.BEYOND_LIMIT
+        && writes.waitedNanos(replica) > submission.timeoutNanos / PARTS_OF_TIMEOUT;
   }
 
   /** Sends {@code requests} without waiting for the end of the loop's turn. */
@@ -502,7 +544,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   @Override
   public void complete(long operation, CoordinatorCore.Outcome outcome) {
     Submission submission = waiting.remove(operation);
-    admission.leave(outcome instanceof CoordinatorCore.Outcome.Done, submission.bytes());
+    leave(submission, outcome instanceof CoordinatorCore.Outcome.Done);
     submission.result.complete(outcome);
     if (shutdown != null && !ended) {
       scope.execute(this::endIfIdle);
@@ -517,6 +559,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   @Override
   public void onConnected(NodeId peer) {
     hints.connected(peer);
+    writes.connected(peer);
   }
 
   @Override
@@ -553,7 +596,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
           hints.answered(from, reply);
         } else if (comparison.awaits(reply)) {
           comparison.answered(from, reply);
-        } else {
+        } else if (!writes.received(from, reply)) {
           coordinator.answered(from, reply, nowNanos);
         }
       }

@@ -12,6 +12,8 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
+import io.quorate.replication.calls.Bulk;
+import io.quorate.replication.calls.BulkWindow;
 import io.quorate.replication.calls.Requests;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.local.Cell;
@@ -32,8 +34,10 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 
 /**
  * Pages of the keys of all nodes together. Every node is asked for its versions. Once the answers
@@ -58,16 +62,13 @@ final class QuorumPages implements Handler, AutoCloseable {
   private static final long PATIENCE_NANOS = 10_000_000_000L;
 
   private static final long RETRY_NANOS = 200_000_000;
-  private static final int READS_AT_ONCE = 32;
 
   /** About how many keys and versions all nodes together report at once. */
   private static final int KEYS_PER_ROUND = 20_000;
 
-  /** Values can be large, and a page is in memory as a whole. */
-  private static final int VALUES_PER_PAGE = 100;
-
   private static final long READ_NANOS = 10_000_000_000L;
 
+  private final Environment environment;
   private final EventLoop loop;
   private final Clock clock;
   private final NodeId self;
@@ -88,6 +89,7 @@ final class QuorumPages implements Handler, AutoCloseable {
       QuorumNode node,
       CellTable table,
       QuorumOptions options) {
+    this.environment = environment;
     this.loop = loop;
     this.clock = environment.clock();
     this.self = environment.self();
@@ -189,6 +191,9 @@ final class QuorumPages implements Handler, AutoCloseable {
     /** The leaf behind these keys. */
     private int restEnd;
 
+    private final BulkWindow pace = new BulkWindow(environment);
+    private long pageBytes;
+
     @Override
     public CompletableFuture<Page> page(int from, boolean withValues) {
       if (rest.hasNext()) {
@@ -213,14 +218,35 @@ final class QuorumPages implements Handler, AutoCloseable {
 
     /** Reads the next values; the scan continues at {@code from} if there are more. */
     private CompletableFuture<Page> read(int from) {
-      List<Answers.Newest> next = new ArrayList<>();
-      while (rest.hasNext() && next.size() < VALUES_PER_PAGE) {
-        next.add(rest.next());
-      }
-      Page page = new Page(new ArrayList<>(), new TreeMap<>(), rest.hasNext() ? from : restEnd);
-      CompletableFuture<Page> result = new CompletableFuture<>();
-      new Reading(next.iterator(), page, result).more();
-      return result;
+      List<Page.Found> found = new ArrayList<>();
+      TreeMap<Key, String> unreadable = new TreeMap<>();
+      pageBytes = 0;
+      // A page is in memory as a whole.
+      Iterator<Answers.Newest> next =
+          Stream.generate(() -> pageBytes < pace.batchBytes() && rest.hasNext())
+              .takeWhile(more -> more)
+              .map(more -> rest.next())
+              .iterator();
+      return Bulk.each(next, pace, (Answers.Newest its) -> read(its, found, unreadable))
+          .thenApply(done -> new Page(found, unreadable, rest.hasNext() ? from : restEnd));
+    }
+
+    private CompletableFuture<?> read(
+        Answers.Newest its, List<Page.Found> found, Map<Key, String> unreadable) {
+      return pace.read(
+              size ->
+                  value(its)
+                      .thenAccept(
+                          cell -> {
+                            size.accept(cell.value().length);
+                            pageBytes += cell.value().length;
+                            found.add(new Page.Found(its.key(), cell));
+                          }))
+          .exceptionally(
+              failure -> {
+                unreadable.put(its.key(), Failures.cause(failure).getMessage());
+                return null;
+              });
     }
   }
 
@@ -259,47 +285,6 @@ final class QuorumPages implements Handler, AutoCloseable {
                 }
               },
               loop);
-    }
-  }
-
-  /** Reads the values of one page, some at a time. */
-  private final class Reading {
-    private final Iterator<Answers.Newest> rest;
-    private final Page page;
-    private final CompletableFuture<Page> result;
-    private int inFlight;
-    private boolean beginning;
-
-    Reading(Iterator<Answers.Newest> all, Page page, CompletableFuture<Page> result) {
-      this.rest = all;
-      this.page = page;
-      this.result = result;
-    }
-
-    void more() {
-      if (beginning) {
-        return;
-      }
-      beginning = true;
-      while (inFlight < READS_AT_ONCE && rest.hasNext()) {
-        Answers.Newest next = rest.next();
-        inFlight++;
-        value(next).whenComplete((cell, failure) -> took(next.key(), cell, failure));
-      }
-      beginning = false;
-      if (inFlight == 0 && !rest.hasNext()) {
-        result.complete(page);
-      }
-    }
-
-    private void took(Key key, Cell cell, Throwable failure) {
-      inFlight--;
-      if (failure == null) {
-        page.found().add(new Page.Found(key, cell));
-      } else {
-        page.unreadable().put(key, Failures.cause(failure).getMessage());
-      }
-      more();
     }
   }
 

@@ -14,6 +14,8 @@ import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
+import io.quorate.replication.calls.Bulk;
+import io.quorate.replication.calls.BulkWindow;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.Endings;
 import io.quorate.replication.calls.StoreName;
@@ -44,6 +46,11 @@ import io.quorate.replication.scan.Scan;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.time.Duration;
+import java.util.AbstractMap.SimpleImmutableEntry;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -55,6 +62,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.IntConsumer;
 
 /** Encodes and decodes keys and values around a {@link QuorumNode}. */
 public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
@@ -221,12 +229,60 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
 
   @Override
   public CompletableFuture<Versioned<V>> get(K key, ReadOptions options) {
-    Key its = values.keyOf(key);
-    Consistency level = required("options", options).consistency();
-    return gate.pass(options.timeout(), left -> get(its, level, Calls.nanosOf(left)));
+    return get(values.keyOf(key), required("options", options), bytes -> {});
   }
 
-  private CompletableFuture<Versioned<V>> get(Key its, Consistency level, long timeoutNanos) {
+  private CompletableFuture<Versioned<V>> get(Key key, ReadOptions options, IntConsumer size) {
+    return gate.pass(
+        options.timeout(), left -> get(key, options.consistency(), Calls.nanosOf(left), size));
+  }
+
+  @Override
+  public CompletableFuture<Map<K, Versioned<V>>> getAll(Collection<? extends K> keys) {
+    return getAll(keys, ReadOptions.at(Consistency.QUORUM));
+  }
+
+  @Override
+  public CompletableFuture<Map<K, Versioned<V>>> getAll(
+      Collection<? extends K> keys, ReadOptions options) {
+    required("options", options);
+    Map<K, Versioned<V>> found = Collections.synchronizedMap(new LinkedHashMap<>());
+    required("keys", keys).forEach(key -> found.put(key, Versioned.absent()));
+    BulkWindow pace = new BulkWindow(environment);
+    return Bulk.each(
+            new ArrayList<>(found.keySet()).iterator(),
+            pace,
+            (K key) ->
+                pace.read(size -> get(values.keyOf(key), options, size))
+                    .thenAccept(its -> found.put(key, its)))
+        .thenApply(read -> found);
+  }
+
+  @Override
+  public CompletableFuture<Void> putAll(Map<? extends K, ? extends V> entries) {
+    return putAll(entries, WriteOptions.at(Consistency.QUORUM));
+  }
+
+  @Override
+  public CompletableFuture<Void> putAll(
+      Map<? extends K, ? extends V> entries, WriteOptions options) {
+    required("options", options);
+    List<Map.Entry<K, V>> copy = new ArrayList<>();
+    required("entries", entries)
+        .forEach((key, value) -> copy.add(new SimpleImmutableEntry<>(key, value)));
+    BulkWindow pace = new BulkWindow(environment);
+    return Bulk.each(
+        copy.iterator(),
+        pace,
+        (Map.Entry<K, V> entry) -> {
+          Key key = values.keyOf(entry.getKey());
+          byte[] bytes = values.bytesOf(entry.getValue());
+          return pace.write(bytes.length, () -> put(key, bytes, options));
+        });
+  }
+
+  private CompletableFuture<Versioned<V>> get(
+      Key its, Consistency level, long timeoutNanos, IntConsumer size) {
     long startNanos = environment.clock().monotonicNanos();
     Reply<Versioned<V>> reply = new Reply<>(environment);
     node.submit(Operation.Kind.GET, its, level, null, 0, timeoutNanos)
@@ -235,6 +291,9 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
               if (failure != null) {
                 reply.settle(null, failure);
                 return;
+              }
+              if (outcome instanceof CoordinatorCore.Outcome.Done done) {
+                size.accept(done.cell().value().length);
               }
               long tookNanos = environment.clock().monotonicNanos() - startNanos;
               read(its, outcome, Duration.ofNanos(Math.max(1, timeoutNanos - tookNanos)))
@@ -265,9 +324,11 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
 
   @Override
   public CompletableFuture<Tag> put(K key, V value, WriteOptions options) {
-    Key its = values.keyOf(key);
-    byte[] bytes = values.bytesOf(value);
-    Consistency level = required("options", options).consistency();
+    return put(values.keyOf(key), values.bytesOf(value), required("options", options));
+  }
+
+  private CompletableFuture<Tag> put(Key its, byte[] bytes, WriteOptions options) {
+    Consistency level = options.consistency();
     return gate.pass(
         options.timeout(),
         left -> Reply.of(environment, put(its, bytes, level, options.timeToLive(), left)));

@@ -75,10 +75,11 @@ public final class BalancedHttpClient extends HttpClient {
       HttpRequest request,
       HttpResponse.BodyHandler<T> handler,
       HttpResponse.PushPromiseHandler<T> pushes) {
-    OpenResponses<HttpResponse<T>> responses = new OpenResponses<>();
+    CallPicker<URI> picker = new CallPicker<>(replicas);
+    OpenResponses<HttpResponse<T>> responses = new OpenResponses<>(picker);
     CompletableFuture<HttpResponse<T>> call =
         guard.callAsync(
-            replicas,
+            picker,
             (replica, attempt) -> {
               responses.closeFailed();
               HttpRequest moved =
@@ -96,6 +97,7 @@ public final class BalancedHttpClient extends HttpClient {
                                   replica,
                                   response,
                                   response.statusCode(),
+                                  response.headers().firstValue("Retry-After"),
                                   () -> release(response.body())));
                         } catch (FailedResponse failed) {
                           judged.completeExceptionally(failed);

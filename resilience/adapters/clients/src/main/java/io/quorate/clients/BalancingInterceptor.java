@@ -5,6 +5,7 @@ import io.quorate.resilience.Picker;
 import java.io.IOException;
 import java.net.URI;
 import java.util.Objects;
+import java.util.Optional;
 import org.springframework.http.HttpRequest;
 import org.springframework.http.client.ClientHttpRequestExecution;
 import org.springframework.http.client.ClientHttpRequestInterceptor;
@@ -39,15 +40,19 @@ public final class BalancingInterceptor implements ClientHttpRequestInterceptor 
   @Override
   public ClientHttpResponse intercept(
       HttpRequest request, byte[] body, ClientHttpRequestExecution execution) throws IOException {
-    OpenResponses<ClientHttpResponse> responses = new OpenResponses<>();
+    CallPicker<URI> picker = new CallPicker<>(replicas);
+    OpenResponses<ClientHttpResponse> responses = new OpenResponses<>(picker);
     Guard.TargetWork<URI, Answer, IOException> attempt =
         replica -> {
           responses.closeFailed();
           ClientHttpResponse response = execution.execute(at(replica, request), body);
-          return new Answer(responses.add(replica, response, status(response), response));
+          int status = status(response);
+          Optional<String> pause =
+              Optional.ofNullable(response.getHeaders().getFirst("Retry-After"));
+          return new Answer(responses.add(replica, response, status, pause, response));
         };
     try {
-      Answer answer = guard.call(replicas, attempt);
+      Answer answer = guard.call(picker, attempt);
       return responses.end(answer.response(), null).orElseThrow();
     } catch (FailedResponse failed) {
       return responses.end(null, failed).orElseThrow(() -> failed);

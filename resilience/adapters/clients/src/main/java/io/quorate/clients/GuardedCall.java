@@ -7,6 +7,7 @@ import io.grpc.Context;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
 import io.quorate.resilience.Attempt;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.Guard;
@@ -21,6 +22,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.LongSupplier;
 
 /** One unary gRPC call. Keeps the request, so that each attempt can send it to its own replica. */
 @SuppressWarnings("FutureReturnValueIgnored") // these stages only complete or cancel other futures
@@ -33,10 +35,13 @@ final class GuardedCall<Q, A> extends ClientCall<Q, A> {
           Status.Code.DATA_LOSS,
           Status.Code.RESOURCE_EXHAUSTED);
 
+  private static final Metadata.Key<String> PUSHBACK =
+      Metadata.Key.of("grpc-retry-pushback-ms", Metadata.ASCII_STRING_MARSHALLER);
+
   /** The end of an attempt; {@code headers} and {@code message} are null if none arrived. */
   private record Answer<A>(Metadata headers, A message, Status status, Metadata trailers) {}
 
-  private final Picker<? extends Channel> replicas;
+  private final CallPicker<? extends Channel> replicas;
   private final Guard guard;
   private final MethodDescriptor<Q, A> method;
   private final CallOptions options;
@@ -54,7 +59,7 @@ final class GuardedCall<Q, A> extends ClientCall<Q, A> {
       Guard guard,
       MethodDescriptor<Q, A> method,
       CallOptions options) {
-    this.replicas = replicas;
+    this.replicas = new CallPicker<>(replicas);
     this.guard = guard;
     this.method = method;
     this.options = options;
@@ -144,7 +149,7 @@ final class GuardedCall<Q, A> extends ClientCall<Q, A> {
     Context before = context.attach();
     try {
       ClientCall<Q, A> call = replica.newCall(method, own);
-      call.start(new Collector(ended), copy);
+      call.start(new Collector(replica, ended), copy);
       call.request(1);
       call.sendMessage(request);
       call.halfClose();
@@ -157,10 +162,12 @@ final class GuardedCall<Q, A> extends ClientCall<Q, A> {
 
   private final class Collector extends Listener<A> {
     private final CompletableFuture<Answer<A>> ended;
+    private final Channel replica;
     private Metadata answerHeaders;
     private A message;
 
-    Collector(CompletableFuture<Answer<A>> ended) {
+    Collector(Channel replica, CompletableFuture<Answer<A>> ended) {
+      this.replica = replica;
       this.ended = ended;
     }
 
@@ -189,10 +196,43 @@ final class GuardedCall<Q, A> extends ClientCall<Q, A> {
             new ConnectException(status.getCause().getMessage())
                 .initCause(status.asRuntimeException(trailers)));
       } else if (FAILURES.contains(status.getCode())) {
-        ended.completeExceptionally(status.asRuntimeException(trailers));
+        long pauseNanos = replicas.pauseNanos(pushbackNanos(trailers));
+        ended.completeExceptionally(
+            pauseNanos == CallPicker.NO_PAUSE
+                ? status.asRuntimeException(trailers)
+                : new Pushback(status, trailers, pauseNanos));
       } else {
+        if (!status.isOk()) {
+          replicas.rejectedBy(replica);
+        }
         ended.complete(new Answer<>(answerHeaders, message, status, trailers));
       }
+    }
+  }
+
+  /** A value that is no number of milliseconds asks for no further attempt. */
+  private static long pushbackNanos(Metadata trailers) {
+    String millis = trailers.get(PUSHBACK);
+    if (millis == null) {
+      return CallPicker.NO_PAUSE;
+    }
+    return millis.matches("\\d{1,12}")
+        ? TimeUnit.MILLISECONDS.toNanos(Long.parseLong(millis))
+        : Long.MAX_VALUE;
+  }
+
+  /** A failure that tells the guard's retry how long to wait. */
+  private static final class Pushback extends StatusRuntimeException implements LongSupplier {
+    private final long nanos;
+
+    Pushback(Status status, Metadata trailers, long nanos) {
+      super(status, trailers);
+      this.nanos = nanos;
+    }
+
+    @Override
+    public long getAsLong() {
+      return nanos;
     }
   }
 

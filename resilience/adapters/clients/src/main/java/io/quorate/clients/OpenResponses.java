@@ -17,16 +17,25 @@ final class OpenResponses<R> {
   private record Entry<R>(R response, AutoCloseable resource, boolean isFailed) {}
 
   private final Queue<Entry<R>> open = new ConcurrentLinkedQueue<>();
+  private final CallPicker<URI> replicas;
   private volatile boolean isOver;
 
+  OpenResponses(CallPicker<URI> replicas) {
+    this.replicas = replicas;
+  }
+
   /** Registers a response and returns it, or throws if its status counts as a failure. */
-  R add(URI replica, R response, int status, AutoCloseable resource) throws FailedResponse {
+  R add(URI replica, R response, int status, Optional<String> retryAfter, AutoCloseable resource)
+      throws FailedResponse {
     open.add(new Entry<>(response, resource, HttpCalls.isFailure(status)));
     if (isOver) {
       close(entry -> true);
     }
     if (HttpCalls.isFailure(status)) {
-      throw new FailedResponse(replica, status, response);
+      long pauseNanos = replicas.pauseNanos(HttpCalls.pauseNanos(retryAfter));
+      throw new FailedResponse(replica, status, response, pauseNanos);
+    } else if (status >= 400) {
+      replicas.rejectedBy(replica);
     }
     return response;
   }
