@@ -48,6 +48,27 @@ class ConditionsMutantsTest {
                   "while (window.hasRoom() &&",
                   "while (")),
           new Fault(
+              "quorum busy",
+              bug(
+                  "writes go straight to the connection, with each resend",
+                  "replication.quorum.node.QuorumNode",
+                  "writes.send(to, write);",
+                  "frames.request(to, write);")),
+          new Fault(
+              "store overloaded",
+              bug(
+                  "commands pass no window",
+                  "consensus.raft.client.CommandWindow",
+                  "return limitBytes - flyingBytes;",
+                  "return Long.MAX_VALUE;")),
+          new Fault(
+              "quorum lossy",
+              bug(
+                  "retransmissions are taken for a queue",
+                  "core.flow.Window",
+                  "baseNanos >= MIN_RESEND_NANOS &&",
+                  "false &&")),
+          new Fault(
               "quorum slow-disk",
               bug(
                   "hints are resent with each tick",

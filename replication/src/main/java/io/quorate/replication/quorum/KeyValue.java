@@ -64,9 +64,9 @@ public interface KeyValue<K, V> extends AutoCloseable {
   CompletableFuture<Optional<Tag>> delete(K key);
 
   /**
-   * Writes many keys, some hundreds at a time, with the store's defaults and without expiry.
-   * Completes when all are written. After a failed write no further one is started, and the future
-   * fails with its exception: the others may have taken effect.
+   * Writes many keys, several at a time, with the store's defaults and without expiry. Completes
+   * when all are written. After a failed write no further one is started, and the future fails with
+   * its exception: the others may have taken effect.
    *
    * @param entries is copied, but its keys and values must not change until the future completes
    */
@@ -91,7 +91,7 @@ public interface KeyValue<K, V> extends AutoCloseable {
   }
 
   /**
-   * Reads many keys, some hundreds at a time, with the store's defaults. Fails if one read fails.
+   * Reads many keys, several at a time, with the store's defaults. Fails if one read fails.
    *
    * @param keys is copied, but the keys themselves must not change until the future completes
    */

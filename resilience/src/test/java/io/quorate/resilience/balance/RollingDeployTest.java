@@ -63,6 +63,20 @@ class RollingDeployTest {
   }
 
   @Test
+  void a_replica_that_failed_long_ago_and_has_had_no_call_since_may_take_over() {
+    Simulation pair = new Simulation(1).withServers(2);
+    LoadBalancer<Server> two = pair.balancer(Policy.roundRobin());
+    pair.servers.get(1).crashed = true;
+    pair.run(two, Simulation.rate(0.2, 2), 1).settle();
+    RollingDeploy<Server> deploy =
+        new RollingDeploy<>(two, server -> new CompletableFuture<>(), RollingDeploy.Options.defaults(), pair.time);
+
+    assertThat(deploy.run(pair.servers.subList(0, 1))).isCompletedExceptionally();
+    pair.time.runFor(3_600 * SECOND);
+    assertThat(deploy.run(pair.servers.subList(0, 1))).isNotDone();
+  }
+
+  @Test
   void control_the_same_restarts_without_a_drain_do_fail_calls() {
     simulation.time.after(SECOND, () -> restart(simulation.servers.get(0)));
 

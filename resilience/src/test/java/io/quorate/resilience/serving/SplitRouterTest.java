@@ -14,6 +14,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class SplitRouterTest {
   private final ManualTime time = new ManualTime();
@@ -49,6 +51,28 @@ class SplitRouterTest {
           .exceptionally(failure -> "failed");
     }
     return reached.get();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0.08, 1", "0, 0"})
+  void refusals_that_hit_both_versions_neither_hide_nor_cause_a_rollback(
+      double failures, int rollbacks) {
+    SplitRouter router = router(Split.all("v7").with("v8", 10));
+    Random random = new Random(1);
+    Exception refusal = RejectedException.limitExceeded("tenant");
+    Exception broken = new IllegalStateException("broken");
+    for (int i = 0; i < 30_000 && proposed.isEmpty(); i++) {
+      boolean refused = random.nextDouble() < 0.1;
+      router.call(
+          "user-" + i,
+          version ->
+              refused || version.equals("v8") && random.nextDouble() < failures
+                  ? CompletableFuture.failedFuture(refused ? refusal : broken)
+                  : CompletableFuture.completedFuture(version));
+      time.pass(10_000_000);
+    }
+
+    assertThat(proposed).hasSize(rollbacks);
   }
 
   @Test

@@ -77,7 +77,13 @@ class RaftDriverTest {
           .scope()
           .execute(
               () ->
-                  driver.relay().send(self, List.of(Proposal.command(null)), List.of(completion)));
+                  driver
+                      .relay()
+                      .send(
+                          self,
+                          List.of(Proposal.command(null)),
+                          List.of(completion),
+                          Duration.ofSeconds(1)));
       simulation.runUntil(driver.state()::isStopped, LIMIT);
 
       assertThat(failures).singleElement().isInstanceOf(RefusedException.class);

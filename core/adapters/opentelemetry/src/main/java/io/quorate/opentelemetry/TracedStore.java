@@ -85,6 +85,12 @@ public final class TracedStore<K, V> implements KeyValue<K, V> {
   }
 
   @Override
+  public CompletableFuture<Map<K, Versioned<V>>> getAll(
+      Collection<? extends K> keys, ReadOptions options) {
+    return Spans.around(span("get all"), () -> store.getAll(keys, options));
+  }
+
+  @Override
   public CompletableFuture<Long> forEach(BiConsumer<? super K, ? super Versioned<V>> visitor) {
     return Spans.around(span("for each"), () -> store.forEach(visitor));
   }

@@ -460,7 +460,7 @@ public final class CoordinatorCore {
       }
     } else if (nowNanos - operation.deadlineNanos >= 0) {
       expire(operation);
-    } else if (operation.phase == Operation.Phase.ASK && waitedNanos > peers.patienceNanos()) {
+    } else if (operation.phase == Operation.Phase.ASK && waitedNanos > Math.max(operation.leastWaitNanos, peers.patienceNanos())) {
       askAgain(operation, nowNanos, waitedNanos);
     } else if (operation.phase != Operation.Phase.ASK && mayResend(operation, waitedNanos)) {
       sendWrites(operation, nowNanos);

@@ -84,6 +84,9 @@ public final class Operation {
   long sentNanos;
   int resends;
 
+  /** The time before which no further replica is asked. */
+  long leastWaitNanos;
+
   /** Replicas that are behind the placement's epoch, and are to be asked again before long. */
   private long lagging;
 
@@ -113,6 +116,12 @@ public final class Operation {
     this.expiryMillis = expiryMillis;
     this.startNanos = startNanos;
     this.deadlineNanos = deadlineNanos;
+  }
+
+  /** Makes a read of a scan wait long for its replicas, since a second copy would take bandwidth. */
+  public Operation inBulk(boolean isBulk) {
+    leastWaitNanos = isBulk ? (deadlineNanos - startNanos) / 4 : 0;
+    return this;
   }
 
   /** The ID in messages: the number of the operation and how often it was replanned. */

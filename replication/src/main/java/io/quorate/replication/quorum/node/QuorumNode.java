@@ -149,6 +149,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
       byte[] value,
       long ttlMillis,
       long timeoutNanos,
+      boolean inBulk,
       long enteredNanos,
       Admission.Entry entry,
       CompletableFuture<CoordinatorCore.Outcome> result) {
@@ -355,6 +356,22 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
       byte[] value,
       long ttlMillis,
       long timeoutNanos) {
+    return submit(kind, key, level, value, ttlMillis, timeoutNanos, false);
+  }
+
+  /** Begins a read of a scan, see {@link Operation#inBulk}. */
+  CompletableFuture<CoordinatorCore.Outcome> readInBulk(Key key, long timeoutNanos) {
+    return submit(Operation.Kind.GET, key, Consistency.QUORUM, null, 0, timeoutNanos, true);
+  }
+
+  private CompletableFuture<CoordinatorCore.Outcome> submit(
+      Operation.Kind kind,
+      Key key,
+      Consistency level,
+      byte[] value,
+      long ttlMillis,
+      long timeoutNanos,
+      boolean inBulk) {
     CompletableFuture<CoordinatorCore.Outcome> result = new CompletableFuture<>();
     if (closed) {
       result.completeExceptionally(new RefusedException("the store is closed"));
@@ -368,7 +385,16 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
     }
     submitted.add(
         new Submission(
-            kind, key, level, value, ttlMillis, timeoutNanos, scope.nowNanos(), entry, result));
+            kind,
+            key,
+            level,
+            value,
+            ttlMillis,
+            timeoutNanos,
+            inBulk,
+            scope.nowNanos(),
+            entry,
+            result));
     if (!submissions.wake()) {
       refuseSubmitted();
     }
@@ -463,14 +489,15 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
     coordinator.saw(submission.key, held);
     coordinator.start(
         new Operation(
-            id,
-            submission.kind,
-            submission.key,
-            submission.level,
-            submission.value,
-            expiryMillis,
-            nowNanos,
-            nowNanos + submission.timeoutNanos),
+                id,
+                submission.kind,
+                submission.key,
+                submission.level,
+                submission.value,
+                expiryMillis,
+                nowNanos,
+                nowNanos + submission.timeoutNanos)
+            .inBulk(submission.inBulk),
         topology().epoch());
   }
 

@@ -19,11 +19,9 @@ import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.merkle.MerkleTree;
-import io.quorate.replication.quorum.Consistency;
 import io.quorate.replication.quorum.PlacementState;
 import io.quorate.replication.quorum.QuorumOptions;
 import io.quorate.replication.quorum.core.Answers;
-import io.quorate.replication.quorum.core.Operation;
 import io.quorate.replication.quorum.core.QuorumSizes;
 import io.quorate.replication.replica.CellTable;
 import io.quorate.replication.replica.TablePages;
@@ -308,8 +306,7 @@ final class QuorumPages implements Handler, AutoCloseable {
   }
 
   private CompletableFuture<Cell> readAnew(Key key) {
-    return node.submit(Operation.Kind.GET, key, Consistency.QUORUM, null, 0, READ_NANOS)
-        .thenApply(Outcomes::cellOf);
+    return node.readInBulk(key, READ_NANOS).thenApply(Outcomes::cellOf);
   }
 
   @Override

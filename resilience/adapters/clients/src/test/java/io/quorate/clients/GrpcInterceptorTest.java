@@ -8,6 +8,7 @@ import io.grpc.Channel;
 import io.grpc.ClientInterceptors;
 import io.grpc.Context;
 import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Server;
 import io.grpc.ServerServiceDefinition;
@@ -67,6 +68,7 @@ class GrpcInterceptorTest {
   private final List<Object> answers = new CopyOnWriteArrayList<>();
   private final Guard guard =
       Guard.named("ranker").retry(Retry.idempotent(3)).classify(this::classify).build();
+  private final Metadata trailers = new Metadata();
   private final CompletableFuture<Void> received = new CompletableFuture<>();
   private final CompletableFuture<Void> cancelled = new CompletableFuture<>();
 
@@ -97,7 +99,7 @@ class GrpcInterceptorTest {
                                       .setOnCancelHandler(() -> cancelled.complete(null));
                                   received.complete(null);
                                 } else {
-                                  answer.onError(status.asException());
+                                  answer.onError(status.asException(trailers));
                                 }
                               }))
                       .build())
@@ -118,6 +120,16 @@ class GrpcInterceptorTest {
   void stop() {
     channels.forEach(ManagedChannel::shutdownNow);
     servers.forEach(Server::shutdownNow);
+  }
+
+  @Test
+  void a_negative_pushback_prevents_the_retry() throws Exception {
+    trailers.put(Metadata.Key.of("grpc-retry-pushback-ms", Metadata.ASCII_STRING_MARSHALLER), "-1");
+    Channel channel = channel(Status.RESOURCE_EXHAUSTED);
+
+    assertThatThrownBy(() -> ClientCalls.blockingUnaryCall(channel, RANK, CallOptions.DEFAULT, ""))
+        .hasMessageContaining("RESOURCE_EXHAUSTED");
+    assertThat(guard.stats().retries()).isZero();
   }
 
   @Test
