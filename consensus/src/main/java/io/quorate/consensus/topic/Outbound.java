@@ -299,8 +299,16 @@ final class Outbound {
     }
   }
 
-  /** A batch that cannot grow gains nothing by waiting, and a long link needs many of them. */
+  /**
+   * A batch that cannot grow gains nothing by waiting, and a long link needs many of them. Limits
+   * that the application has set stay in force.
+   */
   private boolean fillsBatch() {
+    TopicsOptions usual = TopicsOptions.defaults();
+    if (options.batchBytes() != usual.batchBytes()
+        || options.maxBatchesUnderWay() != usual.maxBatchesUnderWay()) {
+      return false;
+    }
     long bytes = 0;
     for (Iterator<Pending> rest = queue.iterator(); rest.hasNext(); ) {
       bytes += rest.next().size();

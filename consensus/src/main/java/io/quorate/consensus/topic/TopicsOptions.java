@@ -8,8 +8,8 @@ import java.util.Objects;
  *
  * @param batchBytes commands that gather while others are under way share one log entry up to this
  *     size: one fsync on each node for all. 1 to {@code maxCommandBytes}
- * @param maxBatchesUnderWay log entries that are under way at a time, unless a full batch waits
- *     and the link has room for it; at least 1
+ * @param maxBatchesUnderWay log entries that are under way at a time; at least 1. With the
+ *     default batches, full ones exceed it as far as the link has room
  * @param maxCommandBytes the largest command, such as a publish; larger ones are refused. At least
  *     1,024, and 4 KiB less than {@link io.quorate.consensus.raft.RaftOptions#maxCommandBytes}
  * @param maxQueuedBytes commands that have no answer yet; more are refused
