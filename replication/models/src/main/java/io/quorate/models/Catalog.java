@@ -80,7 +80,7 @@ final class Catalog {
             });
   }
 
-  /** Adds a version unless it is there, and keeps the newest {@code keep}. */
+  /** Adds a version, or replaces its copies, and keeps the newest {@code keep}. */
   CompletableFuture<ModelEntry> add(String name, String version, Content content, int keep) {
     return store.get(MODELS + name).thenCompose(found -> add(name, version, content, keep, found));
   }
@@ -94,9 +94,6 @@ final class Catalog {
         .thenCompose(
             known -> {
               requireSame(name, version, known, content);
-              if (now.versions().containsKey(version)) {
-                return CompletableFuture.completedFuture(now);
-              }
               long wallMillis = store.environment().clock().wallMillis();
               ModelEntry next = now.published(version, content.files(), keep, wallMillis);
               Transaction<String, byte[]> change =

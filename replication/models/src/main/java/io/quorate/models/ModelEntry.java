@@ -62,6 +62,7 @@ record ModelEntry(
   /** Adds a version, and drops those that are neither in use nor among the newest {@code keep}. */
   ModelEntry published(String version, CheckpointId files, int keep, long wallMillis) {
     Map<String, CheckpointId> next = new LinkedHashMap<>(versions);
+    next.remove(version);
     next.put(version, files);
     List<String> old = new ArrayList<>(next.keySet()).subList(0, Math.max(0, next.size() - keep));
     Stream.of(main, previous, candidate()).flatMap(Optional::stream).forEach(old::remove);
@@ -147,7 +148,9 @@ record ModelEntry(
       return own.get().isSettled();
     }
     Optional<Event> last =
-        history.stream().filter(event -> event.version().equals(version)).reduce((a, b) -> b);
+        history.stream()
+            .filter(event -> event.version().equals(version) && event.kind() != Kind.PUBLISHED)
+            .reduce((a, b) -> b);
     if (isMain(version) || last.filter(event -> event.kind() == Kind.RELEASED).isPresent()) {
       return true;
     }

@@ -90,8 +90,8 @@ public final class ModelRegistry<I, O> implements Lifecycle {
     this.checkpoints = CheckpointStore.open(cluster, NAME);
     this.scope = new Scope(environment.eventLoop(KIND), environment.clock(), "the model registry");
     this.catalog = new Catalog(cluster.store(NAME, Codec.STRING, Codec.BYTES));
-    this.files = new VersionFiles(environment, scope, checkpoints, catalog);
     NodeTimer timer = new NodeTimer(environment, scope);
+    this.files = new VersionFiles(environment, scope, timer, checkpoints, catalog);
     Loadable<I, O> loadable = new Loadable<>(loader);
     this.server = ModelServer.open(loadable, options.serving(), scope::nowNanos, timer);
     registrations.add(environment.metrics().include(server.measuredAs("registry")::samples));

@@ -84,7 +84,11 @@ final class ReleaseDriver {
             log.info(
                 "step of a release not stored, will retry reason={}", Failures.reason(failure));
           }
-          scope.later(Math.max(MIN_PAUSE_NANOS, nodes.size() * NANOS_PER_NODE), this::round);
+          // A split may stay for weeks.
+          boolean isCalm =
+              running.stream().allMatch(entry -> entry.release().orElseThrow().isSettled());
+          long pauseNanos = Math.max(MIN_PAUSE_NANOS, nodes.size() * NANOS_PER_NODE);
+          scope.later(isCalm ? 4 * pauseNanos : pauseNanos, this::round);
         });
   }
 

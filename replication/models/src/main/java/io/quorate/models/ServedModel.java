@@ -5,10 +5,12 @@ import io.quorate.core.Text;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
+import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.resilience.serving.ModelServer;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
@@ -48,11 +50,13 @@ final class ServedModel {
   /** A version that this node wants, or has not closed yet. */
   private static final class Slot {
     boolean isBusy;
-    boolean isDone;
     int failures;
     String problem = "it is loading";
     long retryNanos;
     long wantedNanos;
+
+    /** The checkpoint that this node has; null before the first. Publishing again changes it. */
+    CheckpointId files;
 
     /** Null unless the version is loaded. */
     Meters meters;
@@ -92,8 +96,10 @@ final class ServedModel {
     for (String version : wanted) {
       Slot slot = slots.computeIfAbsent(version, first -> new Slot());
       slot.wantedNanos = nowNanos;
-      if (!slot.isBusy && !slot.isDone && (slot.failures == 0 || nowNanos - slot.retryNanos >= 0)) {
-        load(version, slot);
+      CheckpointId files = entry.versions().getOrDefault(version, slot.files);
+      boolean isDue = slot.failures == 0 || nowNanos - slot.retryNanos >= 0;
+      if (!slot.isBusy && !Objects.equals(files, slot.files) && isDue) {
+        load(version, files, slot);
       }
     }
     slots.forEach(
@@ -144,12 +150,11 @@ final class ServedModel {
     return slots.containsKey(version) ? slots.get(version).failures : 0;
   }
 
-  private void load(String version, Slot slot) {
+  private void load(String version, CheckpointId id, Slot slot) {
     slot.isBusy = true;
-    CompletableFuture<CheckpointInfo> fetched =
-        host.files().fetch(name, version, entry.versions().get(version));
+    CompletableFuture<CheckpointInfo> fetched = host.files().fetch(name, version, id);
     CompletableFuture<?> done =
-        !isServed
+        !isServed || slot.meters != null
             ? fetched
             : fetched
                 .thenCompose(info -> host.files().open(name, version, info))
@@ -158,17 +163,15 @@ final class ServedModel {
                       host.loadable().add(files);
                       return host.server().load(name, version);
                     });
-    host.scope().then(done, (value, failure) -> loaded(version, slot, failure));
+    host.scope().then(done, (value, failure) -> loaded(version, id, slot, failure));
   }
 
-  private void loaded(String version, Slot slot, Throwable failure) {
+  private void loaded(String version, CheckpointId id, Slot slot, Throwable failure) {
     if (host.scope().isClosed()) {
       return;
     }
     slot.isBusy = false;
-    slot.isDone = failure == null;
     if (failure != null) {
-      host.loadable().remove(name, version);
       slot.problem = Text.excerpt(Failures.reason(failure), 300);
       slot.retryNanos =
           host.scope().nowNanos() + (SECOND_NANOS << Math.min(slot.failures, MAX_DOUBLINGS));
@@ -179,8 +182,11 @@ final class ServedModel {
             version,
             slot.problem);
       }
-    } else if (isServed) {
-      slot.meters = new Meters(host.environment().metrics(), name, version);
+    } else {
+      slot.files = id;
+      if (isServed && slot.meters == null) {
+        slot.meters = new Meters(host.environment().metrics(), name, version);
+      }
     }
     host.onChange().run();
   }

@@ -53,10 +53,10 @@ final class VersionFiles {
   /** The time for a publication or a restore to name its files in the catalog. */
   private static final long UNNAMED_NANOS = 3_600_000_000_000L;
 
-  private final Environment environment;
   private final Scope scope;
   private final Storage storage;
   private final Executor disk;
+  private final Executor uploads;
   private final CheckpointStore checkpoints;
   private final Catalog catalog;
 
@@ -66,8 +66,13 @@ final class VersionFiles {
   private long stagings;
   private CompletableFuture<?> sweep = CompletableFuture.allOf();
 
-  VersionFiles(Environment environment, Scope scope, CheckpointStore checkpoints, Catalog catalog) {
-    this.environment = environment;
+  VersionFiles(
+      Environment environment,
+      Scope scope,
+      NodeTimer timer,
+      CheckpointStore checkpoints,
+      Catalog catalog) {
+    this.uploads = timer.executor();
     this.scope = scope;
     this.storage = environment.storage();
     this.disk = environment.blockingExecutor(WORK);
@@ -150,7 +155,7 @@ final class VersionFiles {
 
   /** The files of a ZIP stream, which may block. */
   Staging entriesOf(InputStream zip) {
-    return folder -> scope.blocking(environment.callbackExecutor(), () -> unzip(zip, folder));
+    return folder -> scope.blocking(uploads, () -> unzip(zip, folder));
   }
 
   private List<String> unzip(InputStream zip, String folder) throws IOException {

@@ -12,6 +12,7 @@ import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 class ManyReplicasTest {
   private static final List<String> ZONES = List.of("eu", "us", "ap");
@@ -60,6 +61,7 @@ class ManyReplicasTest {
 
   @Test
   @Tag("campaign")
+  @Timeout(2_400)
   void two_hundred_replicas_in_three_zones() {
     int count = Integer.getInteger("replicas", 200);
     try (Replicas all = new Replicas(1, names(count, ZONES), RegistryOptions.defaults())) {

@@ -185,6 +185,26 @@ class ModelRegistryTest {
   }
 
   @Test
+  void publishing_again_repairs_a_version_whose_copies_are_all_damaged() {
+    try (Replicas all = Replicas.of("a", "b", "c")) {
+      all.release("one");
+      all.running().forEach(name -> all.node(name).disk().flipBit(all.shards(name).get(0), 1));
+      all.node("b").crash();
+      all.node("b").restart();
+      all.run(5);
+      assertThat(all.report("b").text("problem")).contains("was not fetched");
+
+      all.publish("one");
+      all.await(all.on("b").ready());
+      assertThat(all.predict("b")).isEqualTo("one");
+      all.cutOff(List.of("c"));
+      all.node("c").crash();
+      all.node("c").restart();
+      all.await(all.on("c").ready());
+    }
+  }
+
+  @Test
   void a_checkpoint_becomes_a_version_on_a_node_that_serves_nothing() {
     RegistryOptions options = RegistryOptions.defaults().withServed(MODEL::equals);
     try (Replicas all = new Replicas(1, List.of("a"), options)) {
