@@ -94,7 +94,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
     this.files = new VersionFiles(environment, scope, timer, checkpoints, catalog);
     Loadable<I, O> loadable = new Loadable<>(loader);
     this.server = ModelServer.open(loadable, options.serving(), scope::nowNanos, timer);
-    registrations.add(environment.metrics().include(server.measuredAs("registry")::samples));
+    registrations.add(environment.metrics().include(server.measuredAs(KIND)::samples));
     this.predictions = new Predictions<>(server, check, timer, scope::nowNanos);
     this.replica =
         new Replica(
