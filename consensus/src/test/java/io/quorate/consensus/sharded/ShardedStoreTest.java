@@ -77,11 +77,11 @@ class ShardedStoreTest {
     await(store(1).put("ada/a", 1L));
     await(store(0).put("adam/c", 3L));
 
-    Scan<String, Long> scan = await(store(2).scan("ada/", 10, Read.LINEARIZABLE));
+    Scan<String, Long> scan = await(store(2).scanPrefix("ada/", 10, Read.LINEARIZABLE));
 
     assertThat(scan.items()).extracting(Scan.Item::key).containsExactly("ada/a", "ada/b");
-    assertThat(await(store(2).scan("ada/", 1, Read.LINEARIZABLE)).items()).hasSize(1);
-    assertThatThrownBy(() -> await(store(2).scan("ada", 10, Read.LINEARIZABLE)))
+    assertThat(await(store(2).scanPrefix("ada/", 1, Read.LINEARIZABLE)).items()).hasSize(1);
+    assertThatThrownBy(() -> await(store(2).scanPrefix("ada", 10, Read.LINEARIZABLE)))
         .hasCauseInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("prefix must contain the separator of the store's groups, was ada");
   }

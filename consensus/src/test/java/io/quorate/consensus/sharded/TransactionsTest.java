@@ -461,7 +461,10 @@ class TransactionsTest {
   }
 
   private int size(String prefix) {
-    return cluster.await(cluster.store(0).scan(prefix, 1_000, Read.LINEARIZABLE)).items().size();
+    return cluster
+        .await(cluster.store(0).scanPrefix(prefix, 1_000, Read.LINEARIZABLE))
+        .items()
+        .size();
   }
 
   @Test
@@ -626,7 +629,8 @@ class TransactionsTest {
 
     for (String key : keys) {
       assertThat(balance(1, key + "/")).isEqualTo(key.length());
-      assertThat(cluster.await(cluster.store(2).scan(key + "/", 10, Read.LINEARIZABLE)).items())
+      assertThat(
+              cluster.await(cluster.store(2).scanPrefix(key + "/", 10, Read.LINEARIZABLE)).items())
           .extracting(Scan.Item::key)
           .containsExactly(key + "/");
     }

@@ -4,7 +4,6 @@ import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
-import io.quorate.core.callback.Failures;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -26,9 +25,6 @@ import org.slf4j.LoggerFactory;
 public final class Rights {
   private static final Logger log = LoggerFactory.getLogger(Rights.class);
   private static final String OPERATORS = "quorate.operators";
-
-  /** Part of the wire format: marks a refusal for a missing right. */
-  private static final String NO_RIGHT = " has no right to ";
 
   /** Tells apart processes that use one certificate at the same time. */
   private static final Pattern RUN = Pattern.compile("\\.run-[0-9a-f]{8}$");
@@ -79,11 +75,6 @@ public final class Rights {
   public static String nameOf(NodeId peer) {
     String id = peer.value();
     return id.contains(".run-") ? RUN.matcher(id).replaceFirst("") : id;
-  }
-
-  /** Returns whether a node has refused a call because this peer lacks a right. */
-  public static boolean isLacking(Throwable failure) {
-    return Failures.reason(failure).contains(NO_RIGHT);
   }
 
   /** Adds operators to those of the rules. */
@@ -156,6 +147,6 @@ public final class Rights {
         log.warn("request peer={} target={} outcome=refused", peer, Text.quote(target));
       }
     }
-    return nameOf(peer) + NO_RIGHT + target + " on node " + self;
+    return nameOf(peer) + " has no right to " + target + " on node " + self;
   }
 }

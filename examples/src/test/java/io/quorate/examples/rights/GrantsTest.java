@@ -63,7 +63,7 @@ class GrantsTest {
 
       assertRefused(prices.put("mug", 0L), "write store/prices");
       assertRefused(web.store("wages", Codec.STRING, Codec.LONG).get("ada"), "read store/wages");
-      assertRefused(web.lock("b").acquire(Duration.ofDays(1)), "write lock/b");
+      assertRefused(web.lock("b").acquire(Duration.ofDays(1)), "read lock/b");
       assertRefused(web.all().scan(new byte[0], 10, Read.LINEARIZABLE), "read all");
       assertRefused(web.all().delete(Codec.STRING.encode("cluster/id")), "write nodes");
     }

@@ -142,6 +142,26 @@ class ClusterCheckpointsTest {
   }
 
   @Test
+  void a_holder_that_missed_the_take_over_of_its_pin_removes_no_other_pin() {
+    try (var fleet = fleet(10, "a b c").ready()) {
+      CheckpointInfo info = save(fleet, "a", 1);
+      fleet.run(2);
+      fleet.await(fleet.on("a").pin(info.id(), "best"));
+      fleet.node("a").stop();
+      fleet.await(fleet.on("b").pin(info.id()));
+      fleet.run(60);
+      fleet.node("a").restart();
+      fleet.ready();
+
+      fleet.await(fleet.on("a").unpin(info.id(), "best"));
+      IntStream.rangeClosed(2, 5).forEach(step -> save(fleet, "b", step));
+      fleet.await(fleet.on("b").collect());
+
+      assertThat(holders(fleet, info)).contains("b");
+    }
+  }
+
+  @Test
   void a_node_that_kept_its_disk_is_ready_although_it_cannot_fetch_a_missing_copy() {
     try (var fleet = fleet(9, "a b c").ready()) {
       save(fleet, "a", 1);

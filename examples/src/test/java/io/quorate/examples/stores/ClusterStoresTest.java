@@ -132,6 +132,23 @@ class ClusterStoresTest {
   }
 
   @Test
+  void a_bulk_call_stays_below_the_limit_of_operations() {
+    QuorumOptions few =
+        QuorumOptions.in("features").withLimits(new QuorumOptions.Limits(100, 1 << 20, 0));
+    try (var fleet =
+        new Fleet<>(
+                1,
+                "a",
+                cluster -> QuorumStore.open(cluster, "features", Codec.STRING, Codec.BYTES, few))
+            .ready()) {
+      fleet.await(fleet.on("a").putAll(items(500)));
+
+      assertThat(fleet.await(fleet.on("a").getAll(items(500).keySet())).values())
+          .allMatch(item -> item.value().isPresent());
+    }
+  }
+
+  @Test
   void calls_before_the_store_is_formed_wait_and_keep_their_order() {
     try (var fleet = new Fleet<>(1, "a b c", ClusterStoresTest::eventual)) {
       byte[] reused = {1};

@@ -21,17 +21,20 @@ public final class BulkWindow {
 
   private final Clock clock;
   private final Window window;
+  private final int most;
 
   /** The size that a read is assumed to have: large at first, then that of recent large values. */
   private int expectedBytes = 16 << 10;
 
-  public BulkWindow(Environment environment) {
+  /** Creates a window that leaves half of a store's {@code maxOperations} to other calls. */
+  public BulkWindow(Environment environment, int maxOperations) {
+    this.most = Math.min(MAX_OPERATIONS, maxOperations / 2);
     this.clock = environment.clock();
     this.window = Window.of(environment);
   }
 
   synchronized boolean hasRoom(int operations) {
-    return operations < MAX_OPERATIONS && (window.flyingBytes() < FREE_BYTES || window.hasRoom());
+    return operations < most && (window.flyingBytes() < FREE_BYTES || window.hasRoom());
   }
 
   /** The bytes that a caller may gather before it passes them on. */

@@ -15,7 +15,7 @@ import io.quorate.core.codec.Codec;
  * Chunk:    text shard, varint offset, then the bytes to the end
  * Fetch:    text shard, varint offset, varint most bytes
  * Commit:   the manifest to the end
- * Pin:      text holder
+ * Pin, Unpin:    text holder
  * </pre>
  *
  * <p>Release 4aa5a810 knows neither Pin, Unpin nor Collect, and lists no pins.
@@ -44,8 +44,8 @@ sealed interface CheckpointMessage {
   /** Pin a checkpoint, for a holder or with an empty name. Answered by nothing once durable. */
   record Pin(CheckpointId id, String holder) implements CheckpointMessage {}
 
-  /** Remove the pin of a checkpoint. Answered by nothing. */
-  record Unpin(CheckpointId id) implements CheckpointMessage {}
+  /** Remove the pin of a holder, or any pin for an empty name. Answered by nothing. */
+  record Unpin(CheckpointId id, String holder) implements CheckpointMessage {}
 
   /** Delete the checkpoints that need not be kept. Answered by nothing. */
   record Collect() implements CheckpointMessage {}
@@ -78,6 +78,7 @@ sealed interface CheckpointMessage {
             out.text(pin.holder);
           } else if (message instanceof Unpin unpin) {
             id(out.int8(8), unpin.id);
+ out.text(unpin.holder);
           } else if (message instanceof Collect) {
             out.int8(9);
           } else {
@@ -100,7 +101,7 @@ sealed interface CheckpointMessage {
             case 5 -> new Describe(id);
             case 6 -> new Fetch(id, in.text(), in.varint(), in.varint(8 << 20, "bytes"));
             case 7 -> new Pin(id, in.text());
-            case 8 -> new Unpin(id);
+            case 8 -> new Unpin(id, in.text());
             default -> throw in.malformed("kind " + kind);
           };
         }

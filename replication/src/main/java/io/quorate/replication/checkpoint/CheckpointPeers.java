@@ -235,7 +235,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       files.info(pin.id());
       files.pin(pin.id(), pin.holder());
     } else if (message instanceof CheckpointMessage.Unpin unpin) {
-      if (files.pinned(unpin.id())) {
+      if (unpin.holder().isEmpty() ? files.pinned(unpin.id()) : files.isPinnedBy(unpin.id(), unpin.holder())) {
         files.unpin(unpin.id());
       }
     } else if (message instanceof CheckpointMessage.Collect) {

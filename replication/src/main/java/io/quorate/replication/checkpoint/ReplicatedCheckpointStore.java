@@ -505,7 +505,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
             // Fails for an unknown id. After a failed repair, only the pin is left.
             files.info(id);
           }
-          return removePin(id);
+          return removePin(id, "");
         });
   }
 
@@ -513,13 +513,13 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   public CompletableFuture<Void> unpin(CheckpointId id, String holder) {
     required("id", id);
     named(holder);
-    return changePin(() -> files.isPinnedBy(id, holder) ? removePin(id) : Optional.empty());
+    return changePin(() -> files.isPinnedBy(id, holder) ? removePin(id, holder) : Optional.empty());
   }
 
-  private Optional<CheckpointMessage> removePin(CheckpointId id) {
+  private Optional<CheckpointMessage> removePin(CheckpointId id, String holder) {
     files.unpin(id);
     archiver.ifPresent(its -> scope.finish(() -> its.unpinned(id)));
-    return Optional.of(new CheckpointMessage.Unpin(id));
+    return Optional.of(new CheckpointMessage.Unpin(id, holder));
   }
 
   @Override

@@ -20,6 +20,7 @@ import io.quorate.core.codec.Codec;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
@@ -84,6 +85,9 @@ public final class CommandRetries<C, R> {
 
   /** True while commands wait for room in the window. */
   private volatile boolean held;
+
+  /** True if commands have returned to {@link #ready}, behind later ones that were held. */
+  private boolean unsorted;
 
   private long session;
   private boolean opening;
@@ -263,8 +267,6 @@ public final class CommandRetries<C, R> {
     opening = false;
     pauseNanos = 0;
     window.restart(routes.nowNanos());
-    List<Operation<R>> unsent = List.copyOf(ready);
-    ready.clear();
     for (Operation<R> operation : operations.all()) {
       if (operation.underWay) {
         operation.underWay = false;
@@ -272,7 +274,7 @@ public final class CommandRetries<C, R> {
         ready.add(operation);
       }
     }
-    ready.addAll(unsent);
+    unsorted = true;
     drain();
   }
 
@@ -329,7 +331,6 @@ public final class CommandRetries<C, R> {
   private void leaveWindow(Operation<R> operation, boolean successful) {
     CommandWindow.Batch batch = operation.batch;
     if (batch != null) {
-      operation.batch = null;
       // The answer to a repeated command may belong to any attempt, so it measures nothing.
       batch.ended(successful && !operation.uncertain, routes.nowNanos());
       if (held) {
@@ -371,6 +372,7 @@ public final class CommandRetries<C, R> {
       operations.add(operation);
     }
     ready.add(operation);
+    unsorted = true;
   }
 
   private void pause() {
@@ -412,6 +414,13 @@ public final class CommandRetries<C, R> {
     if (session == 0) {
       openSession(leader);
       return;
+    }
+    if (unsorted) {
+      List<Operation<R>> all = new ArrayList<>(ready);
+      all.sort(Comparator.comparingLong(operation -> operation.sequence));
+      ready.clear();
+      ready.addAll(all);
+      unsorted = false;
     }
     long nowNanos = routes.nowNanos();
     // Set before the room is read, so that a batch which ends meanwhile wakes this loop.

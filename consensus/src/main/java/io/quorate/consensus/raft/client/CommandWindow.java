@@ -32,9 +32,11 @@ public final class CommandWindow {
       this.sentNanos = sentNanos;
     }
 
-    /** Any thread. */
+    /** Any thread; the first call counts. */
     public void ended(boolean applied, long nowNanos) {
-      tookNanos = (applied ? 1 : -1) * Math.max(1, nowNanos - sentNanos);
+      if (tookNanos == 0) {
+        tookNanos = (applied ? 1 : -1) * Math.max(1, nowNanos - sentNanos);
+      }
     }
   }
 

@@ -6,6 +6,7 @@ import io.quorate.consensus.raft.apply.Group;
 import io.quorate.consensus.raft.apply.SessionExpiredException;
 import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.Proposal;
+import io.quorate.consensus.replica.FinalRefusalException;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
@@ -323,7 +324,7 @@ public final class Forwarding {
     OperationException failure() {
       return switch (kind) {
         case FAILED -> new CommandFailedException(text, null);
-        case REFUSED -> new RefusedException(text);
+        case REFUSED -> new FinalRefusalException(text);
         default -> new IndeterminateException(text);
       };
     }

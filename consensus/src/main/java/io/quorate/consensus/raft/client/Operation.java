@@ -24,7 +24,7 @@ public final class Operation<R> extends InFlight.Operation implements Completion
   public long session;
   public long sequence;
 
-  /** The batch that this command has ended, in its last attempt; otherwise null. */
+  /** The last batch in which this was the last command; null if there is none. */
   volatile CommandWindow.Batch batch;
 
   /** True if an attempt is in progress. */

@@ -3,6 +3,7 @@ package io.quorate.consensus.store.lease;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.Claim;
 import io.quorate.consensus.replica.Ends;
+import io.quorate.consensus.replica.FinalRefusalException;
 import io.quorate.consensus.store.access.Access;
 import io.quorate.consensus.store.access.StoreService;
 import io.quorate.consensus.store.state.KeyChange;
@@ -13,7 +14,6 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.rights.Rights;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -215,7 +215,8 @@ public final class LockAcquisition<T extends Registration> implements Access.Pag
     } else if (ended
         || claim.isGivenUp()
         || scope.nowNanos() - deadlineNanos >= 0
-        || error != null && (Ends.isFinal(error) || Rights.isLacking(error))) {
+        || error != null
+            && (Ends.isFinal(error) || Failures.cause(error) instanceof FinalRefusalException)) {
       giveUp();
     } else if (error != null) {
       freed = true;

@@ -18,7 +18,8 @@ public record StoreRights(String group, OwnKeys keys) {
         needs.addAll(keys.toWrite(group, peer, change.key(), Optional.ofNullable(change.value())));
       }
     }
-    return needs;
+    // Even a command without an effect takes a number of the session that it names.
+    return needs.isEmpty() ? List.of(Need.toWrite(Need.ALL)) : needs;
   }
 
   /** The rights to read the keys that {@code filter} selects. */

@@ -67,6 +67,7 @@ final class QuorumPages implements Handler, AutoCloseable {
   private static final long READ_NANOS = 10_000_000_000L;
 
   private final Environment environment;
+  private final int maxOperations;
   private final EventLoop loop;
   private final Clock clock;
   private final NodeId self;
@@ -88,6 +89,7 @@ final class QuorumPages implements Handler, AutoCloseable {
       CellTable table,
       QuorumOptions options) {
     this.environment = environment;
+    this.maxOperations = options.limits().maxOperations();
     this.loop = loop;
     this.clock = environment.clock();
     this.self = environment.self();
@@ -189,7 +191,7 @@ final class QuorumPages implements Handler, AutoCloseable {
     /** The leaf behind these keys. */
     private int restEnd;
 
-    private final BulkWindow pace = new BulkWindow(environment);
+    private final BulkWindow pace = new BulkWindow(environment, maxOperations);
     private long pageBytes;
 
     @Override

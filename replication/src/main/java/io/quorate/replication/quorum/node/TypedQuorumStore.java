@@ -248,7 +248,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     required("options", options);
     Map<K, Versioned<V>> found = Collections.synchronizedMap(new LinkedHashMap<>());
     required("keys", keys).forEach(key -> found.put(key, Versioned.absent()));
-    BulkWindow pace = new BulkWindow(environment);
+    BulkWindow pace = new BulkWindow(environment, this.options.limits().maxOperations());
     return Bulk.each(
             new ArrayList<>(found.keySet()).iterator(),
             pace,
@@ -270,7 +270,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     List<Map.Entry<K, V>> copy = new ArrayList<>();
     required("entries", entries)
         .forEach((key, value) -> copy.add(new SimpleImmutableEntry<>(key, value)));
-    BulkWindow pace = new BulkWindow(environment);
+    BulkWindow pace = new BulkWindow(environment, this.options.limits().maxOperations());
     return Bulk.each(
         copy.iterator(),
         pace,

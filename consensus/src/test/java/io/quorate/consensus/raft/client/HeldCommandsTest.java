@@ -1,0 +1,95 @@
+package io.quorate.consensus.raft.client;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.consensus.raft.RaftOptions;
+import io.quorate.consensus.raft.apply.Completion;
+import io.quorate.consensus.raft.core.Entry;
+import io.quorate.consensus.raft.core.Proposal;
+import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
+import io.quorate.core.MemoryBudget;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.codec.Codec;
+import io.quorate.core.sim.Simulation;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Commands that wait for room in the window of their node. */
+class HeldCommandsTest {
+  private final Simulation simulation = Simulation.seeded(1);
+  private final Environment environment = simulation.environment(NodeId.of("a"));
+  private final List<Long> sequences = new ArrayList<>();
+  private final List<Completion<Long>> underWay = new ArrayList<>();
+
+  private final class Leader implements CommandRetries.Routes<Long> {
+    @Override
+    public long nowNanos() {
+      return simulation.nowNanos();
+    }
+
+    @Override
+    public long firstSequence() {
+      return 1;
+    }
+
+    @Override
+    public Optional<NodeId> leader() {
+      return Optional.of(environment.self());
+    }
+
+    @Override
+    public MemoryBudget budget() {
+      return MemoryBudget.of(environment);
+    }
+
+    @Override
+    public boolean freesMemory() {
+      return true;
+    }
+
+    @Override
+    public void awake() {}
+
+    @Override
+    public void send(
+        NodeId leader, List<Proposal> batch, List<? extends Completion<Long>> completions) {
+      if (batch.get(0).kind() == Entry.SESSION) {
+        completions.get(0).applied(1, null);
+      } else {
+        batch.forEach(command -> sequences.add(command.sequence()));
+        underWay.addAll(completions);
+      }
+    }
+  }
+
+  @AfterEach
+  void close() {
+    simulation.close();
+  }
+
+  @Test
+  void refused_commands_are_sent_again_before_those_that_were_held() {
+    EventLoop loop = environment.eventLoop("raft");
+    CommandRetries<byte[], Long> commands =
+        new CommandRetries<>(new Leader(), loop, Codec.BYTES, true, RaftOptions.defaults());
+    for (int i = 0; i < 6; i++) {
+      commands.submit(new byte[100_000], false, (result, failure) -> {});
+    }
+    simulation.run(Duration.ofMillis(10));
+    assertThat(sequences).containsExactly(1L, 2L, 3L);
+
+    loop.execute(
+        () -> List.copyOf(underWay).forEach(each -> each.failed(new RefusedException("behind"))));
+    simulation.run(Duration.ofMillis(10));
+    loop.execute(commands::retry);
+    simulation.run(Duration.ofMillis(10));
+
+    assertThat(sequences).startsWith(1L, 2L, 3L, 1L, 2L, 3L);
+  }
+}
