@@ -5,13 +5,31 @@ import io.quorate.resilience.serving.Signature;
 import io.quorate.resilience.serving.Tensor;
 import java.io.IOException;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 
-/** Writes the descriptions of a model: the protocol's metadata and Triton's configuration. */
+/** Writes the metadata of the server and of a model, and a model's configuration for Triton. */
 final class Descriptions {
   private static final Signature UNKNOWN = new Signature("java", List.of(), List.of());
 
   private Descriptions() {}
+
+  static Reply server(boolean hasRepository) {
+    String version = Descriptions.class.getPackage().getImplementationVersion();
+    return Reply.of(
+        200,
+        json -> {
+          json.writeStringField("name", "quorate");
+          json.writeStringField("version", Objects.requireNonNullElse(version, "unknown"));
+          json.writeArrayFieldStart("extensions");
+          json.writeString("binary_tensor_data");
+          json.writeString("model_configuration");
+          if (hasRepository) {
+            json.writeString("model_repository");
+          }
+          json.writeEndArray();
+        });
+  }
 
   static Reply metadata(String model, List<String> versions, Optional<Signature> declared) {
     Signature signature = declared.orElse(UNKNOWN);

@@ -116,9 +116,9 @@ final class Endpoints<I, O> {
               ready -> Reply.of(ready ? 200 : 503, json -> json.writeBooleanField("ready", ready)));
     }
     return CompletableFuture.completedFuture(
-        Reply.of(
-            200,
-            path.isEmpty() ? this::writeServer : json -> json.writeBooleanField("live", true)));
+        path.isEmpty()
+            ? Descriptions.server(options.repository())
+            : Reply.of(200, json -> json.writeBooleanField("live", true)));
   }
 
   private boolean notReady(Throwable failure) {
@@ -131,20 +131,6 @@ final class Endpoints<I, O> {
     return isReady
         ? question.get().completeOnTimeout(false, READY_MILLIS, TimeUnit.MILLISECONDS)
         : CompletableFuture.completedFuture(false);
-  }
-
-  private void writeServer(JsonGenerator json) throws IOException {
-    json.writeStringField("name", "quorate");
-    json.writeStringField(
-        "version",
-        Objects.requireNonNullElse(getClass().getPackage().getImplementationVersion(), "unknown"));
-    json.writeArrayFieldStart("extensions");
-    json.writeString("binary_tensor_data");
-    json.writeString("model_configuration");
-    if (options.repository()) {
-      json.writeString("model_repository");
-    }
-    json.writeEndArray();
   }
 
   private CompletableFuture<Reply> ofModel(
