@@ -40,7 +40,7 @@ final class GroupRights {
     ByteReader copy = new ByteReader(in.array(), in.position(), in.remaining());
     List<Proposal> batch = kind == ClientService.COMMANDS ? Forwarding.readBatch(copy) : List.of();
     Optional<String> refusal = rights.refusal(peer, needsOf(group, peer, kind, batch, copy));
-    // Other members would refuse too, so the client is told not to try them.
+    // Other members would refuse too, so the refusal is final.
     if (refusal.isPresent() && kind == ClientService.COMMANDS) {
       new Forwarding.Answer<>(request, group.results(), batch.size())
           .completions()
