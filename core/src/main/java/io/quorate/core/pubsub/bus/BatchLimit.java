@@ -14,6 +14,9 @@ final class BatchLimit {
   private final long queueNanos;
   private long bytes;
 
+  /** Batches from before this time cause no further decrease. */
+  private long loweredNanos;
+
   /** The time of a batch that waits for no other. */
   private long baseNanos = Long.MAX_VALUE;
 
@@ -27,11 +30,20 @@ final class BatchLimit {
     return bytes;
   }
 
+  /** Returns whether batches have been late repeatedly, unlike after a single outage. */
+  boolean isLowered() {
+    return bytes < maxBytes / 2;
+  }
+
   /** Records the end of a batch; {@code alone} if no other topic had one under way. */
-  void ended(long tookNanos, boolean alone) {
+  void ended(long sentNanos, long nowNanos, boolean alone) {
+    long tookNanos = nowNanos - sentNanos;
     baseNanos = alone && bytes <= MIN_BYTES ? tookNanos : Math.min(baseNanos, tookNanos);
     if (tookNanos - baseNanos > 2 * queueNanos) {
-      bytes = Math.min(bytes, Math.max(MIN_BYTES, bytes / 2));
+      if (bytes == maxBytes || sentNanos - loweredNanos >= 0) {
+        bytes = Math.min(bytes, Math.max(MIN_BYTES, bytes / 2));
+        loweredNanos = nowNanos;
+      }
     } else if (tookNanos - baseNanos < queueNanos) {
       bytes = Math.min(maxBytes, bytes + bytes / 2);
     }

@@ -298,9 +298,10 @@ final class Publisher {
                 return;
               }
               if (failure == null) {
-                batchLimit.ended(bus.nowNanos() - lane.sentNanos, lanes.size() == 1);
+                batchLimit.ended(lane.sentNanos, bus.nowNanos(), lanes.size() == 1);
                 lane.gathering.answered(lane.inFlight.size(), lane.sentNanos, bus.nowNanos());
                 complete(lane, outcomes);
+                shedLoad(lane);
               } else {
                 OperationException problem = BrokerBus.problem(failure);
                 lane.uncertain |= problem.mayHaveTakenEffect();
@@ -337,6 +338,16 @@ final class Publisher {
     return lane.uncertain
         && kinds.get(lane.topic) == TopicKind.DEDUP
         && lane.inFlight.get(0).deadlineNanos() - bus.nowNanos() > 0;
+  }
+
+  /** Keeps the queue of an overload short, so that it ends soon after the overload. */
+  private void shedLoad(Lane lane) {
+    long limitNanos = bus.nowNanos() + options.timeout().toNanos() / 2;
+    while (batchLimit.isLowered()
+        && !lane.queue.isEmpty()
+        && lane.queue.peek().deadlineNanos() - limitNanos < 0) {
+      lane.queue.poll().abort(late(lane, "overloaded: earlier messages are still under way"), null);
+    }
   }
 
   private void complete(Lane lane, List<Outcome> outcomes) {
