@@ -19,9 +19,11 @@ final class Trial {
   private final String candidate;
   private final SplitRouter router;
 
-  // Guarded by this.
+  // Owned by the event loop.
   private Split split;
   private double percent;
+
+  // Guarded by this.
   private Tally ofMain = Tally.NONE;
   private Tally ofCandidate = Tally.NONE;
   private boolean isWorse;
@@ -60,7 +62,8 @@ final class Trial {
     return candidate;
   }
 
-  synchronized void share(double next) {
+  /** Call this on the event loop. It takes milliseconds, for which calls must not wait. */
+  void share(double next) {
     if (next != percent) {
       percent = next;
       split = split.with(candidate, next);

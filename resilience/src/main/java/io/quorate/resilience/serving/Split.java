@@ -7,6 +7,7 @@ import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Collections;
 import java.util.List;
@@ -16,7 +17,6 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.DoubleSupplier;
-import java.util.stream.IntStream;
 
 /**
  * Divides users between the versions of a model. Immutable and thread-safe.
@@ -156,22 +156,35 @@ public final class Split {
               + percent);
     }
     // The same order for every change, so that growing and shrinking affect the same users.
-    List<Integer> order = new ArrayList<>(IntStream.range(0, PARTS).boxed().toList());
-    order.sort(
-        (a, b) ->
-            Long.compare(mix(version.hashCode() + a * 31L), mix(version.hashCode() + b * 31L)));
-    for (int i = 0; i < PARTS && own.cardinality() < wanted; i++) {
-      if (!taken.get(order.get(i))) {
-        own.set(order.get(i));
+    int[] order = orderOf(version);
+    int count = own.cardinality();
+    for (int i = 0; i < PARTS && count < wanted; i++) {
+      if (!taken.get(order[i])) {
+        own.set(order[i]);
+        count++;
       }
     }
-    for (int i = PARTS - 1; own.cardinality() > wanted; i--) {
-      own.clear(order.get(i));
+    for (int i = PARTS - 1; count > wanted; i--) {
+      count -= own.get(order[i]) ? 1 : 0;
+      own.clear(order[i]);
     }
     TreeMap<String, BitSet> next = new TreeMap<>(trials);
     next.put(version, own);
     next.values().removeIf(BitSet::isEmpty);
     return next(main, next, shadows, rolledBack);
+  }
+
+  /** The parts, sorted by a hash of part and version. The hashes are distinct. */
+  private static int[] orderOf(String version) {
+    long[] hashes = new long[PARTS];
+    Arrays.setAll(hashes, part -> mix(version.hashCode() + part * 31L));
+    long[] sorted = hashes.clone();
+    Arrays.sort(sorted);
+    int[] order = new int[PARTS];
+    for (int part = 0; part < PARTS; part++) {
+      order[Arrays.binarySearch(sorted, hashes[part])] = part;
+    }
+    return order;
   }
 
   /**
