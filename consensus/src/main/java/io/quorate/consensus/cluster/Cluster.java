@@ -180,6 +180,11 @@ public final class Cluster implements ClusterNode, Lifecycle {
     }
 
     @Override
+    public boolean hasLog() {
+      return coordination.node().status().lastIndex() > 0;
+    }
+
+    @Override
     public void stop(String reason) {
       scope.execute(
           () -> {

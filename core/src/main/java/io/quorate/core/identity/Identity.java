@@ -67,6 +67,9 @@ public final class Identity implements Network.Gate {
     /** Returns whether this node knows a leader. */
     boolean hasLeader();
 
+    /** Returns whether this node has received entries of any cluster. */
+    boolean hasLog();
+
     /** Stops this node, since its founders have begun a second cluster beside an older one. */
     void stop(String reason);
   }
@@ -209,7 +212,7 @@ public final class Identity implements Network.Gate {
     ByteReader in = new ByteReader(credentials);
     Contact contact = new Contact(peer, ClusterId.CODEC.read(in), clock.monotonicNanos());
     boolean hasLeader = in.uint8() == 1;
-    if (heard.isEmpty() && contact.id.isAgreed()) {
+    if (contact.id.isAgreed() && (heard.isEmpty() || hasLeader && isUnclaimed())) {
       heard = Optional.of(contact);
     }
     Optional<ClusterId> present =
@@ -228,6 +231,13 @@ public final class Identity implements Network.Gate {
       member.ifPresent(cluster -> cluster.stop(refusal));
     }
     return refusal;
+  }
+
+  /** Returns whether the cluster that this node met first has had time to enrol it, and has not. */
+  private boolean isUnclaimed() {
+    return own.filter(ClusterId::isAgreed).isEmpty()
+        && member.filter(cluster -> !cluster.hasLog()).isPresent()
+        && clock.monotonicNanos() - heard.orElseThrow().nanos > FOREIGN_NANOS;
   }
 
   /** Returns whether the founders of {@code older} have drawn {@code id} in a second founding. */

@@ -62,7 +62,7 @@ class ConditionsMutantsTest {
                   "return limitBytes - flyingBytes;",
                   "return Long.MAX_VALUE;")),
           new Fault(
-              "quorum lossy",
+              "store lossy",
               bug(
                   "retransmissions are taken for a queue",
                   "core.flow.Window",

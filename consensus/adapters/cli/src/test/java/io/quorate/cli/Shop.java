@@ -11,9 +11,17 @@ import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.transport.TlsOptions;
+import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.checkpoint.SaveProgress;
+import io.quorate.replication.checkpoint.ShardSource;
+import io.quorate.replication.eventual.EventualStore;
+import io.quorate.replication.eventual.MergingStore;
+import io.quorate.replication.quorum.QuorumStore;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletionException;
 
 /** A plain Java service without code for operations. Arguments: the node and the founders. */
 public final class Shop {
@@ -31,9 +39,23 @@ public final class Shop {
     work(cluster, cluster.topics());
   }
 
-  /** Holds a lock, and handles orders, of which the first node to run publishes two. */
+  /**
+   * Opens the other kinds of store, and exits unless the node becomes ready. Then holds a lock, and
+   * handles orders, of which the first node to run publishes two.
+   */
   static void work(Cluster cluster, MessageBus bus) {
-    cluster.ready().join();
+    QuorumStore<String, Long> features =
+        QuorumStore.open(cluster, "features", Codec.STRING, Codec.LONG);
+    EventualStore<String, Long> clicks =
+        EventualStore.open(cluster, "clicks", Codec.STRING, Codec.LONG);
+    MergingStore.open(cluster, "highest", Codec.STRING, Codec.LONG, 0L, Math::max);
+    CheckpointStore models = CheckpointStore.open(cluster, "ranker");
+    try {
+      cluster.ready().join();
+    } catch (CompletionException e) {
+      e.printStackTrace();
+      Runtime.getRuntime().halt(1);
+    }
     Redelivery once = Redelivery.defaults().withMaxDeliveries(1).withDeadLetterTopic("failed");
     bus.create("orders", TopicOptions.of(TopicKind.DURABLE).withRedelivery(once)).join();
     bus.subscribe(
@@ -42,6 +64,11 @@ public final class Shop {
             order -> Integer.parseInt(order.message().text()))
         .join();
     if (cluster.coordination().counter("starts").add(1).join() == 1) {
+      features.put("ada", 1L).join();
+      clicks.put("ada", 2L).join();
+      models
+          .save(1, Map.of(), Map.of("weights", ShardSource.of(new byte[1])), SaveProgress.NONE)
+          .join();
       bus.publish("orders", Message.of("17")).join();
       bus.publish("orders", Message.of("no number")).join();
     }
