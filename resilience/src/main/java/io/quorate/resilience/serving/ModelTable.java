@@ -23,7 +23,6 @@ import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -133,13 +132,11 @@ final class ModelTable<I, O> {
 
   /** The loaded versions of each model. Leaves the order of use as it is. */
   Map<String, List<ModelSlot<I, O>>> loadedByName() {
-    return locked(
-        () ->
-            slots.values().stream()
-                .filter(slot -> slot.model != null)
-                .collect(
-                    Collectors.groupingBy(
-                        slot -> slot.key.name(), TreeMap::new, Collectors.toList())));
+    Map<String, List<ModelSlot<I, O>>> loaded = new TreeMap<>();
+    locked(() -> slots.values().stream().filter(slot -> slot.model != null).toList())
+        .forEach(
+            slot -> loaded.computeIfAbsent(slot.key.name(), name -> new ArrayList<>()).add(slot));
+    return loaded;
   }
 
   boolean hasLoaded(Key key, String fingerprint) {
