@@ -14,7 +14,7 @@ import io.quorate.replication.cluster.Adoption;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -49,9 +49,9 @@ final class Copies implements AutoCloseable {
 
   /**
    * The running copy to each peer, and those that follow it. A slow peer skips a checkpoint that has
-   * enough copies once a newer one of its job waits. Only looked up, never iterated.
+   * enough copies once a newer one of its job waits.
    */
-  private final Map<Line, Deque<Replication>> lines = new HashMap<>();
+  private final Map<Line, Deque<Replication>> lines = new LinkedHashMap<>();
 
   private record Line(NodeId peer, String job) {}
 

@@ -8,8 +8,8 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Deque;
-import java.util.HashMap;
-import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -40,7 +40,7 @@ final class WriteQueues {
   private final BiConsumer<NodeId, QuorumMessage.Request> link;
   private final LongPredicate isWanted;
   private final Supplier<Window> windows;
-  private final Map<NodeId, Lane> lanes = new HashMap<>();
+  private final Map<NodeId, Lane> lanes = new LinkedHashMap<>();
   private long lastReceipt = RECEIPT;
 
   private record Waiting(QuorumMessage.Write write, long sinceNanos) {}
@@ -100,7 +100,7 @@ final class WriteQueues {
     final Deque<Piece> flying = new ArrayDeque<>();
 
     /** The operations in {@link #queue} and {@link #flying}. */
-    final Set<Long> carried = new HashSet<>();
+    final Set<Long> carried = new LinkedHashSet<>();
 
     /** The writes since the last piece; too few bytes to be worth a receipt. */
     List<Long> open = new ArrayList<>();
