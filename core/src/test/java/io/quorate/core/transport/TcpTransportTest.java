@@ -78,7 +78,9 @@ class TcpTransportTest extends RealTransportConformance {
 
       assertRefused(
           endpoint.request(B, new byte[0], Duration.ofSeconds(1)),
-          "b was not found in time; no node at " + place + " (refused_by_peer: another cluster)");
+          "b was not found in time; no node at "
+              + place
+              + " (refused_by_peer: another cluster: \"another-cluster\", not \"transport\")");
       assertRefused(endpoint.request(A, new byte[0], LONG), "a is this node itself");
     }
   }
