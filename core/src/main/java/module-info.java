@@ -34,6 +34,8 @@ module io.quorate.core {
   exports io.quorate.core.rights to
       io.quorate.cli,
       io.quorate.consensus;
+  exports io.quorate.core.transport.tcp to
+      io.quorate.serve;
   exports io.quorate.core.sim;
   exports io.quorate.core.lsm to
       io.quorate.replication,

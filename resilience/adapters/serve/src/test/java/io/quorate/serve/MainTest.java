@@ -237,8 +237,9 @@ class MainTest {
         Cluster.open(ClusterOptions.of("a", oneFounder()).withDirectory(folder.resolve("a")))) {
       ModelRegistry<Tensors, Tensors> models =
           ModelRegistry.open(cluster, files -> OnnxModel.open(files.path()));
+      int port = 0;
       try (InferenceServer server =
-          InferenceServer.open(RegistrySource.of(models), InferenceOptions.port(0))) {
+          InferenceServer.open(RegistrySource.of(models), InferenceOptions.port(port))) {
         cluster.ready().join();
         for (int version = 1; version <= 3; version++) {
           models.publish("ranker", "" + version, model(version + ".onnx", version)).join();
