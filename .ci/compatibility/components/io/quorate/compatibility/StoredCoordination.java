@@ -23,8 +23,11 @@ import java.util.concurrent.atomic.AtomicInteger;
  * job whose record is lost does not run either, so the missed run proves that records are read.
  */
 final class StoredCoordination {
-  private static final ZoneOffset YESTERDAY = ZoneOffset.ofHours(-12);
-  private static final ZoneOffset TODAY = ZoneOffset.ofHours(12);
+  private static final ZoneOffset ZONE = ZoneOffset.ofHours(12);
+
+  /** The time in which both jobs are stored, before their first run is due. */
+  private static final Duration UNTIL_DUE = Duration.ofSeconds(15);
+
   private static final String FINISHED = "finished";
   private static final String MISSED = "missed";
   private static final long PERMITS = 100;
@@ -39,15 +42,15 @@ final class StoredCoordination {
     Services.await(shared.nodes().add(Data.D, Services.PATIENCE));
     Components.require(acquire(shared, "used", USED, Services.PATIENCE), "no permits");
 
-    LocalTime time = LocalTime.now(TODAY).plusHours(12).withNano(0);
+    LocalTime time = LocalTime.now(ZONE).plus(UNTIL_DUE).withNano(0);
     acknowledged.note("daily", time);
     for (String job : List.of(FINISHED, MISSED)) {
-      Registration first = shared.daily(job, time, YESTERDAY, run -> {});
+      Registration first = shared.daily(job, time, ZONE, run -> {});
       Components.await(() -> lastRun(shared, job).isPresent(), "job " + job + " is not stored");
       first.close();
     }
     Optional<String> before = lastRun(shared, FINISHED);
-    shared.daily(FINISHED, time, TODAY, run -> {});
+    shared.daily(FINISHED, time, ZONE, run -> {});
     Components.await(() -> !lastRun(shared, FINISHED).equals(before), "the run has not ended");
   }
 
@@ -68,8 +71,8 @@ final class StoredCoordination {
     LocalTime time = LocalTime.parse(daily[1]);
     AtomicInteger repeated = new AtomicInteger();
     AtomicInteger missed = new AtomicInteger();
-    shared.daily(FINISHED, time, TODAY, run -> repeated.incrementAndGet());
-    shared.daily(MISSED, time, TODAY, run -> missed.incrementAndGet());
+    shared.daily(FINISHED, time, ZONE, run -> repeated.incrementAndGet());
+    shared.daily(MISSED, time, ZONE, run -> missed.incrementAndGet());
     Components.await(() -> missed.get() > 0, "the missed run of a daily job does not happen");
 
     long tooMany = PERMITS - USED + 1;
