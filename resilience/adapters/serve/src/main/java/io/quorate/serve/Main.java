@@ -73,7 +73,7 @@ public final class Main implements Callable<Integer> {
     this.stop = stop;
   }
 
-  /** Serves until the process is told to end. */
+  /** Serves until the process shuts down. */
   public static void main(String[] arguments) {
     setLog("defaultLogLevel", "warn");
     setLog("log.io.quorate.resilience.serving", "info");
