@@ -34,6 +34,9 @@ final class Machine<S> {
   /** True once the machine is gone for good. */
   boolean dead;
 
+  /** True from the loss of the disk until the node has been ready again. */
+  boolean blank;
+
   /** The program that the supervisor starts. */
   Program<S> program;
 
@@ -94,6 +97,7 @@ final class Machine<S> {
       exit(started, failure);
     } else {
       started.serves = true;
+      blank = false;
     }
   }
 

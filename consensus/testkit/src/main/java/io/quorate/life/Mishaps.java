@@ -50,10 +50,12 @@ final class Mishaps<S> {
     faults.disturb();
     for (Machine<S> victim : victims) {
       victim.node.wipe();
+      victim.blank = true;
       victim.dead |= forGood;
       site.life.losses.diskDestroyed();
     }
-    if (victims.containsAll(site.living())) {
+    if (site.living().stream().allMatch(machine -> machine.blank)) {
+      // No disk is left that could tell the founders of their cluster.
       operator.backups.rebuild();
     } else if (site.life.losses.exceedTolerance()
         || site.living().stream().filter(this::isFounder).allMatch(victims::contains)) {

@@ -173,6 +173,19 @@ class ClusterLifeTest {
     }
   }
 
+  @Test
+  void the_operator_begins_a_new_cluster_if_the_last_disks_are_lost_before_the_first_is_refilled() {
+    try (Site<Shop> site = founded(3)) {
+      Operator<Shop> operator = new Operator<>(site, ShopApplication::new);
+      Mishaps<Shop> mishaps =
+          new Mishaps<>(site, new Faults<>(site), operator, ShopApplication::new);
+      site.run(5_000);
+      mishaps.destroy(site.members.subList(0, 1), false);
+      mishaps.destroy(site.members.subList(1, 3), false);
+      assertThat(site.story.lines()).anyMatch(line -> line.contains("begins a new cluster"));
+    }
+  }
+
   private static Site<Shop> founded(int size) {
     Site<Shop> site = new Site<>(plan(size), ShopApplication::new, Site.names(size));
     site.found();
