@@ -233,4 +233,29 @@ class ClusterCheckpointsTest {
       assertThat(fleet.await(fleet.on("b").latest())).contains(info);
     }
   }
+
+  @Test
+  void a_restored_checkpoint_replaces_every_copy_of_another_one_with_its_id() {
+    CheckpointInfo saved;
+    ByteArrayOutputStream backup = new ByteArrayOutputStream();
+    try (var fleet = withFixedPeers(8)) {
+      saved = save(fleet, "a", 7);
+      fleet.await(operationsOn(fleet, "a").backup(backup, Report.EMPTY));
+    }
+    try (var fleet = withFixedPeers(9)) {
+      assertThat(save(fleet, "a", 1).id()).isEqualTo(saved.id());
+      fleet.run(10);
+      Operable operations = operationsOn(fleet, "b");
+      fleet.cutOff("c");
+      assertThatThrownBy(
+              () -> fleet.await(operations.restore(new ByteArrayInputStream(backup.toByteArray()))))
+          .hasMessageContaining("[c] may hold other checkpoints with the ids [" + saved.id());
+
+      fleet.sim.network().heal();
+      fleet.run(10);
+      fleet.await(operations.restore(new ByteArrayInputStream(backup.toByteArray())));
+      fleet.run(10);
+      assertThat(holders(fleet, saved)).containsExactly("a", "b", "c");
+    }
+  }
 }

@@ -32,6 +32,9 @@ final class CheckpointBackup {
   private static final int MAX_MANIFEST_BYTES = 16 << 20;
   private static final int BUFFER_BYTES = 64 << 10;
 
+  /** The checkpoints of a stream, and the ids under which they have replaced others. */
+  record Restored(List<CheckpointInfo> checkpoints, List<CheckpointId> replaced) {}
+
   private CheckpointBackup() {}
 
   /** Writes all intact checkpoints, and returns their number. */
@@ -78,24 +81,29 @@ final class CheckpointBackup {
     }
   }
 
-  /** Stores all checkpoints of the stream under their ids, and returns them. */
-  static List<CheckpointInfo> read(CheckpointFiles files, InputStream stream) throws IOException {
+  /** Stores all checkpoints of the stream under their ids, in the place of any others. */
+  static Restored read(CheckpointFiles files, InputStream stream) throws IOException {
     DataInputStream in = new DataInputStream(stream);
     int version = in.readUnsignedByte();
     if (version != VERSION) {
       throw new RefusedException(
           "the backup has version " + version + ", this release reads " + VERSION);
     }
-    List<CheckpointInfo> restored = new ArrayList<>();
+    Restored restored = new Restored(new ArrayList<>(), new ArrayList<>());
     for (int length = in.readInt(); length != 0; length = in.readInt()) {
       if (length < 0 || length > MAX_MANIFEST_BYTES) {
         throw new RefusedException("the backup is damaged: a manifest has " + length + " bytes");
       }
       CheckpointInfo info = ManifestCodec.INSTANCE.decode(in.readNBytes(length));
       Optional<String> pin = in.readBoolean() ? Optional.of(in.readUTF()) : Optional.empty();
+      if (files.judge(info.id()).isGood() && !files.info(info.id()).equals(info)) {
+        log.warn("checkpoint replaced by the backup's id={}", info.id());
+        restored.replaced().add(info.id());
+        files.delete(info.id());
+      }
       read(files, info, in);
       pin.ifPresent(holder -> files.pin(info.id(), holder));
-      restored.add(info);
+      restored.checkpoints().add(info);
     }
     return restored;
   }
@@ -103,10 +111,6 @@ final class CheckpointBackup {
   private static void read(CheckpointFiles files, CheckpointInfo info, DataInputStream in)
       throws IOException {
     CheckpointId id = info.id();
-    if (files.judge(id).isGood() && !files.info(id).equals(info)) {
-      throw new RefusedException(
-          "another checkpoint has the id " + id + ": restore before the first save");
-    }
     if (!files.prepareDownload(info)) {
       for (ShardInfo shard : info.shards()) {
         copy(in, shard.bytes(), OutputStream.nullOutputStream());

@@ -14,11 +14,11 @@ import io.quorate.core.codec.Codec;
  * varint, text   sequence and origin (not in List and Collect)
  * Chunk:    text shard, varint offset, then the bytes to the end
  * Fetch:    text shard, varint offset, varint most bytes
- * Commit:   the manifest to the end
+ * Commit, Delete:   the manifest to the end
  * Pin, Unpin:    text holder
  * </pre>
  *
- * <p>Release 4aa5a810 knows neither Pin, Unpin nor Collect, and lists no pins.
+ * <p>Release 4aa5a810 knows neither Pin, Unpin, Collect nor Delete, and lists no pins.
  */
 sealed interface CheckpointMessage {
   /** List the checkpoints. Answered by a count and the ids, then each pinned id with its holder. */
@@ -50,6 +50,9 @@ sealed interface CheckpointMessage {
   /** Delete the checkpoints that need not be kept. Answered by nothing. */
   record Collect() implements CheckpointMessage {}
 
+  /** Delete this checkpoint, unless its id has other contents by now. Answered by nothing. */
+  record Delete(CheckpointInfo info) implements CheckpointMessage {}
+
   /** The table above. */
   Codec<CheckpointMessage> CODEC =
       new Codec<>() {
@@ -78,9 +81,12 @@ sealed interface CheckpointMessage {
             out.text(pin.holder);
           } else if (message instanceof Unpin unpin) {
             id(out.int8(8), unpin.id);
- out.text(unpin.holder);
+            out.text(unpin.holder);
           } else if (message instanceof Collect) {
             out.int8(9);
+          } else if (message instanceof Delete delete) {
+            id(out.int8(10), delete.info.id());
+            ManifestCodec.INSTANCE.write(out, delete.info);
           } else {
             throw new AssertionError("unhandled message " + message);
           }
@@ -102,6 +108,7 @@ sealed interface CheckpointMessage {
             case 6 -> new Fetch(id, in.text(), in.varint(), in.varint(8 << 20, "bytes"));
             case 7 -> new Pin(id, in.text());
             case 8 -> new Unpin(id, in.text());
+            case 10 -> new Delete(ManifestCodec.INSTANCE.read(in));
             default -> throw in.malformed("kind " + kind);
           };
         }

@@ -180,9 +180,9 @@ final class CheckpointOperations implements Operable, Adoption.Steps {
         () -> store.onLane(() -> CheckpointBackup.read(files, in)).thenCompose(this::replicate));
   }
 
-  private CompletableFuture<Long> replicate(List<CheckpointInfo> restored) {
-    CompletableFuture<?> all = CompletableFuture.completedFuture(null);
-    for (CheckpointInfo info : restored) {
+  private CompletableFuture<Long> replicate(CheckpointBackup.Restored restored) {
+    CompletableFuture<?> all = scope.call(() -> copies.makeRoomFor(restored));
+    for (CheckpointInfo info : restored.checkpoints()) {
       all =
           all.thenComposeAsync(
               earlier -> {
@@ -192,7 +192,7 @@ final class CheckpointOperations implements Operable, Adoption.Steps {
               },
               scope);
     }
-    return all.thenApply(done -> (long) restored.size());
+    return all.thenApply(done -> (long) restored.checkpoints().size());
   }
 
   void close() {

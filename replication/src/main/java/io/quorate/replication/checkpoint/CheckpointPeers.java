@@ -137,6 +137,11 @@ final class CheckpointPeers implements Handler, AutoCloseable {
         .thenApply(ManifestCodec.INSTANCE::read);
   }
 
+  /** Deletes {@code info} on {@code peer}, even if it is pinned. */
+  CompletableFuture<Void> delete(NodeId peer, CheckpointInfo info) {
+    return ask(peer, new CheckpointMessage.Delete(info), options.copyTimeout()).thenRun(() -> {});
+  }
+
   /** Returns whether a fetch has failed because the copy is not as its manifest says. */
   static boolean isDamage(Throwable failure) {
     return Failures.cause(failure).getCause() instanceof CorruptionException;
@@ -240,6 +245,11 @@ final class CheckpointPeers implements Handler, AutoCloseable {
       }
     } else if (message instanceof CheckpointMessage.Collect) {
       new Retention(files, options.keepLast()).collect(inUse);
+    } else if (message instanceof CheckpointMessage.Delete delete) {
+      CheckpointId id = delete.info().id();
+      if (files.isCommitted(id) && files.info(id).equals(delete.info())) {
+        files.delete(id);
+      }
     } else {
       throw new AssertionError("unhandled message " + message);
     }

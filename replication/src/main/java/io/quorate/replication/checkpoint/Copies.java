@@ -182,6 +182,13 @@ final class Copies implements AutoCloseable {
     return open.isEmpty() ? CompletableFuture.completedFuture(null) : enough;
   }
 
+  /** Makes the ids of {@code restored} free on the peers, see {@link Namesakes}. */
+  CompletableFuture<Void> makeRoomFor(CheckpointBackup.Restored restored) {
+    return peers == null || restored.checkpoints().isEmpty()
+        ? CompletableFuture.completedFuture(null)
+        : new Namesakes(peers, keepers.peers(), loop).delete(restored);
+  }
+
   /** The copies of one save. */
   private final class Replication {
     private final CheckpointInfo info;

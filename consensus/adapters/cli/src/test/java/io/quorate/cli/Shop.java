@@ -12,11 +12,14 @@ import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.transport.TlsOptions;
 import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.checkpoint.SaveProgress;
+import io.quorate.replication.checkpoint.ShardSource;
 import io.quorate.replication.eventual.EventualStore;
 import io.quorate.replication.eventual.MergingStore;
 import io.quorate.replication.quorum.QuorumStore;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletionException;
 
@@ -46,7 +49,7 @@ public final class Shop {
     EventualStore<String, Long> clicks =
         EventualStore.open(cluster, "clicks", Codec.STRING, Codec.LONG);
     MergingStore.open(cluster, "highest", Codec.STRING, Codec.LONG, 0L, Math::max);
-    CheckpointStore.open(cluster, "ranker");
+    CheckpointStore models = CheckpointStore.open(cluster, "ranker");
     try {
       cluster.ready().join();
     } catch (CompletionException e) {
@@ -63,6 +66,9 @@ public final class Shop {
     if (cluster.coordination().counter("starts").add(1).join() == 1) {
       features.put("ada", 1L).join();
       clicks.put("ada", 2L).join();
+      models
+          .save(1, Map.of(), Map.of("weights", ShardSource.of(new byte[1])), SaveProgress.NONE)
+          .join();
       bus.publish("orders", Message.of("17")).join();
       bus.publish("orders", Message.of("no number")).join();
     }
