@@ -94,6 +94,12 @@ final class CheckpointWorkload extends Workload implements Workload.Bulk, Worklo
     return ITEM_BYTES;
   }
 
+  /** At a higher rate, the option maxSavesInFlight would refuse saves before the link is full. */
+  @Override
+  public double capacity() {
+    return 0.4;
+  }
+
   /** Pins the item, since the store would otherwise delete old checkpoints to make room. */
   @Override
   public CompletableFuture<?> store(int item) {

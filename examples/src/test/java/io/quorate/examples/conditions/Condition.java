@@ -204,12 +204,6 @@ enum Condition {
 
   /** Writes use 80 % of the links between three regions, which stall for a second. */
   BUSY {
-    /** The option maxSavesInFlight limits checkpoints before a link does. */
-    @Override
-    boolean appliesTo(Workload workload) {
-      return workload instanceof Workload.Filling && !(workload instanceof CheckpointWorkload);
-    }
-
     @Override
     void arrange(Cluster cluster) {
       FAR.arrange(cluster);
@@ -223,11 +217,6 @@ enum Condition {
 
   /** For a minute, writes ask for three times the capacity of those links. */
   OVERLOADED {
-    @Override
-    boolean appliesTo(Workload workload) {
-      return BUSY.appliesTo(workload);
-    }
-
     @Override
     void arrange(Cluster cluster) {
       FAR.arrange(cluster);

@@ -83,6 +83,11 @@ final class DailyJobWorkload extends Workload {
         .whenComplete((result, failure) -> closings.forEach(Runnable::run));
   }
 
+  @Override
+  long term() {
+    return shared.apply(cluster.victim()).node().status().term();
+  }
+
   /** The permanent job has run for its latest due time, even if all nodes were down then. */
   @Override
   void verify() {

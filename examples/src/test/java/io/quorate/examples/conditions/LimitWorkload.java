@@ -51,6 +51,11 @@ final class LimitWorkload extends Workload implements Workload.Reversible {
   }
 
   @Override
+  long term() {
+    return members.apply(cluster.victim()).shared().node().status().term();
+  }
+
+  @Override
   CompletableFuture<?> operate(int number) {
     return cluster.when("permit", () -> takeAll() > 0, PERIOD.multipliedBy(3));
   }

@@ -6,14 +6,15 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * Stores large items at a steady rate, without waiting for their answers. The links of each node
- * carry {@link #CAPACITY} items a second to two other nodes.
+ * carry {@link Workload.Storing#capacity} items a second to two other nodes. A component that
+ * stores no large items does its ordinary work beside a {@link Neighbour} that does.
  */
 final class Load {
-  private static final int CAPACITY = 8;
-
   /** The first items may create topics, and are stored one by one. */
   private static final int FIRST_ITEMS = 10;
 
@@ -21,19 +22,29 @@ final class Load {
 
   private final Cluster cluster;
   private final Workload workload;
-  private final Workload.Filling filling;
+  private final Workload.Storing storing;
+  private final double capacity;
+  private final Supplier<CompletableFuture<?>> ordinary;
   private int nextItem;
 
-  Load(Workload workload) {
+  /** The latest ordinary operation beside a neighbour. */
+  private CompletableFuture<?> operation = CompletableFuture.completedFuture(null);
+
+  /** The calls that were begun in one phase. */
+  private record Calls(List<CompletableFuture<?>> items, List<CompletableFuture<?>> operations) {}
+
+  Load(Workload workload, Supplier<CompletableFuture<?>> ordinary) {
     this.cluster = workload.cluster;
     this.workload = workload;
-    this.filling = (Workload.Filling) workload;
+    this.ordinary = ordinary;
     cluster.fault();
+    this.storing = workload instanceof Workload.Storing own ? own : new Neighbour(cluster);
+    this.capacity = storing.capacity();
     while (nextItem < FIRST_ITEMS) {
       int item = nextItem++;
-      cluster.retry("an item", () -> filling.store(item));
+      cluster.retry("an item", () -> storing.store(item));
     }
-    cluster.sim().network().bandwidth(CAPACITY * 2L * filling.itemBytes() * Byte.SIZE);
+    cluster.sim().network().bandwidth((long) (capacity * 2 * storing.itemBytes() * Byte.SIZE));
   }
 
   /** Runs at 80 % of the capacity. Errors must end within 5 s of a stall of all links. */
@@ -54,13 +65,20 @@ final class Load {
   /** Runs at three times the capacity, which must stay in use, and then at half of it. */
   void overloaded() {
     long term = workload.term();
-    List<CompletableFuture<?>> calls = run(3, 60);
-    long done =
-        calls.stream().filter(call -> call.isDone() && !call.isCompletedExceptionally()).count();
+    Calls calls = run(3, 60);
+    long done = successes(calls.items());
     cluster.require(
         Check.PROGRESS,
-        done >= 0.7 * CAPACITY * 60,
-        "an overload lets " + done + " of " + CAPACITY * 60 + " possible items succeed");
+        done >= 0.7 * capacity * 60,
+        "an overload lets " + done + " of " + capacity * 60 + " possible items succeed");
+    if (storing != workload) {
+      long worked = successes(calls.operations());
+      int begun = calls.operations().size();
+      cluster.require(
+          Check.PROGRESS,
+          worked >= 0.7 * begun,
+          "beside an overload, " + worked + " of " + begun + " operations succeed");
+    }
     run(0.5, 5);
     requireNormal(run(0.5, 10));
     cluster.require(Check.PROGRESS, workload.term() == term, "the overload has caused an election");
@@ -68,29 +86,39 @@ final class Load {
 
   /** The bytes of all items that were begun. */
   long bytes() {
-    return (long) nextItem * filling.itemBytes();
+    return (long) nextItem * storing.itemBytes();
   }
 
-  private List<CompletableFuture<?>> run(double share, int seconds) {
-    List<CompletableFuture<?>> calls = new ArrayList<>();
-    for (int i = 0; i < share * CAPACITY * seconds; i++) {
+  private static long successes(List<CompletableFuture<?>> calls) {
+    return calls.stream().filter(call -> call.isDone() && !call.isCompletedExceptionally()).count();
+  }
+
+  private Calls run(double share, int seconds) {
+    Calls calls = new Calls(new ArrayList<>(), new ArrayList<>());
+    for (int i = 0; i < share * capacity * seconds; i++) {
       int item = nextItem++;
-      calls.add(cluster.begin(() -> filling.store(item)));
-      cluster.run(Duration.ofNanos((long) (1e9 / (share * CAPACITY))));
+      calls.items().add(cluster.begin(() -> storing.store(item)));
+      if (storing != workload && operation.isDone()) {
+        operation = cluster.begin(ordinary::get);
+        calls.operations().add(operation);
+      }
+      cluster.run(Duration.ofNanos((long) (1e9 / (share * capacity))));
     }
     return calls;
   }
 
-  private void requireNormal(List<CompletableFuture<?>> calls) {
+  private void requireNormal(Calls calls) {
     cluster.run(Duration.ofSeconds(2));
-    long late = calls.stream().filter(call -> !call.isDone()).count();
+    long late = calls.items().stream().filter(call -> !call.isDone()).count();
     cluster.sim().network().bandwidth(UNLIMITED_BITS);
     List<Throwable> failures =
-        calls.stream().flatMap(call -> cluster.failureOf(call).stream()).toList();
+        Stream.concat(calls.items().stream(), calls.operations().stream())
+            .flatMap(call -> cluster.failureOf(call).stream())
+            .toList();
     cluster.require(Check.PROGRESS, late == 0, late + " items still wait");
     cluster.require(
         Check.PROGRESS,
         failures.isEmpty(),
-        failures.size() + " items fail 5 s after the trouble: " + failures.stream().findFirst());
+        failures.size() + " calls fail 5 s after the trouble: " + failures.stream().findFirst());
   }
 }

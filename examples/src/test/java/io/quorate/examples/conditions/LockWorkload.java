@@ -36,6 +36,11 @@ final class LockWorkload extends Workload {
   }
 
   @Override
+  long term() {
+    return shared.apply(cluster.victim()).node().status().term();
+  }
+
+  @Override
   CompletableFuture<?> operate(int number) {
     NodeId caller = cluster.caller(number);
     Environment process = cluster.sim().node(caller).environment();

@@ -199,7 +199,7 @@ final class Trial {
   }
 
   void underLoad(Consumer<Load> steps) {
-    Load load = new Load(workload);
+    Load load = new Load(workload, this::next);
     steps.accept(load);
     hold(load.bytes());
   }

@@ -74,13 +74,21 @@ abstract class Workload {
    */
   record Transfer(long bytes, Supplier<CompletableFuture<Boolean>> arrived) {}
 
-  /** A workload that can fill a disk and delete data. */
-  interface Filling {
+  /** A source of large writes. */
+  interface Storing {
     int itemBytes();
 
     /** Stores an item. Items are numbered from 0, and a failed item is stored again. */
     CompletableFuture<?> store(int item);
 
+    /** The items a second for which {@link Load} sizes the links. */
+    default double capacity() {
+      return 8;
+    }
+  }
+
+  /** A workload that can fill a disk and delete data. */
+  interface Filling extends Storing {
     /** Deletes the items below {@code count} whose numbers are not multiples of ten. */
     void deleteNineTenths(int count);
   }

@@ -67,7 +67,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
       LoggerFactory.getLogger("io.quorate.replication.quorum.QuorumNode");
   private static final long TICK_NANOS = 5_000_000;
 
-  /** A write is refused if earlier ones have waited for more than one such part of its time. */
+  /** A write is refused if it would wait for more than one such part of its time. */
   private static final int PARTS_OF_TIMEOUT = 6;
 
   /**
@@ -543,7 +543,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   public boolean isOverloaded(NodeId replica, long operation) {
     Submission submission = waiting.get(operation);
     return submission.entry == Admission.Entry.BEYOND_LIMIT
-        && writes.waitedNanos(replica) > submission.timeoutNanos / PARTS_OF_TIMEOUT;
+        && writes.delayNanos(replica) > submission.timeoutNanos / PARTS_OF_TIMEOUT;
   }
 
   /** Sends {@code requests} without waiting for the end of the loop's turn. */

@@ -43,7 +43,8 @@ final class WriteQueues {
   private final Map<NodeId, Lane> lanes = new LinkedHashMap<>();
   private long lastReceipt = RECEIPT;
 
-  private record Waiting(QuorumMessage.Write write, long sinceNanos) {}
+  /** A write that has joined a queue, which then had {@code queueBytes}. */
+  private record Waiting(QuorumMessage.Write write, long sinceNanos, long queueBytes) {}
 
   private record Piece(long receipt, Window.Piece sent, List<Long> operations) {}
 
@@ -63,10 +64,10 @@ final class WriteQueues {
     lanes.computeIfAbsent(to, Lane::new).add(write);
   }
 
-  /** The time for which the oldest write to {@code replica} has waited; 0 if none waits. */
-  long waitedNanos(NodeId replica) {
+  /** The time for which a further write to {@code replica} is likely to wait; 0 if none waits. */
+  long delayNanos(NodeId replica) {
     Lane lane = lanes.get(replica);
-    return lane == null ? 0 : lane.waitedNanos();
+    return lane == null ? 0 : lane.delayNanos();
   }
 
   /** Takes {@code reply} if it is a receipt. */
@@ -93,6 +94,10 @@ final class WriteQueues {
     lanes.keySet().removeIf(replica -> !replicas.contains(replica));
   }
 
+  private static int bytesOf(QuorumMessage.Write write) {
+    return WRITE_BYTES + write.key().bytes().length + write.cell().value().length;
+  }
+
   private final class Lane {
     final NodeId replica;
     final Window window = windows.get();
@@ -107,6 +112,10 @@ final class WriteQueues {
 
     int openBytes;
     long askedNanos;
+    long queueBytes;
+
+    /** The speed at which the latest write has moved through the queue. */
+    double nanosPerByte;
 
     Lane(NodeId replica) {
       this.replica = replica;
@@ -119,7 +128,8 @@ final class WriteQueues {
           return;
         }
         carried.add(write.operation());
-        queue.add(new Waiting(write, clock.monotonicNanos()));
+        queueBytes += bytesOf(write);
+        queue.add(new Waiting(write, clock.monotonicNanos(), queueBytes));
         dropEnded();
       }
       // A receipt is lost if the replica has not opened its store yet.
@@ -135,7 +145,7 @@ final class WriteQueues {
     void transmit(QuorumMessage.Write write) {
       link.accept(replica, write);
       open.add(write.operation());
-      openBytes += WRITE_BYTES + write.key().bytes().length + write.cell().value().length;
+      openBytes += bytesOf(write);
       if (openBytes >= MIN_PIECE_BYTES) {
         long receipt = askForReceipt();
         flying.add(new Piece(receipt, window.sent(openBytes, askedNanos), open));
@@ -163,13 +173,19 @@ final class WriteQueues {
         }
       }
       for (dropEnded(); !queue.isEmpty() && hasRoom(); dropEnded()) {
+        nanosPerByte = (double) waitedNanos() / queue.element().queueBytes;
         transmit(removeFirst());
       }
     }
 
-    long waitedNanos() {
+    /** While the queue grows, its last write waits much longer than its first one has. */
+    long delayNanos() {
       dropEnded();
-      return queue.isEmpty() ? 0 : clock.monotonicNanos() - queue.element().sinceNanos;
+      return queue.isEmpty() ? 0 : Math.max(waitedNanos(), (long) (queueBytes * nanosPerByte));
+    }
+
+    long waitedNanos() {
+      return clock.monotonicNanos() - queue.element().sinceNanos;
     }
 
     void dropEnded() {
@@ -181,6 +197,7 @@ final class WriteQueues {
     QuorumMessage.Write removeFirst() {
       QuorumMessage.Write write = queue.remove().write;
       carried.remove(write.operation());
+      queueBytes -= bytesOf(write);
       return write;
     }
   }
