@@ -10,6 +10,8 @@ import java.util.List;
  * of a process share one heap.
  *
  * <p>A share is a limit that the component must observe, not reserved memory. Thread-safe.
+ *
+ * @hidden
  */
 public final class MemoryShares {
   private static final int PART_OF_HEAP = 4;

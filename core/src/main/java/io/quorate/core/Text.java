@@ -4,7 +4,11 @@ import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 import java.util.zip.CRC32C;
 
-/** Text from outside: names are checked, anything else is made safe to show in one line. */
+/**
+ * Text from outside: names are checked, anything else is made safe to show in one line.
+ *
+ * @hidden
+ */
 public final class Text {
   private static final int MAX_SHOWN = 80;
   private static final int MAX_NAME_LENGTH = 64;

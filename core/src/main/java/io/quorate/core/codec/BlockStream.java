@@ -21,6 +21,8 @@ import java.util.zip.CRC32C;
  *
  * <p>The contents must say where a complete stream ends. Methods block; writers and readers belong
  * to one thread at a time.
+ *
+ * @hidden
  */
 public final class BlockStream {
   private static final int HEADER_BYTES = 8;

@@ -8,7 +8,11 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 
-/** A command to a {@link BrokerCore}. Commands that may be repeated say so. */
+/**
+ * A command to a {@link BrokerCore}. Commands that may be repeated say so.
+ *
+ * @hidden
+ */
 public sealed interface BrokerCommand {
   /** Versioned; a command it does not know is malformed. */
   Codec<BrokerCommand> CODEC = new BrokerCommandCodec(MessageCodec.INSTANCE);

@@ -28,6 +28,8 @@ import java.util.function.Supplier;
  *
  * <p>Limits of one broker: 10,000 topics, 10,000 sessions, 10,000 subscriptions of a session,
  * 10,000 groups of a topic. What is beyond is refused.
+ *
+ * @hidden
  */
 public final class BrokerCore {
   private final BrokerMachine machine;

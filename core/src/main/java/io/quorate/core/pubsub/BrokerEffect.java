@@ -8,6 +8,8 @@ import java.util.Optional;
 /**
  * An effect of a {@link BrokerCore} that concerns a session. In a replicated log every replica
  * comes to the same effects; each performs those of the sessions that are its own.
+ *
+ * @hidden
  */
 public sealed interface BrokerEffect {
   /** Versioned; an effect it does not know is malformed. */

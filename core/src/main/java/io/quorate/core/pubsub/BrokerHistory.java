@@ -9,6 +9,8 @@ import java.util.Optional;
  * Stores older messages of a {@link BrokerCore} outside the heap, in blocks. Methods may wait for a
  * disk, and must be called by the thread of the core unless stated otherwise. Unless snapshots
  * {@linkplain Pinned#refer refer} to blocks, the data need not survive the process.
+ *
+ * @hidden
  */
 public interface BrokerHistory extends AutoCloseable {
   /** Stores the first {@code length} bytes; empty if there is no room. */

@@ -7,6 +7,8 @@ import java.io.OutputStream;
 /**
  * The state of a {@link BrokerCore} at one moment. Immutable: it may be written by any thread while
  * the core goes on.
+ *
+ * @hidden
  */
 public final class BrokerSnapshot {
   private final FrozenState state;

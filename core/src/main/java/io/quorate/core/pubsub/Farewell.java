@@ -11,6 +11,7 @@ import java.util.List;
  *
  * @param atMillis the latest time at which the core has not ended the session by itself
  * @param commands the commands to submit; may be empty
+ * @hidden
  */
 public record Farewell(long atMillis, List<BrokerCommand> commands) {
   public Farewell {

@@ -5,7 +5,11 @@ import io.quorate.core.pubsub.broker.OutcomesCodec;
 import java.util.List;
 import java.util.Objects;
 
-/** Result of one of the requests in a {@link BrokerCommand}. */
+/**
+ * Result of one of the requests in a {@link BrokerCommand}.
+ *
+ * @hidden
+ */
 public sealed interface Outcome {
   /** The outcomes of one command. Versioned. */
   Codec<List<Outcome>> CODEC = new OutcomesCodec();

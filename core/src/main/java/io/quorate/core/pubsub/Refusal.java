@@ -10,6 +10,7 @@ import java.util.Objects;
  *
  * @param code for programs
  * @param text for people; names what was refused
+ * @hidden
  */
 public record Refusal(Code code, String text) {
   /** The kinds of refusal; their order is part of the wire format. */

@@ -7,6 +7,7 @@ import java.util.Objects;
  *
  * @param session of the bus that asks
  * @param correlation its number for the request
+ * @hidden
  */
 public record ReplyTo(String session, long correlation) {
   public ReplyTo {

@@ -7,6 +7,8 @@ import java.util.Objects;
 /**
  * Reads a part of a file in large pieces. Closing it leaves the file open. Belongs to one thread at
  * a time.
+ *
+ * @hidden
  */
 public class StorageInput extends InputStream {
   private static final int BUFFER_BYTES = 1 << 16;

@@ -10,6 +10,8 @@ import java.util.zip.CRC32C;
  * every megabyte: other files share the disk, and their syncs would otherwise wait for all
  * unwritten data. Yields the processor often, see {@link Yielding}. Closing it leaves the file
  * open. Belongs to one thread at a time.
+ *
+ * @hidden
  */
 public final class StorageOutput extends OutputStream {
   private static final int BUFFER_BYTES = 256 << 10;

@@ -19,6 +19,8 @@ import java.util.random.RandomGenerator;
  * The connection of one node to the network: its event loops and, on them, its transport and
  * datagrams. Made by an {@link io.quorate.core.Environment}, from which everybody else takes the
  * parts. Thread-safe.
+ *
+ * @hidden
  */
 public final class Network implements AutoCloseable {
   private final Function<String, EventLoop> loopByName;

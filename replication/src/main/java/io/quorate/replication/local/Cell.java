@@ -14,6 +14,8 @@ import java.util.Arrays;
  * varint    expiry, wall milliseconds since 1970; 0 if never
  * block     value, behind its length as a varint; empty in a tombstone
  * </pre>
+ *
+ * @hidden
  */
 public final class Cell {
   /** Older than everything: what a key holds that was never written. */

@@ -5,7 +5,11 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.HexFormat;
 
-/** The bytes of a key, with their hash. Immutable; ordered as unsigned bytes. */
+/**
+ * The bytes of a key, with their hash. Immutable; ordered as unsigned bytes.
+ *
+ * @hidden
+ */
 public final class Key implements Comparable<Key> {
   private static final int SHOWN_BYTES = 40;
 

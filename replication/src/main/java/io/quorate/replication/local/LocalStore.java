@@ -23,6 +23,8 @@ import java.util.function.Consumer;
  *
  * <p>After a failed write or force nothing more is written: {@link #isWritable} turns false for good
  * and {@link #put} throws; reads go on. A full disk makes it false until there is room again.
+ *
+ * @hidden
  */
 public interface LocalStore {
   /** The longest key and value together; what is longer is refused. */

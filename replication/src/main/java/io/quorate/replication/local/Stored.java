@@ -2,7 +2,11 @@ package io.quorate.replication.local;
 
 import io.quorate.replication.Tag;
 
-/** The information about a key that the index has without reading the disk. */
+/**
+ * The information about a key that the index has without reading the disk.
+ *
+ * @hidden
+ */
 public interface Stored {
   Key key();
 
