@@ -27,7 +27,7 @@ record Layout(CsvFile csv, List<String> header, List<CsvFile.Line> rows, int lab
     CsvFile.Line first = lines.get(0);
     List<CsvFile.Line> others = lines.subList(1, lines.size());
     boolean headed = others.isEmpty() || isHeader(first, others);
-    List<CsvFile.Line> rows = headed ? others : lines;
+    List<CsvFile.Line> rows = headed || numbersColumns(first) ? others : lines;
     List<String> header =
         IntStream.range(0, first.cells().size())
             .mapToObj(
@@ -68,6 +68,16 @@ record Layout(CsvFile csv, List<String> header, List<CsvFile.Line> rows, int lab
                 i ->
                     others.stream()
                         .anyMatch(line -> line.cells().get(i).equals(first.cells().get(i))));
+  }
+
+  /**
+   * Returns whether the line is {@code 0,1,2,...}, as pandas names unnamed columns. Such columns
+   * are still numbered from 1, as in a file without a header. The line {@code 0,1} is an example.
+   */
+  private static boolean numbersColumns(CsvFile.Line line) {
+    List<String> cells = line.cells();
+    return cells.size() > 2
+        && IntStream.range(0, cells.size()).allMatch(i -> cells.get(i).equals(String.valueOf(i)));
   }
 
   /** Returns whether at least half of the values of column {@code i} are numbers. */

@@ -40,6 +40,14 @@ class TableReaderTest {
   }
 
   @Test
+  void the_column_numbers_that_pandas_writes_are_not_an_example() throws Exception {
+    Table table = TableReader.read(file(TABLE.replace("letter,x,y", "0,1,2").getBytes(UTF_8)));
+
+    assertThat(table.labels()).containsExactly("A", "B");
+    assertThat(table.training()).extracting(Row::label).containsExactly(1, 0, 0, 1);
+  }
+
+  @Test
   void columns_are_scaled_by_the_training_rows_and_one_that_never_changes_is_zero()
       throws Exception {
     Table table = TableReader.read(file(TABLE.getBytes(UTF_8)));
