@@ -51,22 +51,6 @@ public final class Order<E> {
     }
   }
 
-  /** Moves the first element to the end and returns its place; null if the list is empty. */
-  Place<E> rotate() {
-    lock.lock();
-    try {
-      Place<E> first = end.after;
-      if (first == end) {
-        return null;
-      }
-      unlink(first);
-      link(first);
-      return first;
-    } finally {
-      lock.unlock();
-    }
-  }
-
   /** The first element; null if the list is empty. */
   public E first() {
     lock.lock();
