@@ -4,7 +4,6 @@ import io.quorate.core.codec.ByteWriter;
 import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.TrainingOptions;
 import java.nio.ByteBuffer;
-import java.nio.FloatBuffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
@@ -84,11 +83,6 @@ public record TrainingState(
     return new TrainingState(step, parameters, slots, residuals, clocks, scaled);
   }
 
-  /** Vector 0 is the parameters; 1 + s is the residual of shard s. */
-  float[] vector(int index) {
-    return index == 0 ? parameters : residuals[index - 1];
-  }
-
   /** SHA-256 over step, parameters and optimizer state, as lower-case hex. */
   public String digest() {
     try {
@@ -122,13 +116,6 @@ public record TrainingState(
     ByteBuffer out = ByteBuffer.allocate(Float.BYTES * count);
     out.asFloatBuffer().put(values, from, count);
     return out.array();
-  }
-
-  public static float[] floats(byte[] bytes) {
-    FloatBuffer in = ByteBuffer.wrap(bytes).asFloatBuffer();
-    float[] values = new float[in.remaining()];
-    in.get(values);
-    return values;
   }
 
   @Override
