@@ -147,6 +147,23 @@ class ClusterLifeTest {
   }
 
   @Test
+  void doctor_names_a_store_that_has_not_begun_on_a_node_that_was_cut_off_a_moment_ago() {
+    try (Site<Shop> site = founded(3)) {
+      Machine<Shop> updated = site.members.get(0);
+      site.life.versions.put(updated.id, 1);
+      updated.stop();
+      for (Machine<Shop> other : site.members.subList(1, 3)) {
+        site.simulation.network().partition(List.of(updated.id), List.of(other.id));
+      }
+      updated.start();
+      site.run(5_000);
+      site.simulation.network().heal();
+      assertThat(new Console<>(site).ask("doctor").text())
+          .contains("The sharded added1 has not begun");
+    }
+  }
+
+  @Test
   void can_stop_notices_that_the_other_nodes_do_not_reach_each_other() {
     try (Site<Shop> site = founded(3)) {
       Console<Shop> console = new Console<>(site);

@@ -28,9 +28,14 @@ final class ClusterChecks {
         checkUnopened(gap);
       }
     }
-    now.components(part -> now.isPending(part.title()) && before.isPending(part.title()))
+    // A node that is starting or cut off does not know yet which of its components are pending.
+    now.components(part -> now.isPending(part.title()) && wasOpen(part.title()))
         .forEach(this::checkPending);
     return findings;
+  }
+
+  private boolean wasOpen(String title) {
+    return !before.components(part -> part.title().equals(title)).isEmpty();
   }
 
   /** A component that has not begun has no members, so it leaves no gap. */

@@ -2,6 +2,7 @@ package io.quorate.core.transport.rpc;
 
 import io.quorate.core.Clock;
 import io.quorate.core.NodeId;
+import io.quorate.core.transport.Endpoint;
 
 /** Functions that a {@link ServiceEndpoint} needs from its transport. Thread-safe. */
 public interface Carrier {
