@@ -381,6 +381,24 @@
               <goal>jar</goal>
             </goals>
           </execution>
+          <!-- One Javadoc for the library's modules, by the command in the README. -->
+          <execution>
+            <id>default-cli</id>
+            <configuration>
+              <overview>${maven.multiModuleProjectDirectory}/examples/overview.html</overview>
+              <doctitle>Quorate ${project.version}</doctitle>
+              <windowtitle>Quorate</windowtitle>
+              <!-- Javadoc selects the exported packages of these modules itself. -->
+              <sourceFileIncludes>
+                <include>module-info.java</include>
+              </sourceFileIncludes>
+              <additionalOptions>
+                <option>--module</option>
+                <option>io.quorate.core,io.quorate.partitioning,io.quorate.consensus,io.quorate.replication,io.quorate.resilience,io.quorate.models</option>
+              </additionalOptions>
+              <skippedModules>quorate-resilience-testkit,quorate-testkit,quorate-bom,quorate-replication-testkit,quorate-cli,quorate-cluster-testkit,quorate-examples</skippedModules>
+            </configuration>
+          </execution>
         </executions>
       </plugin>
       <!-- Maven runs the default execution before all others of its phase, and would leave Javadoc out. -->

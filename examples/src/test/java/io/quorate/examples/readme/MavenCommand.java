@@ -16,7 +16,7 @@ final class MavenCommand {
   private static final Set<String> GOALS =
       Set.of(
           "clean", "compile", "test-compile", "test", "package", "verify", "install",
-          "exec:java", "exec:exec");
+          "exec:java", "exec:exec", "javadoc:aggregate");
   /** Properties that Maven's own plugins understand. */
   private static final Set<String> PROPERTIES =
       Set.of(

@@ -1,0 +1,129 @@
+package io.quorate.examples.readme;
+
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.consensus.coordination.Coordination;
+import io.quorate.consensus.election.DistributedLock;
+import io.quorate.consensus.election.LeaderElection;
+import io.quorate.consensus.sharded.ShardOptions;
+import io.quorate.consensus.sharded.ShardedStore;
+import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.core.Environment;
+import io.quorate.core.OperationException;
+import io.quorate.core.codec.Codec;
+import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.MessageBus;
+import io.quorate.core.pubsub.SubscribeOptions;
+import io.quorate.core.pubsub.TopicKind;
+import io.quorate.core.pubsub.TopicOptions;
+import io.quorate.core.sim.Simulation;
+import io.quorate.models.ModelRegistry;
+import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.checkpoint.SaveProgress;
+import io.quorate.replication.checkpoint.ShardSource;
+import io.quorate.replication.eventual.EventualStore;
+import io.quorate.replication.quorum.QuorumStore;
+import io.quorate.replication.training.BatchSource;
+import io.quorate.replication.training.GradientFunction;
+import io.quorate.replication.training.Optimizer;
+import io.quorate.replication.training.TrainingJob;
+import io.quorate.replication.training.TrainingMaster;
+import io.quorate.replication.training.TrainingOptions;
+import io.quorate.replication.training.TrainingWorker;
+import io.quorate.resilience.Deadline;
+import io.quorate.resilience.Guard;
+import io.quorate.resilience.balance.LoadBalancer;
+import io.quorate.resilience.serving.ModelServer;
+import java.net.URI;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/** The examples of the Javadoc's overview. They are compiled, not run. */
+abstract class OverviewExamples {
+  Cluster cluster;
+  Environment environment;
+  ModelRegistry.Loader<float[], float[]> loader;
+  Deadline deadline;
+  float[] inputs;
+  byte[] bytes;
+
+  abstract String ask(URI replica);
+
+  void start(Throwable failure) {
+    String founders = "a=10.0.0.1:7400,b=10.0.0.2:7400,c=10.0.0.3:7400";
+    Cluster node = Cluster.open(ClusterOptions.of("a", founders).withName("shop"));
+    node.ready().join();
+
+    var stock = cluster.store("stock", Codec.STRING, Codec.LONG);
+
+    boolean safeToRetry = OperationException.hadNoEffect(failure);
+  }
+
+  void store() {
+    ConsistentStore<String, String> settings = cluster.store("app", Codec.STRING, Codec.STRING);
+    settings.put("model", "v7").join();
+
+    ShardOptions shards = new ShardOptions(16, 3, Optional.empty());
+    ShardedStore<String, Long> bank = cluster.sharded("bank", Codec.STRING, Codec.LONG, shards);
+    bank.transact(tx -> tx.get("ada").thenAccept(n -> tx.put("ada", n.orElse(0L) + 1))).join();
+
+    var features = QuorumStore.open(cluster, "features", Codec.STRING, Codec.LONG);
+    features.put("user-7", 42L).join();
+
+    var clicks = EventualStore.open(cluster, "clicks", Codec.STRING, Codec.LONG);
+    clicks.put("user-7", 1L).join();
+  }
+
+  void coordinate() {
+    Coordination shared = cluster.coordination();
+    shared.counter("orders").add(1).join();
+
+    DistributedLock lock = cluster.coordination().lock("invoices");
+    try (var held = lock.acquire(Duration.ofMinutes(1)).join().orElseThrow()) {
+      System.out.println(held.fencingToken());
+    }
+
+    LeaderElection election = cluster.election("trainer");
+    election.listen(token -> System.out.println(token.isPresent() ? "leader" : "follower"));
+  }
+
+  void send() {
+    MessageBus bus = cluster.topics();
+    bus.create("orders", TopicOptions.of(TopicKind.DURABLE)).join();
+    bus.subscribe("orders", SubscribeOptions.defaults(), System.out::println).join();
+    bus.publish("orders", Message.of("mug")).join();
+  }
+
+  void protect(URI first, URI second) throws Exception {
+    Guard guard = Guard.named("ranker").timeout(Duration.ofMillis(80)).breaker().build();
+    String best = guard.call(() -> ask(first), error -> "bestsellers");
+
+    LoadBalancer<URI> replicas = LoadBalancer.of(List.of(first, second));
+    String answer = guard.call(replicas, (uri, attempt) -> ask(uri));
+  }
+
+  void trainAndServe(
+      TrainingOptions options, GradientFunction<float[]> gradient, BatchSource<float[]> batches) {
+    var master = TrainingMaster.builder(environment, options, Optimizer.momentum(0.1, 0.9));
+    var worker = TrainingWorker.builder(environment, options, gradient, batches);
+    master.initial(new float[650]).steps(1_000);
+    TrainingJob.open(cluster, options, master, worker.parameters(650)).ready().join();
+
+    CheckpointStore checkpoints = CheckpointStore.open(cluster, "ranker");
+    checkpoints.save(1, Map.of(), Map.of("w", ShardSource.of(bytes)), SaveProgress.NONE).join();
+
+    ModelRegistry<float[], float[]> models = ModelRegistry.open(cluster, loader);
+    models.publish("ranker", "7", Path.of("ranker.onnx")).join();
+    models.release("ranker", "7").join();
+    float[] scores = models.predict("ranker", "user-7", inputs, deadline).join();
+    ModelServer<float[], float[]> server = models.server();
+  }
+
+  void test() {
+    Simulation simulation = Simulation.seeded(42);
+    simulation.run(Duration.ofHours(1));
+  }
+}
