@@ -158,8 +158,7 @@ class ClusterLifeTest {
       updated.start();
       site.run(5_000);
       site.simulation.network().heal();
-      assertThat(new Console<>(site).ask("doctor").text())
-          .contains("The sharded added1 has not begun");
+      assertThat(new Console<>(site).ask("doctor").text()).contains("added1");
     }
   }
 

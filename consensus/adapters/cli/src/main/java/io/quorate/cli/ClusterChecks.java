@@ -28,14 +28,9 @@ final class ClusterChecks {
         checkUnopened(gap);
       }
     }
-    // A node that is starting or cut off does not know yet which of its components are pending.
-    now.components(part -> now.isPending(part.title()) && wasOpen(part.title()))
-        .forEach(this::checkPending);
+    // A component is pending only after a wait, so one survey is enough.
+    now.components(part -> now.isPending(part.title())).forEach(this::checkPending);
     return findings;
-  }
-
-  private boolean wasOpen(String title) {
-    return !before.components(part -> part.title().equals(title)).isEmpty();
   }
 
   /** A component that has not begun has no members, so it leaves no gap. */
@@ -91,7 +86,8 @@ final class ClusterChecks {
   /** Names the component that keeps {@code /ready} from answering 200, so that both agree. */
   private Optional<Finding> checkReady(Report node) {
     String name = node.text("node");
-    List<String> earlier = before.node(name).texts("unready");
+    // A node that was silent in the first survey was not ready either.
+    List<String> earlier = (before.isUp(name) ? before.node(name) : node).texts("unready");
     return node.reports("components").stream()
         .map(report -> new Part(name, report))
         .filter(
