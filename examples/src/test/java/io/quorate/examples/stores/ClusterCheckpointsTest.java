@@ -15,6 +15,7 @@ import io.quorate.replication.checkpoint.SaveProgress;
 import io.quorate.replication.checkpoint.ShardSource;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -191,6 +192,27 @@ class ClusterCheckpointsTest {
   }
 
   /** A store that is opened with peers shows its operations to listeners. */
+  @Test
+  void a_node_without_a_copy_saves_a_newer_checkpoint_even_if_an_empty_peer_answers_first() {
+    try (var fleet = fleet(10, "a b c").ready()) {
+      fleet.cutOff("c");
+      save(fleet, "a", 1);
+      CheckpointInfo earlier = save(fleet, "a", 2);
+      fleet.run(120);
+      fleet.sim.network().heal();
+      fleet.run(40);
+      assertThat(holders(fleet, earlier)).containsExactly("a", "b");
+
+      NodeId holder = NodeId.of("a");
+      fleet.sim.network().clog(holder, NodeId.of("b"), Duration.ofSeconds(4));
+      fleet.node("b").wipe();
+      fleet.node("b").restart();
+      fleet.run(2);
+      fleet.sim.network().clog(holder, NodeId.of("c"), Duration.ofSeconds(1));
+      assertThat(save(fleet, "c", 3).id()).isGreaterThan(earlier.id());
+    }
+  }
+
   private static Fleet<CheckpointStore> withFixedPeers(long seed) {
     List<NodeId> peers = Stream.of("a", "b", "c").map(NodeId::of).toList();
     CheckpointOptions options = CheckpointOptions.in("ranker").withPeers(peers, 2);

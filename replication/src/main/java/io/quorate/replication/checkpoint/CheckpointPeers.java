@@ -68,8 +68,8 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   /**
    * The copies of one node.
    *
-   * @param heard told, on the loop, of each checkpoint that a peer brings: what is saved here later is
-   *     newer
+   * @param heard told, on the loop, of each checkpoint that a peer brings or lists: what is saved here
+   *     later is newer
    */
   CheckpointPeers(
       Environment environment,
@@ -181,7 +181,12 @@ final class CheckpointPeers implements Handler, AutoCloseable {
   /** Which checkpoints {@code peer} has, newest first. */
   CompletableFuture<Holders.Listed> list(NodeId peer) {
     return ask(peer, new CheckpointMessage.ListAll(), options.copyTimeout())
-        .thenApply(Holders.Listed::read);
+        .thenApply(Holders.Listed::read)
+        .thenApply(
+            listed -> {
+              listed.ids().forEach(heard);
+              return listed;
+            });
   }
 
   /** Sends {@code message} to {@code peer}; completes with whether it was carried out. */

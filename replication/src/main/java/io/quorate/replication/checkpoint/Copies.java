@@ -37,7 +37,6 @@ final class Copies implements AutoCloseable {
   private final CheckpointOptions options;
   private final Scope loop;
   private final Busy busy;
-  private final Consumer<CheckpointId> heardOf;
 
   /** Null without peers, like the following two. */
   private final CheckpointPeers peers;
@@ -46,6 +45,9 @@ final class Copies implements AutoCloseable {
   private final Upkeep upkeep;
 
   private Keepers keepers;
+
+  /** Completes when all peers of the present list have listed their checkpoints, or have failed. */
+  private CompletableFuture<?> surveyed = CompletableFuture.completedFuture(null);
 
   /**
    * The running copy to each peer, and those that follow it. A slow peer skips a checkpoint that has
@@ -72,7 +74,6 @@ final class Copies implements AutoCloseable {
     this.options = options;
     this.loop = new Scope(loop, environment.clock(), "the checkpoint store");
     this.busy = files.busy();
-    this.heardOf = heardOf;
     this.keepers =
         followsList
             ? new Keepers(List.of(), 1, true)
@@ -105,7 +106,12 @@ final class Copies implements AutoCloseable {
   /** Keeps the copies on {@code nodes} from now on. */
   void follow(List<ListedNode> nodes) {
     spread.remember(Adoption.zonesOf(nodes));
+    List<NodeId> former = keepers.peers();
     keepers = Keepers.among(Adoption.idsOf(nodes), self, options.copies());
+    if (!keepers.peers().equals(former)) {
+      // Until the copies have moved, the witnesses of the new list may include no holder.
+      surveyed = Holders.ask(peers, keepers.peers(), keepers.peers().size(), loop);
+    }
   }
 
   /**
@@ -117,12 +123,9 @@ final class Copies implements AutoCloseable {
     if (!keepers.followsList()) {
       return CompletableFuture.completedFuture(true);
     }
-    return Holders.ask(peers, keepers.peers(), keepers.witnesses(), loop)
-        .thenApply(
-            holders -> {
-              holders.byId().keySet().forEach(heardOf);
-              return holders.answered().size() >= keepers.witnesses();
-            });
+    return surveyed
+        .thenCompose(all -> Holders.ask(peers, keepers.peers(), keepers.witnesses(), loop))
+        .thenApply(holders -> holders.answered().size() >= keepers.witnesses());
   }
 
   /** Fails if the peers have a checkpoint of another node that takes precedence over {@code id}. */
@@ -130,7 +133,6 @@ final class Copies implements AutoCloseable {
     return Holders.ask(peers, keepers.peers(), keepers.witnesses(), loop)
         .thenAccept(
             holders -> {
-              holders.byId().keySet().forEach(heardOf);
               for (CheckpointId other : holders.byId().keySet()) {
                 if (other.compareTo(id) > 0 && !other.origin().equals(self)) {
                   throw new IndeterminateException(
