@@ -173,7 +173,9 @@ final class WriteQueues {
         }
       }
       for (dropEnded(); !queue.isEmpty() && hasRoom(); dropEnded()) {
-        nanosPerByte = (double) waitedNanos() / queue.element().queueBytes;
+        // A short queue waits for the next receipt, which says nothing about the speed of the link.
+        long bytes = Math.max(queue.element().queueBytes, window.flyingBytes());
+        nanosPerByte = (double) waitedNanos() / bytes;
         transmit(removeFirst());
       }
     }
