@@ -5,11 +5,9 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
-import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.callback.Wakeup;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.flow.Window;
 import io.quorate.core.storage.StorageException;
@@ -36,6 +34,7 @@ import io.quorate.replication.quorum.core.QuorumFrames;
 import io.quorate.replication.quorum.core.QuorumMessage;
 import io.quorate.replication.quorum.core.QuorumSizes;
 import io.quorate.replication.quorum.core.StatedZones;
+import io.quorate.replication.quorum.node.Submissions.Submission;
 import io.quorate.replication.replica.CellTable;
 import io.quorate.replication.replica.Identity;
 import io.quorate.replication.replica.LeftOut;
@@ -49,12 +48,9 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Function;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -94,13 +90,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   /** Answers of this node's replica to its own coordinator, in order. */
   private final Deque<QuorumMessage.Reply> ownAnswers = new ArrayDeque<>();
 
-  private final Queue<Submission> submitted = new ConcurrentLinkedQueue<>();
-  private final Wakeup submissions;
-  private final Admission admission;
-
-  /** One lane for the reads and one for the writes of each level, which differ in latency. */
-  private final List<Admission> lanes;
-
+  private final Submissions submissions;
   private final WriteQueues writes;
 
   /** Of this store's metrics. */
@@ -134,29 +124,10 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   /** The number of operations that wait for the index entries of their keys. */
   private int looking;
 
-  private volatile boolean closed;
-
   /** Complete once the disk has been let go of; null while the store is in use. */
   private CompletableFuture<Void> shutdown;
 
   private boolean ended;
-
-  /** An operation that was asked for and not begun. */
-  private record Submission(
-      Operation.Kind kind,
-      Key key,
-      Consistency level,
-      byte[] value,
-      long ttlMillis,
-      long timeoutNanos,
-      boolean inBulk,
-      long enteredNanos,
-      Admission.Entry entry,
-      CompletableFuture<CoordinatorCore.Outcome> result) {
-    long bytes() {
-      return value == null ? 0 : value.length;
-    }
-  }
 
   QuorumNode(
       Environment environment,
@@ -169,7 +140,6 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
       Optional<PlacementRegister> register) {
     this.environment = environment;
     this.scope = new Scope(loop, environment.clock(), "the store");
-    this.submissions = new Wakeup(loop, this::drain);
     this.self = environment.self();
     this.options = options;
     this.identity = identity;
@@ -179,8 +149,8 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
     this.coordinator = new CoordinatorCore(clock, plans, this);
     StoreName name = new StoreName(options.name());
     this.labels = name.labels();
-    this.admission = new Admission(environment, options.limits().maxOperations());
-    this.lanes = Stream.generate(admission::lane).limit(2L * Consistency.values().length).toList();
+    this.submissions =
+        new Submissions(environment, loop, options.limits().maxOperations(), this::drain);
     this.calls = new Calls(environment, loop, "the store", options.limits().maxOperations());
     this.frames =
         new Frames(
@@ -237,7 +207,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
         new ClockComparison(clock, scope, this::topology, frames::request, this::newOperation);
     Metrics metrics = environment.metrics();
     metrics.describe("quorum_operations_in_flight", "Reads and writes started on this node.");
-    metrics.gauge("quorum_operations_in_flight", admission::count, name.labels());
+    metrics.gauge("quorum_operations_in_flight", submissions::count, name.labels());
     metrics.describe("quorum_hints", "Writes kept for replicas that have not answered.");
     metrics.gauge("quorum_hints", hints.log()::count, name.labels());
     table.store().onFailure(outcome::completeExceptionally);
@@ -356,73 +326,25 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
       byte[] value,
       long ttlMillis,
       long timeoutNanos) {
-    return submit(kind, key, level, value, ttlMillis, timeoutNanos, false);
+    return submissions.submit(kind, key, level, value, ttlMillis, timeoutNanos, false);
   }
 
   /** Begins a read of a scan, see {@link Operation#inBulk}. */
   CompletableFuture<CoordinatorCore.Outcome> readInBulk(Key key, long timeoutNanos) {
-    return submit(Operation.Kind.GET, key, Consistency.QUORUM, null, 0, timeoutNanos, true);
-  }
-
-  private CompletableFuture<CoordinatorCore.Outcome> submit(
-      Operation.Kind kind,
-      Key key,
-      Consistency level,
-      byte[] value,
-      long ttlMillis,
-      long timeoutNanos,
-      boolean inBulk) {
-    CompletableFuture<CoordinatorCore.Outcome> result = new CompletableFuture<>();
-    if (closed) {
-      result.completeExceptionally(new RefusedException("the store is closed"));
-      return result;
-    }
-    Admission.Entry entry =
-        laneOf(kind, level).enter(timeoutNanos, value == null ? 0 : value.length);
-    if (entry == Admission.Entry.REFUSED) {
-      result.completeExceptionally(new RefusedException(admission.refusal()));
-      return result;
-    }
-    submitted.add(
-        new Submission(
-            kind,
-            key,
-            level,
-            value,
-            ttlMillis,
-            timeoutNanos,
-            inBulk,
-            scope.nowNanos(),
-            entry,
-            result));
-    if (!submissions.wake()) {
-      refuseSubmitted();
-    }
-    return result;
-  }
-
-  private Admission laneOf(Operation.Kind kind, Consistency level) {
-    return lanes.get(2 * level.ordinal() + (kind == Operation.Kind.GET ? 0 : 1));
-  }
-
-  private void leave(Submission submission, boolean isAnswer) {
-    long tookNanos = scope.nowNanos() - submission.enteredNanos;
-    laneOf(submission.kind, submission.level).leave(isAnswer, submission.bytes(), tookNanos);
+    return submissions.submit(
+        Operation.Kind.GET, key, Consistency.QUORUM, null, 0, timeoutNanos, true);
   }
 
   private void drain() {
-    if (closed) {
-      refuseSubmitted();
+    if (submissions.isClosed()) {
+      submissions.refuseSubmitted();
     }
     beginning = true;
-    List<Submission> arrived = new ArrayList<>();
-    for (Submission next = submitted.poll(); next != null; next = submitted.poll()) {
-      arrived.add(next);
-    }
+    List<Submission> arrived = submissions.takeAll();
     looking += arrived.size();
     prefetch(arrived, Submission::key);
     for (Submission its : arrived) {
-      table.store().whenFound(its.key, () -> found(its));
+      table.store().whenFound(its.key(), () -> found(its));
     }
     beginning = false;
     settle();
@@ -445,34 +367,23 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   private void found(Submission submission) {
     looking--;
     if (ended) {
-      refuse(submission, "the store is closed");
+      submissions.refuse(submission, "the store is closed");
       return;
     }
-    if (submission.kind != Operation.Kind.GET
+    if (submission.kind() != Operation.Kind.GET
         && nodeChanges.isPresent()
         && nodeChanges().hasLeft()) {
-      refuse(submission, "this node was removed from the store");
+      submissions.refuse(submission, "this node was removed from the store");
       return;
     }
     try {
-      begin(submission, table.tagOf(submission.key));
+      begin(submission, table.tagOf(submission.key()));
     } catch (StorageException e) {
-      refuse(submission, "the disk of this node has failed: " + e.getMessage());
+      submissions.refuse(submission, "the disk of this node has failed: " + e.getMessage());
     }
     if (!beginning) {
       settle();
     }
-  }
-
-  private void refuseSubmitted() {
-    for (Submission next = submitted.poll(); next != null; next = submitted.poll()) {
-      refuse(next, "the store is closed");
-    }
-  }
-
-  private void refuse(Submission submission, String reason) {
-    leave(submission, false);
-    submission.result.completeExceptionally(new RefusedException(reason));
   }
 
   private long newOperation() {
@@ -483,21 +394,22 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
 
   private void begin(Submission submission, Tag held) {
     long nowNanos = scope.nowNanos();
-    long expiryMillis = submission.ttlMillis == 0 ? 0 : clock.wallMillis() + submission.ttlMillis;
+    long expiryMillis =
+        submission.ttlMillis() == 0 ? 0 : clock.wallMillis() + submission.ttlMillis();
     long id = newOperation();
     waiting.put(id, submission);
-    coordinator.saw(submission.key, held);
+    coordinator.saw(submission.key(), held);
     coordinator.start(
         new Operation(
                 id,
-                submission.kind,
-                submission.key,
-                submission.level,
-                submission.value,
+                submission.kind(),
+                submission.key(),
+                submission.level(),
+                submission.value(),
                 expiryMillis,
                 nowNanos,
-                nowNanos + submission.timeoutNanos)
-            .inBulk(submission.inBulk),
+                nowNanos + submission.timeoutNanos())
+            .inBulk(submission.inBulk()),
         topology().epoch());
   }
 
@@ -542,8 +454,8 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   @Override
   public boolean isOverloaded(NodeId replica, long operation) {
     Submission submission = waiting.get(operation);
-    return submission.entry == Admission.Entry.BEYOND_LIMIT
-        && writes.delayNanos(replica) > submission.timeoutNanos / PARTS_OF_TIMEOUT;
+    return submission.entry() == Admission.Entry.BEYOND_LIMIT
+        && writes.delayNanos(replica) > submission.timeoutNanos() / PARTS_OF_TIMEOUT;
   }
 
   /** Sends {@code requests} without waiting for the end of the loop's turn. */
@@ -571,8 +483,8 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   @Override
   public void complete(long operation, CoordinatorCore.Outcome outcome) {
     Submission submission = waiting.remove(operation);
-    leave(submission, outcome instanceof CoordinatorCore.Outcome.Done);
-    submission.result.complete(outcome);
+    submissions.leave(submission, outcome instanceof CoordinatorCore.Outcome.Done);
+    submission.result().complete(outcome);
     if (shutdown != null && !ended) {
       scope.execute(this::endIfIdle);
     }
@@ -640,14 +552,14 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
 
   /** A value here is damaged: the replicas that have it whole give it back. */
   private void repairDamaged(Key key) {
-    if (closed || !repairing.add(key)) {
+    if (submissions.isClosed() || !repairing.add(key)) {
       return;
     }
     submit(Operation.Kind.GET, key, Consistency.QUORUM, null, 0, 2_000_000_000L)
         .whenComplete(
             (outcome, failure) -> {
               repairing.remove(key);
-              if (outcome instanceof CoordinatorCore.Outcome.Done done && !closed) {
+              if (outcome instanceof CoordinatorCore.Outcome.Done done && !submissions.isClosed()) {
                 replica.repair(key, done.cell());
               }
             });
@@ -670,7 +582,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
    */
   @Override
   public CompletableFuture<Void> shutdown() {
-    closed = true;
+    submissions.close();
     CompletableFuture<Void> done = new CompletableFuture<>();
     Endings.of(environment).begun(done);
     Calls.pipe(done, outcome);
@@ -681,7 +593,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
         };
     if (!scope.offer(begin)) {
       // The environment has closed, and ended this store with it.
-      refuseSubmitted();
+      submissions.refuseSubmitted();
       done.complete(null);
     }
     return done;
