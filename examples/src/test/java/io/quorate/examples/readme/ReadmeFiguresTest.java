@@ -77,9 +77,10 @@ class ReadmeFiguresTest {
   }
 
   private static List<BigDecimal> reads(Section source) {
-    Row row = source.row("linearizable reads, 100 B", "256");
-    assertThat(row.cell("ratio to the other peers")).startsWith("sofa-jraft");
-    return List.of(row.figure("ratio to the other peers"), row.figure("ratio"));
+    Row best = source.row("linearizable reads, 100 B", "256");
+    assertThat(best.cell("best peer")).startsWith("microraft");
+    Row other = source.row("sofa-jraft", "linearizable reads, 100 B", "256");
+    return List.of(other.figure("ratio"), best.figure("ratio"));
   }
 
   private static List<BigDecimal> parameters(Section source) {
@@ -97,9 +98,8 @@ class ReadmeFiguresTest {
   }
 
   private static List<BigDecimal> longestWaits(Section source) {
-    Row own = source.row("a member is frozen under load (three processes, 16 in flight)");
-    Row peer = source.row("Hazelcast, frozen and killed");
-    return List.of(own.figure("result"), peer.figure("result"));
+    Row row = source.row("a member is frozen");
+    return List.of(row.figure("Quorate, ms"), row.figure("Hazelcast, ms"));
   }
 
   private static List<BigDecimal> numbers(String text) {
