@@ -1,6 +1,8 @@
 package io.quorate.benchmarks;
 
 import java.io.BufferedReader;
+import java.io.EOFException;
+import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -49,6 +51,16 @@ final class ProductMain {
       }
       System.out.println(RESULT + outcome.encode());
     }
+  }
+
+  /** Skips the other output of a process, and returns its next result. */
+  static Outcome readResult(BufferedReader out) throws IOException {
+    for (String line = out.readLine(); line != null; line = out.readLine()) {
+      if (line.startsWith(RESULT)) {
+        return Outcome.decode(line.substring(RESULT.length()));
+      }
+    }
+    throw new EOFException("the process has ended without a result");
   }
 
   /** Waits until background work has ended, so that it does not slow down the next product. */

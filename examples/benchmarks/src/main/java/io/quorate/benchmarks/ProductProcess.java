@@ -1,6 +1,7 @@
 package io.quorate.benchmarks;
 
 import java.io.BufferedReader;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.Writer;
 import java.lang.management.ManagementFactory;
@@ -17,20 +18,21 @@ final class ProductProcess implements AutoCloseable {
 
   ProductProcess(Subject subject, String product, Path directory) throws IOException {
     log = Path.of(directory + ".log");
-    List<String> command =
-        java(subject.heap(product), ProductMain.class, subject.name(), product, "" + directory);
+    List<String> command = java(ProductMain.class, subject.name(), product, "" + directory);
+    command.addAll(1, subject.flags(product));
     process = new ProcessBuilder(command).redirectError(log.toFile()).start();
     Runtime.getRuntime().addShutdownHook(new Thread(this::close));
     in = process.outputWriter();
     out = process.inputReader();
   }
 
-  /** Returns the command for a JVM with the flags of this one and a fixed heap. */
-  static List<String> java(String heap, Class<?> main, String... arguments) {
+  /** Returns the command for a JVM with default settings and the properties of this one. */
+  static List<String> java(Class<?> main, String... arguments) {
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(ManagementFactory.getRuntimeMXBean().getInputArguments());
-    command.addAll(List.of("-Xms" + heap, "-Xmx" + heap));
+    ManagementFactory.getRuntimeMXBean().getInputArguments().stream()
+        .filter(flag -> flag.startsWith("-D"))
+        .forEach(command::add);
     command.addAll(List.of("-classpath", System.getProperty("java.class.path"), main.getName()));
     command.addAll(List.of(arguments));
     return command;
@@ -40,12 +42,11 @@ final class ProductProcess implements AutoCloseable {
   Outcome measure(int row, double seconds, boolean settle) throws IOException {
     in.write(row + " " + seconds + " " + settle + "\n");
     in.flush();
-    for (String line = out.readLine(); line != null; line = out.readLine()) {
-      if (line.startsWith(ProductMain.RESULT)) {
-        return Outcome.decode(line.substring(ProductMain.RESULT.length()));
-      }
+    try {
+      return ProductMain.readResult(out);
+    } catch (EOFException e) {
+      throw new IOException("a product's process ended, see " + log, e);
     }
-    throw new IOException("a product's process ended, see " + log);
   }
 
   @Override

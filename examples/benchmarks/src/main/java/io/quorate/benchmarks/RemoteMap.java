@@ -73,7 +73,7 @@ record RemoteMap(
       List<String> command =
           product.equals("etcd")
               ? etcdMember(directory, i)
-              : ProductProcess.java("1g", RemoteMap.class, product, "" + directory, "" + i);
+              : ProductProcess.java(RemoteMap.class, product, "" + directory, "" + i);
       new ProcessBuilder(command)
           .redirectErrorStream(true)
           .redirectOutput(directory.resolve(i + ".log").toFile())

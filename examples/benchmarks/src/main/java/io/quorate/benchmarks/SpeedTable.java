@@ -100,7 +100,7 @@ public final class SpeedTable {
   /** Runs the rows twice, since a new row makes the compiler discard some code. */
   private void warmUp(String product, ProductProcess process, double seconds) throws IOException {
     int rows = subject.rows().size();
-    int steps = 2 * rows;
+    int steps = subject.warmUp(product) == 0 ? 0 : 2 * rows;
     for (int step = 0; step < steps; step++) {
       process.measure(step % rows, seconds * subject.warmUp(product) / steps, step == steps - 1);
     }
@@ -114,7 +114,7 @@ public final class SpeedTable {
     return text.toString();
   }
 
-  /** The best peer has the lowest ratio. The bare program is a bound, and never the best peer. */
+  /** The best peer has the lowest ratio. The bare program is a bound, and comes last. */
   private String line(SpeedRow row) {
     List<Outcome> ours = outcomes.get(new Cell(row, subject.products.get(0)));
     Function<String, Ratio> ratio = peer -> Ratio.of(ours, outcomes.get(new Cell(row, peer)));
@@ -122,7 +122,7 @@ public final class SpeedTable {
         subject.products.stream()
             .skip(1)
             .sorted(
-                Comparator.comparing((String peer) -> peer.equals("bare"))
+                Comparator.comparing((String peer) -> peer.startsWith("bare"))
                     .thenComparingDouble(peer -> ratio.apply(peer).median()))
             .toList();
     List<String> others = new ArrayList<>();

@@ -8,6 +8,8 @@ import java.util.Locale;
 enum Subject {
   SINGLE("Raft", "quorate", "jgroups-raft", "sofa-jraft", "bare"),
   RAFT("Raft", "quorate", "jgroups-raft", "sofa-jraft"),
+  BIG("Raft", "quorate", "bare-stream"),
+  YOUNG("Raft, new processes", "quorate", "jgroups-raft"),
   READS("Raft", "quorate", "microraft-netty", "sofa-jraft"),
   SHARDS("ShardedStore", "sharded", "one-group"),
   LARGE_HEAP("5,000,000 keys in the heap", "5,000,000 keys", "20,000 keys"),
@@ -42,6 +44,8 @@ enum Subject {
         add(rows, SpeedRow.What.PUT, 100, 64, 1024);
         add(rows, SpeedRow.What.PUT, 1024, 64, 1024);
       }
+      case BIG -> add(rows, SpeedRow.What.PUT, 100 << 10, 64);
+      case YOUNG -> add(rows, SpeedRow.What.PUT, 100, 256);
       case READS -> add(rows, SpeedRow.What.READ, 100, 256);
       case SHARDS -> add(rows, SpeedRow.What.PUT, 100, 64, 1024);
       case LARGE_HEAP, LARGE_DISK -> add(rows, SpeedRow.What.PUT, 200, 256);
@@ -65,12 +69,12 @@ enum Subject {
     return rows;
   }
 
-  /** The fixed heap of a product's JVM. */
-  String heap(String product) {
+  /** The flags of a product's JVM: none, unless the table is about the size of the heap. */
+  List<String> flags(String product) {
     if (this == LARGE_HEAP && product.equals(products.get(0))) {
-      return "10g";
+      return List.of("-Xmx10g");
     }
-    return this == DISK ? "512m" : "1500m";
+    return this == DISK ? List.of("-Xmx512m") : List.of();
   }
 
   /** The length of the warm-up, in rounds of one row. More code and more JVMs compile longer. */
@@ -80,6 +84,7 @@ enum Subject {
       case SINGLE -> product.equals("bare") ? 4 : 15;
       case SHARDS -> 12;
       case DISK -> 4;
+      case YOUNG -> 0;
       default -> 8;
     };
   }

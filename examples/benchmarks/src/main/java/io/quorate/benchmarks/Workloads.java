@@ -23,6 +23,7 @@ final class Workloads {
   }
 
   static final int FEW_KEYS = 20_000;
+  private static final int BIG_KEYS = 200;
   private static final long MANY_KEYS = 5_000_000;
 
   private Workloads() {}
@@ -33,6 +34,8 @@ final class Workloads {
     long keys = product.equals(subject.products.get(0)) ? MANY_KEYS : FEW_KEYS;
     return switch (subject) {
       case SINGLE, RAFT, SHARDS -> raft(Products.all().get(product).start(directory), FEW_KEYS);
+      case BIG -> raft(Products.all().get(product).start(directory), BIG_KEYS);
+      case YOUNG -> new YoungMembers(product, directory);
       case READS -> filled(product, directory, FEW_KEYS, value);
       case LARGE_HEAP -> filled("quorate", directory, keys, value);
       case LARGE_DISK -> filled("quorate-disk", directory, keys, value);

@@ -39,17 +39,21 @@ final class BarePeer implements Peer {
       server.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
       for (int i = 0; i < FOLLOWERS; i++) {
         SocketChannel out = SocketChannel.open(server.getLocalAddress());
-        SocketChannel in = server.accept().setOption(StandardSocketOptions.TCP_NODELAY, true);
+        startFollower(server.accept(), directory.resolve("follower" + i));
         out.setOption(StandardSocketOptions.TCP_NODELAY, true).configureBlocking(false);
         out.register(answers, SelectionKey.OP_READ, i);
         followers.add(out);
-        FileChannel file = preallocate(directory.resolve("follower" + i));
-        new Thread(() -> follow(in, file), "follower" + i).start();
       }
     }
   }
 
-  private static FileChannel preallocate(Path path) throws IOException {
+  static void startFollower(SocketChannel leader, Path path) throws IOException {
+    leader.setOption(StandardSocketOptions.TCP_NODELAY, true);
+    FileChannel file = preallocate(path);
+    new Thread(() -> follow(leader, file), "follower").start();
+  }
+
+  static FileChannel preallocate(Path path) throws IOException {
     FileChannel file = FileChannel.open(path, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
     // Page by page: a large write gets large pages in the cache, which are slower to sync.
     while (file.position() < FILE_BYTES) {
@@ -60,18 +64,22 @@ final class BarePeer implements Peer {
   }
 
   private static void append(FileChannel file, ByteBuffer bytes) throws IOException {
+    write(file, bytes);
+    file.force(false);
+  }
+
+  static void write(FileChannel file, ByteBuffer bytes) throws IOException {
     if (file.position() + bytes.remaining() > FILE_BYTES) {
       file.position(0);
     }
     while (bytes.hasRemaining()) {
       file.write(bytes);
     }
-    file.force(false);
   }
 
   /** Syncs the bytes that arrive, and answers with one byte for each complete record. */
   private static void follow(SocketChannel leader, FileChannel file) {
-    ByteBuffer bytes = ByteBuffer.allocateDirect(1 << 16);
+    ByteBuffer bytes = ByteBuffer.allocateDirect(FILE_BYTES / 2);
     ByteBuffer answer = ByteBuffer.allocateDirect(1 << 16);
     try (leader;
         file) {
@@ -83,9 +91,11 @@ final class BarePeer implements Peer {
           end += bytes.getInt(end);
           records++;
         }
-        append(file, bytes.position(0).limit(end));
-        leader.write(answer.clear().limit(records));
-        bytes.limit(filled).compact();
+        if (records > 0) {
+          append(file, bytes.position(0).limit(end));
+          leader.write(answer.clear().limit(records));
+          bytes.limit(filled).compact();
+        }
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);

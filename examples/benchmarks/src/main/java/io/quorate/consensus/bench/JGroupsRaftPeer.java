@@ -43,19 +43,36 @@ final class JGroupsRaftPeer implements Peer {
 
   JGroupsRaftPeer(Path directory, boolean durable) throws Exception {
     int basePort = 7_900 + (int) (ProcessHandle.current().pid() % 50) * 4;
+    List<RaftHandle> handles = new ArrayList<>();
+    for (int i = 0; i < IDS.size(); i++) {
+      handles.add(member(directory, durable, basePort, i));
+      channels.add(handles.get(i).channel());
+    }
+    for (JChannel channel : channels) {
+      channel.connect("bench-" + basePort);
+    }
+    RaftHandle found = null;
+    while (found == null) {
+      for (RaftHandle handle : handles) {
+        found = handle.isLeader() ? handle : found;
+      }
+      Thread.sleep(20);
+    }
+    leader = found;
+  }
+
+  /** Returns a member whose channel is not yet connected. */
+  static RaftHandle member(Path directory, boolean durable, int basePort, int number) throws Exception {
     InetAddress loopback = InetAddress.getLoopbackAddress();
     List<InetSocketAddress> hosts = new ArrayList<>();
     for (int i = 0; i < IDS.size(); i++) {
       hosts.add(new InetSocketAddress(loopback, basePort + i));
     }
-    List<RaftHandle> handles = new ArrayList<>();
-    for (int i = 0; i < IDS.size(); i++) {
-      TCP tcp = new TCP();
-      tcp.setBindAddr(loopback).setBindPort(basePort + i);
+    TCP tcp = LoopbackTcp.at(basePort + number);
       RAFT raft =
           new RAFT()
               .members(IDS)
-              .raftId(IDS.get(i))
+              .raftId(IDS.get(number))
               .logClass(durable ? FileBasedLog.class.getName() : InMemoryLog.class.getName())
               .logDir(directory.toString())
               .logUseFsync(durable)
@@ -76,25 +93,16 @@ final class JGroupsRaftPeer implements Peer {
               new ELECTION(),
               raft,
               new REDIRECT());
-      channel.name(IDS.get(i));
-      handles.add(new RaftHandle(channel, new Puts()).raftId(IDS.get(i)));
-      channels.add(channel);
-    }
-    for (JChannel channel : channels) {
-      channel.connect("bench-" + basePort);
-    }
-    RaftHandle found = null;
-    while (found == null) {
-      for (RaftHandle handle : handles) {
-        found = handle.isLeader() ? handle : found;
-      }
-      Thread.sleep(20);
-    }
-    leader = found;
+      channel.name(IDS.get(number));
+return new RaftHandle(channel, new Puts()).raftId(IDS.get(number));
   }
 
   @Override
   public CompletableFuture<?> put(byte[] key, byte[] value) {
+    return put(leader, key, value);
+  }
+
+  static CompletableFuture<?> put(RaftHandle leader, byte[] key, byte[] value) {
     byte[] command = Arrays.copyOf(key, KEY_BYTES + value.length);
     System.arraycopy(value, 0, command, KEY_BYTES, value.length);
     try {

@@ -107,7 +107,7 @@ final class KafkaPeer implements TopicPeer {
       throws IOException {
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(List.of("-Xmx384m", "-cp", classPath));
+    command.addAll(List.of("-cp", classPath));
     command.addAll(List.of(arguments));
     return new ProcessBuilder(command)
         .redirectErrorStream(true)

@@ -23,6 +23,7 @@ public final class Products {
     products.put("one-group", products.get("quorate"));
     products.put("sharded", ShardedPeer::new);
     products.put("bare", BarePeer::new);
+    products.put("bare-stream", BareStreamPeer::new);
     products.put("jgroups-raft", at -> new JGroupsRaftPeer(at, true));
     products.put("sofa-jraft", at -> new SofaJRaftPeer(at, PeerState::inHeap));
     products.put("sofa-jraft-rocksdb", at -> new SofaJRaftPeer(at, PeerState::inRocksDb));

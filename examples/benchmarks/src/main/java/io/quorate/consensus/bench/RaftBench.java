@@ -29,7 +29,7 @@ public final class RaftBench {
     Collection<String> products =
         arguments.length > 3
             ? Arrays.asList(arguments).subList(3, arguments.length)
-            : Products.all().keySet().stream().filter(name -> !name.equals("bare")).toList();
+            : Products.all().keySet().stream().filter(name -> !name.startsWith("bare")).toList();
     Files.createDirectories(directory);
     List<Turns> all = new ArrayList<>();
     try {

@@ -1,5 +1,6 @@
 package io.quorate.replication.peers;
 
+import io.quorate.consensus.bench.LoopbackTcp;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
@@ -30,8 +31,7 @@ final class Stacks {
     for (int i = 0; i < MEMBERS; i++) {
       hosts.add(new InetSocketAddress(loopback, basePort + i));
     }
-    TCP tcp = new TCP();
-    tcp.setBindAddr(loopback).setBindPort(basePort + member);
+    TCP tcp = LoopbackTcp.at(basePort + member);
     List<Protocol> protocols =
         new ArrayList<>(
             List.of(
