@@ -25,6 +25,8 @@ public final class Election {
   private long requestedNanos;
   /** True if a voter has voted for another candidate. */
   private boolean denied;
+  /** True if this election repeats one in which a vote was denied. */
+  private boolean repeated;
   /** Since when enough have granted the votes asked for; empty if they have not. */
   private OptionalLong enoughSinceNanos = OptionalLong.empty();
   /** Turns let pass since somebody led. */
@@ -102,6 +104,7 @@ public final class Election {
     state.out.stateChanged();
     ballot = new Ballot();
     denied = false;
+    repeated = false;
     enoughSinceNanos = OptionalLong.empty();
     timer.restart(state.nowNanos);
     request = new Vote(state.term, state.log.lastIndex(), state.log.lastTerm(), transfer);
@@ -122,15 +125,17 @@ public final class Election {
   /**
    * In a new group, once a heartbeat, asks again those who have not answered: they may not have been
    * started yet, and whoever does not vote for the first leader must catch up to count. One that has
-   * voted for another is asked in a new term, if the others suffice to win that too.
+   * voted for another is asked in a new term, if the others suffice to win that too. That
+   * happens once: a voter that denies again may have entries, and needs a quiet term to be elected.
    */
   void remind() {
     if (!state.log.configuration().isNew()
         || state.nowNanos - requestedNanos < state.options.heartbeatNanos()) {
       return;
     }
-    if (denied && won()) {
+    if (denied && won() && !repeated) {
       campaign(false);
+      repeated = true;
     } else {
       ask();
     }

@@ -111,6 +111,21 @@ class MembershipAndReadsTest {
         .isEqualTo(Map.of(A, OneCore.BIRTH, B, 7L, C, 8L));
   }
 
+  /** Each new term would spoil the election of the voters that have the first leader's entries. */
+  @Test
+  void a_candidate_of_a_new_group_that_is_denied_twice_begins_no_third_term_at_once() {
+    OneCore one = new OneCore(A, recoveredOf(Electorate.of(List.of(A, B, C))), 1);
+    one.awaitPreVote();
+    one.receive(B, new Message.PreVoteReply(0, 1, true)).sync();
+
+    for (long term = 1; term <= 2; term++) {
+      one.receive(new Member(C, 8), new Message.VoteReply(term, false));
+      one.receive(new Member(B, 7), new Message.VoteReply(term, true));
+      one.pass(25).sync();
+      assertThat(one.core.term()).isEqualTo(2);
+    }
+  }
+
   /** It looks like one that has lost its directory, and may be one. */
   @Test
   void item_35_a_first_voter_that_comes_late_counts_once_it_has_caught_up() {
