@@ -18,6 +18,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.NotListeningException;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
@@ -319,14 +320,14 @@ final class Founding {
   private CompletableFuture<SortedMap<NodeId, Replica>> replicas(
       RaftNode<?, ?, ?> group, Stream<NodeId> nodes, Collection<NodeId> founders) {
     SortedMap<NodeId, Replica> answers = new ConcurrentSkipListMap<>();
-    return CompletableFuture.allOf(
+    return Futures.all(
             nodes
                 .distinct()
                 .map(
                     node ->
                         replicaOn(node, group.group(), founders.contains(node))
                             .thenAccept(state -> answers.put(node, state)))
-                .toArray(CompletableFuture<?>[]::new))
+                .toList())
         .thenApply(all -> answers);
   }
 

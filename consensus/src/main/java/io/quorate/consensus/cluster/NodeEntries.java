@@ -11,6 +11,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.LateRegistration;
 import io.quorate.core.callback.Listeners;
 import io.quorate.core.callback.Scope;
@@ -227,11 +228,11 @@ final class NodeEntries {
 
   /** A node that is leaving keeps its entry, since components still use it. */
   private CompletableFuture<?> deleteFormer(SortedSet<NodeId> ids, Collection<NodeId> described) {
-    return CompletableFuture.allOf(
+    return Futures.all(
         described.stream()
             .filter(id -> !ids.contains(id) && !founding.members().contains(id))
             .map(id -> store.delete(id.value()))
-            .toArray(CompletableFuture<?>[]::new));
+            .toList());
   }
 
   /**
@@ -249,8 +250,7 @@ final class NodeEntries {
                                   ? CompletableFuture.completedFuture(all.get(id))
                                   : ask(id))
                       .toList();
-              return CompletableFuture.allOf(entries.toArray(CompletableFuture<?>[]::new))
-                  .thenApply(done -> entries.stream().map(CompletableFuture::join).toList());
+              return Futures.values(entries);
             });
   }
 

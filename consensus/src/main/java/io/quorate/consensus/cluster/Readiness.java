@@ -8,6 +8,7 @@ import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
 import java.util.List;
@@ -158,9 +159,7 @@ final class Readiness {
   /** A wait until all components added so far are ready or pending. */
   Supplier<CompletableFuture<Void>> ofPresentParts() {
     List<Part> present = List.copyOf(parts);
-    return () ->
-        CompletableFuture.allOf(
-            present.stream().map(Part::await).toArray(CompletableFuture<?>[]::new));
+    return () -> Futures.each(present, Part::await);
   }
 
   void closing() {

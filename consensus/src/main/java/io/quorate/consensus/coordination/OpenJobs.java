@@ -3,6 +3,7 @@ package io.quorate.consensus.coordination;
 import io.quorate.consensus.store.lease.Handover;
 import io.quorate.core.Environment;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.Futures;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -42,8 +43,7 @@ final class OpenJobs {
 
   /** Stops all jobs; see {@link DailyJob#stop}. */
   CompletableFuture<Void> stop() {
-    return CompletableFuture.allOf(
-        present().stream().map(DailyJob::stop).toArray(CompletableFuture<?>[]::new));
+    return Futures.each(present(), DailyJob::stop);
   }
 
   /** As {@link #stop}, without waiting for a run that makes this call. */
@@ -55,7 +55,7 @@ final class OpenJobs {
         others.add(stopped);
       }
     }
-    return CompletableFuture.allOf(others.toArray(CompletableFuture<?>[]::new));
+    return Futures.all(others);
   }
 
   /** As {@link #stop}, within the short time that a closing environment can spare. */

@@ -3,6 +3,7 @@ package io.quorate.consensus.coordination;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.Environment;
 import io.quorate.core.Text;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.codec.Codec;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -134,7 +135,6 @@ final class OpenLimits {
     synchronized (this) {
       last = List.copyOf(drivers);
     }
-    return CompletableFuture.allOf(
-        last.stream().map(LimitDriver::end).toArray(CompletableFuture<?>[]::new));
+    return Futures.each(last, LimitDriver::end);
   }
 }

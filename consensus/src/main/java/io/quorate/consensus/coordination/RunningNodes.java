@@ -5,6 +5,7 @@ import io.quorate.consensus.raft.client.NodeQueries;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Futures;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Iterator;
@@ -28,8 +29,7 @@ final class RunningNodes {
 
   /** Fails with the reason if {@code node} does not run, or its disk is broken. */
   CompletableFuture<?> ask(NodeId node) {
-    return CompletableFuture.allOf(
-        groups.stream().map(group -> ask(node, group)).toArray(CompletableFuture<?>[]::new));
+    return Futures.each(groups, group -> ask(node, group));
   }
 
   private CompletableFuture<Void> ask(NodeId node, String group) {

@@ -2,6 +2,7 @@ package io.quorate.consensus.sharded;
 
 import io.quorate.consensus.store.Transaction;
 import io.quorate.consensus.store.Versioned;
+import io.quorate.core.callback.Futures;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -205,10 +206,9 @@ final class LockBreaker {
             })
         .thenCompose(
             read ->
-                CompletableFuture.allOf(
-                    byVersion.entrySet().stream()
-                        .map(taken -> settle(shard, taken.getKey(), taken.getValue()))
-                        .toArray(CompletableFuture[]::new)));
+                Futures.each(
+                    byVersion.entrySet(),
+                    taken -> settle(shard, taken.getKey(), taken.getValue())));
   }
 
   /**
@@ -260,7 +260,7 @@ final class LockBreaker {
                 keys.forEach(
                     (key, write) -> all.add(end(shard, version, one(key, write), committed)));
               }
-              return CompletableFuture.allOf(all.toArray(CompletableFuture[]::new));
+              return Futures.all(all);
             });
   }
 
@@ -281,10 +281,9 @@ final class LockBreaker {
             found -> {
               Verdict verdict =
                   found.map(is -> Verdict.CODEC.decode(is.value())).orElse(Verdict.ABORTED);
-              return CompletableFuture.allOf(
-                  verdict.locked().entrySet().stream()
-                      .map(part -> settleAll(part.getKey(), part.getValue(), own))
-                      .toArray(CompletableFuture[]::new));
+              return Futures.each(
+                  verdict.locked().entrySet(),
+                  part -> settleAll(part.getKey(), part.getValue(), own));
             });
   }
 }

@@ -8,6 +8,7 @@ import io.quorate.consensus.store.state.Change;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.Futures;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -95,10 +96,11 @@ final class ShardBackup {
         .thenApply(Scan::items)
         .thenCompose(
             verdicts ->
-                all(verdicts.stream()
-                        .filter(verdict -> Verdict.isCommit(verdict.value()))
-                        .map(verdict -> locks.complete(home, verdict.key()))
-                        .toList())
+                Futures.values(
+                        verdicts.stream()
+                            .filter(verdict -> Verdict.isCommit(verdict.value()))
+                            .map(verdict -> locks.complete(home, verdict.key()))
+                            .toList())
                     .thenCompose(
                         done -> {
                           if (verdicts.size() < PAGE_ITEMS) {
@@ -133,7 +135,7 @@ final class ShardBackup {
         groups.stream().map(LocalStores.of(environment)::get).map(Backup::new).toList();
     List<CompletableFuture<Backup.Capture>> captures =
         backups.stream().map(Backup::capture).toList();
-    return all(captures)
+    return Futures.values(captures)
         .thenApplyAsync(captured -> announce(captured, out), environment.callbackExecutor())
         .whenComplete(
             (captured, failure) -> {
@@ -177,7 +179,8 @@ final class ShardBackup {
     CompletableFuture<?> written = CompletableFuture.completedFuture(null);
     for (int from = 0; from < items.size(); from += PAGE_ITEMS) {
       List<Change> some = items.subList(from, Math.min(items.size(), from + PAGE_ITEMS));
-      written = written.thenCompose(before -> all(some.stream().map(this::put).toList()));
+      written =
+          written.thenCompose(before -> Futures.values(some.stream().map(this::put).toList()));
     }
     return written.thenRun(() -> {});
   }
@@ -188,11 +191,6 @@ final class ShardBackup {
   }
 
   private <T> CompletableFuture<List<T>> onAll(IntFunction<CompletableFuture<T>> step) {
-    return all(IntStream.range(0, layout.get().shards()).mapToObj(step).toList());
-  }
-
-  private static <T> CompletableFuture<List<T>> all(List<CompletableFuture<T>> steps) {
-    return CompletableFuture.allOf(steps.toArray(CompletableFuture<?>[]::new))
-        .thenApply(done -> steps.stream().map(CompletableFuture::join).toList());
+    return Futures.values(IntStream.range(0, layout.get().shards()).mapToObj(step).toList());
   }
 }

@@ -6,6 +6,7 @@ import io.quorate.consensus.raft.client.Roster;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Futures;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -41,13 +42,8 @@ final class ShardMembers {
     for (NodeId node : nodes) {
       answers.add(ask(shard, node));
     }
-    return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
-        .thenApply(
-            done ->
-                answers.stream()
-                    .map(CompletableFuture::join)
-                    .filter(voters -> !voters.isEmpty())
-                    .toList());
+    return Futures.values(answers)
+        .thenApply(all -> all.stream().filter(voters -> !voters.isEmpty()).toList());
   }
 
   /**
@@ -116,10 +112,7 @@ final class ShardMembers {
   /** Those of {@code nodes} that have opened their replicas of {@code shard}. */
   CompletableFuture<SortedSet<NodeId>> openedBy(int shard, Collection<NodeId> nodes) {
     SortedSet<NodeId> opened = new ConcurrentSkipListSet<>();
-    return CompletableFuture.allOf(
-            nodes.stream()
-                .map(node -> request(shard, node).thenRun(() -> opened.add(node)))
-                .toArray(CompletableFuture[]::new))
+    return Futures.each(nodes, node -> request(shard, node).thenRun(() -> opened.add(node)))
         .handle((done, notOpened) -> opened);
   }
 
@@ -172,10 +165,9 @@ final class ShardMembers {
       int shard, List<NodeId> former, SortedSet<NodeId> owners, SortedSet<NodeId> silent) {
     List<CompletableFuture<Report>> reports =
         owners.stream().map(owner -> report(shard, owner, owners, silent)).toList();
-    return CompletableFuture.allOf(reports.toArray(CompletableFuture[]::new))
+    return Futures.values(reports)
         .thenCompose(
-            answered -> {
-              List<Report> all = reports.stream().map(CompletableFuture::join).toList();
+            all -> {
               if (all.stream().allMatch(Report.UNKNOWN::equals)) {
                 // No new owner knows the voters, so only the former layout names them.
                 return findSilent(shard, new TreeSet<>(former), silent).thenApply(done -> false);
@@ -229,13 +221,10 @@ final class ShardMembers {
   /** Adds those of {@code voters} that do not answer to {@code silent}. */
   private CompletableFuture<Void> findSilent(
       int shard, SortedSet<NodeId> voters, SortedSet<NodeId> silent) {
-    return CompletableFuture.allOf(
-        voters.stream()
-            .map(
-                node ->
-                    request(shard, node)
-                        .handle((answer, failure) -> failure != null && silent.add(node)))
-            .toArray(CompletableFuture[]::new));
+    return Futures.each(
+        voters,
+        node ->
+            request(shard, node).handle((answer, failure) -> failure != null && silent.add(node)));
   }
 
   private CompletableFuture<SortedSet<NodeId>> ask(int shard, NodeId node) {

@@ -6,6 +6,7 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -141,8 +142,7 @@ final class TwoPhaseCommit {
             all.add(lock(shard, part));
           }
         });
-    return CompletableFuture.allOf(all.toArray(CompletableFuture[]::new))
-        .thenApply(done -> all.stream().allMatch(CompletableFuture::join));
+    return Futures.all(all).thenApply(done -> all.stream().allMatch(CompletableFuture::join));
   }
 
   private CompletableFuture<Boolean> lock(int shard, Footprint part) {
@@ -261,7 +261,7 @@ final class TwoPhaseCommit {
             all.add(
                 CompletableFuture.completedFuture(parts.get(shard).keys())
                     .thenCompose(keys -> locks.end(shard, version, keys, committed))));
-    return CompletableFuture.allOf(all.toArray(CompletableFuture[]::new));
+    return Futures.all(all);
   }
 
   private CompletableFuture<Optional<Long>> forget() {

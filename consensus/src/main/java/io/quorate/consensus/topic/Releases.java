@@ -6,6 +6,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -151,7 +152,7 @@ final class Releases implements AutoCloseable {
                           ? requireLevel(level, member, answer, failure)
                           : null));
     }
-    return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new));
+    return Futures.all(answers);
   }
 
   private Void requireLevel(int level, NodeId member, byte[] answer, Throwable failure) {
@@ -182,7 +183,7 @@ final class Releases implements AutoCloseable {
     for (NodeId member : others()) {
       leads.add(endpoint.request(member, new byte[0], SHORT_PATIENCE).handle(this::leadMillis));
     }
-    return CompletableFuture.allOf(leads.toArray(CompletableFuture[]::new))
+    return Futures.all(leads)
         .thenApply(
             all -> {
               // Early answers have aged while a silent member was awaited.

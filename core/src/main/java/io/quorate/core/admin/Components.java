@@ -6,6 +6,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.identity.ClusterId;
 import io.quorate.core.identity.Identity;
@@ -112,10 +113,7 @@ final class Components {
     }
     CompletableFuture<Report> disk =
         inTime(scope.blocking(environment.blockingExecutor("admin"), this::disk));
-    return CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new))
-        .thenCombine(
-            disk,
-            (all, space) -> node(space, parts.stream().map(CompletableFuture::join).toList()));
+    return Futures.values(parts).thenCombine(disk, (all, space) -> node(space, all));
   }
 
   private Report node(Report disk, List<Report> parts) {

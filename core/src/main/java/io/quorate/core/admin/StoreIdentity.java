@@ -4,6 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.flow.Timeouts;
@@ -94,7 +95,7 @@ final class StoreIdentity implements Handler {
     draws = environment.self().compareTo(members.first()) < 0;
     List<NodeId> asked = members.stream().limit(draws ? members.size() : FEW).toList();
     List<CompletableFuture<Optional<ClusterId>>> answers = asked.stream().map(this::ask).toList();
-    return CompletableFuture.allOf(answers.toArray(CompletableFuture<?>[]::new))
+    return Futures.all(answers)
         .handle((all, silent) -> choose(answers, silent == null))
         .thenCompose(id -> id.map(it -> keep(it, asked)).orElse(CompletableFuture.allOf()));
   }

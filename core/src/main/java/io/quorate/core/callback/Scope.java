@@ -201,7 +201,7 @@ public final class Scope implements EventLoop {
       long pauseNanos,
       CompletableFuture<T> result) {
     then(
-        begun(step),
+        Futures.begun(step),
         (value, failure) -> {
           long leftNanos = rule.patienceNanos() - (nowNanos() - beganNanos);
           if (failure == null) {
@@ -215,14 +215,6 @@ public final class Scope implements EventLoop {
                 () -> attempt(step, rule, beganNanos, nextNanos, result));
           }
         });
-  }
-
-  private static <T> CompletableFuture<T> begun(Supplier<? extends CompletableFuture<T>> work) {
-    try {
-      return work.get();
-    } catch (RuntimeException e) {
-      return CompletableFuture.failedFuture(e);
-    }
   }
 
   /** The monotonic time. */
@@ -298,7 +290,7 @@ public final class Scope implements EventLoop {
         return;
       }
       started = true;
-      begun(work)
+      Futures.begun(work)
           .whenComplete(
               (value, failure) -> {
                 if (inLoop()) {
@@ -310,13 +302,8 @@ public final class Scope implements EventLoop {
     }
 
     private void settle(T value, Throwable failure) {
-      if (!calls.remove(this)) {
-        return;
-      }
-      if (failure == null) {
-        result.complete(value);
-      } else {
-        result.completeExceptionally(Failures.cause(failure));
+      if (calls.remove(this)) {
+        Futures.settle(result, value, failure);
       }
     }
 

@@ -4,14 +4,13 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.InFlight;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import java.time.Duration;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 
 /**
@@ -162,7 +161,7 @@ public final class Calls {
   public <T> CompletableFuture<T> aside(Duration timeout, String what, Callable<T> code) {
     Result<T> result = new Result<>();
     track(result, nanosOf(timeout), what + " has not returned in time");
-    pipe(scope.<T>blocking(environment.callbackExecutor(), code), result);
+    Futures.pipe(scope.<T>blocking(environment.callbackExecutor(), code), result);
     return result;
   }
 
@@ -201,63 +200,8 @@ public final class Calls {
     return admission.count();
   }
 
-  /**
-   * Returns the result of {@code opening}. If that fails, the future fails only after {@code end}
-   * has released the resources.
-   */
-  public static <T> CompletableFuture<T> endingOnFailure(
-      CompletableFuture<T> opening, Supplier<CompletableFuture<Void>> end) {
-    CompletableFuture<T> result = new CompletableFuture<>();
-    opening.whenComplete(
-        (value, failure) -> {
-          if (failure == null) {
-            result.complete(value);
-          } else {
-            end.get().whenComplete((v, e) -> result.completeExceptionally(Failures.cause(failure)));
-          }
-        });
-    return result;
-  }
-
-  /**
-   * Wraps {@code then} for {@code whenComplete}: an exception, which would otherwise be lost, fails
-   * {@code result}.
-   */
-  public static <T> BiConsumer<T, Throwable> guarding(
-      CompletableFuture<?> result, BiConsumer<T, Throwable> then) {
-    return (value, failure) -> orFail(result, () -> then.accept(value, failure));
-  }
-
-  /** Runs {@code work}, which completes {@code result} later; an exception fails {@code result}. */
-  public static void orFail(CompletableFuture<?> result, Runnable work) {
-    try {
-      work.run();
-    } catch (RuntimeException e) {
-      result.completeExceptionally(e);
-    }
-  }
-
-  /** Completes {@code result} with the value or the exception of {@code work}. */
-  public static <T> void complete(CompletableFuture<T> result, Supplier<T> work) {
-    T value;
-    try {
-      value = work.get();
-    } catch (RuntimeException e) {
-      result.completeExceptionally(e);
-      return;
-    }
-    result.complete(value);
-  }
-
   /** Completes {@code result} as {@code outcome} does. */
   public static <T> void pipe(CompletableFuture<T> outcome, CompletableFuture<T> result) {
-    outcome.whenComplete(
-        (value, failure) -> {
-          if (failure == null) {
-            result.complete(value);
-          } else {
-            result.completeExceptionally(Failures.cause(failure));
-          }
-        });
+    Futures.pipe(outcome, result);
   }
 }

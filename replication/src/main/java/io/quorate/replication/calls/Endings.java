@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.ClosingStage;
+import io.quorate.core.callback.Futures;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -65,7 +66,7 @@ public final class Endings {
             });
     result.whenComplete((store, failure) -> end.close());
     if (!result.isDone()) {
-      Calls.orFail(result, () -> Calls.pipe(opening.get(), result));
+      Futures.orFail(result, () -> Futures.pipe(opening.get(), result));
     }
     return result;
   }

@@ -5,6 +5,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -116,10 +117,8 @@ public final class Zones implements AutoCloseable {
     if (!isStated()) {
       return CompletableFuture.completedFuture(stated);
     }
-    return CompletableFuture.allOf(
-            nodes.stream()
-                .map(node -> ask(node).thenAccept(zone -> zone.ifPresent(z -> stated.put(node, z))))
-                .toArray(CompletableFuture<?>[]::new))
+    return Futures.each(
+            nodes, node -> ask(node).thenAccept(zone -> zone.ifPresent(z -> stated.put(node, z))))
         .thenApply(all -> stated);
   }
 

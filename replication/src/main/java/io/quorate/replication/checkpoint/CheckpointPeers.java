@@ -6,6 +6,7 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.NotListeningException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
@@ -122,11 +123,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
         (info, failure) -> {
           fetching.remove(id);
           files.busy().release(id);
-          if (failure == null) {
-            result.complete(info);
-          } else {
-            result.completeExceptionally(failure);
-          }
+          Futures.settle(result, info, failure);
         });
     return result;
   }
@@ -375,7 +372,7 @@ final class CheckpointPeers implements Handler, AutoCloseable {
                   if (outward || done.isDone()) {
                     moved.complete(null);
                   } else {
-                    Calls.pipe(write(piece, answer), moved);
+                    Futures.pipe(write(piece, answer), moved);
                   }
                 } else if (mayRepeat(Failures.cause(failure))) {
                   beginPause();

@@ -2,6 +2,7 @@ package io.quorate.replication.checkpoint;
 
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
 import java.util.ArrayList;
 import java.util.List;
@@ -36,8 +37,7 @@ final class Namesakes {
               for (CheckpointInfo info : restored.checkpoints()) {
                 holders.of(info.id()).forEach(node -> deletions.add(deleteOn(node, info)));
               }
-              return CompletableFuture.allOf(deletions.toArray(CompletableFuture<?>[]::new))
-                  .thenRun(() -> requireAll(holders.answered()));
+              return Futures.all(deletions).thenRun(() -> requireAll(holders.answered()));
             });
   }
 

@@ -14,6 +14,7 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.cluster.ClusterNode;
@@ -191,8 +192,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
 
   /** Completes once the running saves have ended, in whichever way. Call this on the loop. */
   CompletableFuture<?> whenSaved() {
-    return CompletableFuture.allOf(saves.toArray(CompletableFuture<?>[]::new))
-        .handle((done, failure) -> null);
+    return Futures.all(saves).handle((done, failure) -> null);
   }
 
   @Override
@@ -291,7 +291,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
                 CompletableFuture<CheckpointInfo> copied = next.sure() ? result : new CompletableFuture<>();
                 copies.replicate(info, listener, copied);
                 if (!next.sure()) {
-                  Calls.pipe(
+                  Futures.pipe(
                       copied.thenCompose(done -> copies.requireNewest(id)).thenApply(ok -> info),
                       result);
                 }
@@ -402,7 +402,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     return calls.begin(
         Calls.NO_LIMIT,
         result ->
-            CompletableFuture.allOf(saves.toArray(CompletableFuture<?>[]::new))
+            Futures.all(saves)
                 .whenComplete(
                     (done, failure) -> {
                       if (failure != null) {

@@ -1,5 +1,6 @@
 package io.quorate.replication.checkpoint;
 
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
 import java.util.ArrayList;
 import java.util.List;
@@ -52,7 +53,7 @@ final class ShardWriter {
                   }));
     }
     // All writes must have ended before the directory may be changed again.
-    return CompletableFuture.allOf(all.toArray(CompletableFuture[]::new))
+    return Futures.all(all)
         .whenComplete((done, failure) -> taken.forEach(lanes::free))
         .thenApply(done -> List.copyOf(written.values()));
   }

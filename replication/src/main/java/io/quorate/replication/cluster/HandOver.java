@@ -8,6 +8,7 @@ import io.quorate.core.Text;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
@@ -16,7 +17,6 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
-import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.Requests;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -136,7 +136,7 @@ public final class HandOver implements Handler, AutoCloseable {
       Call call = new Call(node, asked, !after.contains(node));
       all.add(scope.call(call::run).thenRun(() -> changed.remove(node)));
     }
-    return CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new));
+    return Futures.all(all);
   }
 
   /** The questions to one node. */
@@ -159,7 +159,7 @@ public final class HandOver implements Handler, AutoCloseable {
               ? CompletableFuture.completedFuture(answer(asked))
               : requests.send(node, asked),
           (answer, failure) ->
-              Calls.orFail(done, failure == null ? () -> heard(answer) : () -> silent(failure)));
+              Futures.orFail(done, failure == null ? () -> heard(answer) : () -> silent(failure)));
       return done;
     }
 

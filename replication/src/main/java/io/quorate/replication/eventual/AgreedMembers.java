@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -13,7 +14,6 @@ import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.Tag;
-import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.Requests;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.clock.TagClock;
@@ -172,7 +172,8 @@ final class AgreedMembers implements Handler, AutoCloseable {
                   Tag tag = clock.above(newest.tag().time(), clock.wallMillis());
                   Listing next = new Listing(tag, List.copyOf(new TreeSet<>(members)));
                   CompletableFuture<Void> here = adopt(next);
-                  Calls.pipe(ask(audience, List.of()).thenCombine(here, (all, own) -> next), told);
+                  Futures.pipe(
+                      ask(audience, List.of()).thenCombine(here, (all, own) -> next), told);
                 })
             .handle((done, failure) -> failure == null || told.completeExceptionally(failure));
     return told;
@@ -184,11 +185,11 @@ final class AgreedMembers implements Handler, AutoCloseable {
    */
   private CompletableFuture<?> syncBeforeLeaving(Collection<NodeId> members) {
     boolean stays = members.contains(self);
-    return CompletableFuture.allOf(
+    return Futures.all(
         newest.members().stream()
             .filter(other -> !other.equals(self) && members.contains(other) != stays)
             .map(other -> steps.sync(other).handle((done, failure) -> logUnsynced(other, failure)))
-            .toArray(CompletableFuture<?>[]::new));
+            .toList());
   }
 
   private static Void logUnsynced(NodeId member, Throwable failure) {
@@ -220,7 +221,7 @@ final class AgreedMembers implements Handler, AutoCloseable {
                   },
                   loop));
     }
-    return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new));
+    return Futures.all(answers);
   }
 
   /** Sends this node's list to {@code peer}, and adopts the answer if it is newer. */
@@ -270,7 +271,7 @@ final class AgreedMembers implements Handler, AutoCloseable {
         answers.add(ask(peer).handleAsync((told, e) -> requireReading(peer, e, hasStore), loop));
       }
     }
-    return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new));
+    return Futures.all(answers);
   }
 
   private Void requireReading(NodeId peer, Throwable failure, Predicate<NodeId> hasStore) {

@@ -9,6 +9,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
 import io.quorate.replication.Tag;
@@ -256,7 +257,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
         result -> {
           calls.takesEffect(result);
           file.reset();
-          Calls.pipe(goOverTo(next), result);
+          Futures.pipe(goOverTo(next), result);
         });
   }
 
@@ -270,7 +271,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
     return calls.begin(
         Calls.NO_LIMIT,
         result ->
-            Calls.pipe(
+            Futures.pipe(
                 agreed
                     .change(wanted, wanted, () -> calls.takesEffect(result))
                     .thenCompose(listing -> awaitHandOver(listing, node -> !wanted.contains(node))),
@@ -286,7 +287,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
         Calls.NO_LIMIT,
         result -> {
           handOver.beginFrom(former);
-          Calls.pipe(
+          Futures.pipe(
               agreed
                   .change(members, List.of(), () -> calls.takesEffect(result))
                   .thenCompose(listing -> awaitHandOver(listing, node -> true)),
@@ -478,7 +479,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
     return calls.begin(
         Calls.NO_LIMIT,
         result ->
-            Calls.pipe(
+            Futures.pipe(
                 file.followsCluster() ? scope.repeat(this::synced, INSISTING) : synced(), result));
   }
 
@@ -532,7 +533,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
   public CompletableFuture<Void> shutdown() {
     CompletableFuture<Void> done = new CompletableFuture<>();
     Endings.of(environment).begun(done);
-    Calls.pipe(done, outcome);
+    Futures.pipe(done, outcome);
     Runnable begin =
         () -> {
           if (ended == null) {

@@ -5,7 +5,7 @@ import static io.quorate.replication.calls.Values.required;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
@@ -116,19 +116,11 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
         EventualNode.TIMEOUT,
         0,
         result ->
-            node.table()
-                .read(its)
-                .whenComplete(
-                    Calls.guarding(
-                        result,
-                        (cell, failure) -> {
-                          if (failure != null) {
-                            result.completeExceptionally(damaged(failure));
-                          } else {
-                            Calls.pipe(
-                                aside(EventualNode.TIMEOUT, () -> valueOf(its, cell)), result);
-                          }
-                        })));
+            whenRead(
+                node.table().read(its),
+                result,
+                cell ->
+                    Futures.pipe(aside(EventualNode.TIMEOUT, () -> valueOf(its, cell)), result)));
   }
 
   private <T> CompletableFuture<T> aside(Duration timeout, Callable<T> work) {
@@ -171,42 +163,24 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
         0,
         result ->
             whenUnderstood(
-                true,
-                result,
-                () ->
-                    inTurn(
-                        its,
-                        result,
-                        end -> {
-                          long nowMillis = node.clock().wallMillis();
-                          boolean isThere =
-                              node.table()
-                                  .find(its)
-                                  .map(held -> !held.isAbsentAt(nowMillis))
-                                  .orElse(false);
-                          Cell cell = Cell.tombstone(node.deletionTag(its));
-                          Calls.orFail(result, () -> write(its, cell, result, isThere));
-                          end.run();
-                        })));
+                true, result, () -> inTurn(its, result, end -> writeTombstone(its, result, end))));
+  }
+
+  private void writeTombstone(Key key, CompletableFuture<Boolean> result, Runnable end) {
+    long nowMillis = node.clock().wallMillis();
+    boolean isThere = node.table().find(key).map(held -> !held.isAbsentAt(nowMillis)).orElse(false);
+    Cell cell = Cell.tombstone(node.deletionTag(key));
+    Futures.orFail(result, () -> write(key, cell, result, isThere));
+    end.run();
   }
 
   /** Does {@code work} once no member is known to be of a release that cannot read the outcome. */
   private void whenUnderstood(boolean isNew, CompletableFuture<?> result, Runnable work) {
-    if (!isNew) {
+    if (isNew) {
+      Futures.onSuccess(node.requireDeletions(), result, known -> work.run());
+    } else {
       work.run();
-      return;
     }
-    node.requireDeletions()
-        .whenComplete(
-            Calls.guarding(
-                result,
-                (known, failure) -> {
-                  if (failure != null) {
-                    result.completeExceptionally(Failures.cause(failure));
-                  } else {
-                    work.run();
-                  }
-                }));
   }
 
   private void inTurn(Key key, CompletableFuture<?> result, KeyTurns.Turn turn) {
@@ -227,31 +201,21 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
       Optional<Duration> timeToLive,
       CompletableFuture<V> result,
       Runnable end) {
-    node.table()
-        .store()
-        .read(key)
-        .whenComplete(
-            Calls.guarding(
-                result,
-                (cell, failure) -> {
-                  if (failure != null) {
-                    result.completeExceptionally(damaged(failure));
-                    return;
-                  }
-                  Actor actor = new Actor(node.environment().self(), node.identity().actor());
-                  aside(EventualNode.TIMEOUT, () -> changed(key, cell, change, actor, timeToLive))
-                      .whenComplete(
-                          Calls.guarding(
-                              result,
-                              (made, its) -> {
-                                if (its != null) {
-                                  result.completeExceptionally(Failures.cause(its));
-                                } else if (!result.isDone()) {
-                                  Calls.orFail(result, () -> keep(key, made, result));
-                                  end.run();
-                                }
-                              }));
-                }));
+    whenRead(
+        node.table().store().read(key),
+        result,
+        cell -> {
+          Actor actor = new Actor(node.environment().self(), node.identity().actor());
+          Futures.onSuccess(
+              aside(EventualNode.TIMEOUT, () -> changed(key, cell, change, actor, timeToLive)),
+              result,
+              made -> {
+                if (!result.isDone()) {
+                  Futures.orFail(result, () -> keep(key, made, result));
+                  end.run();
+                }
+              });
+        });
   }
 
   private Made<V> changed(
@@ -332,17 +296,16 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
       return;
     }
     Cell here = held.get();
-    aside(JOIN_TIMEOUT, () -> joined(key, here, arrived))
-        .whenComplete(
-            Calls.guarding(
-                result,
-                (both, failure) -> {
-                  if (failure != null) {
-                    leaveOut(key, Failures.cause(failure), result);
-                  } else {
-                    keepArrived(key, versioned(both, here, arrived), result);
-                  }
-                }));
+    Futures.onOutcome(
+        aside(JOIN_TIMEOUT, () -> joined(key, here, arrived)),
+        result,
+        (both, failure) -> {
+          if (failure != null) {
+            leaveOut(key, failure, result);
+          } else {
+            keepArrived(key, versioned(both, here, arrived), result);
+          }
+        });
   }
 
   private void leaveOut(Key key, Throwable reason, CompletableFuture<Long> result) {
@@ -371,7 +334,7 @@ final class JoiningStore<K, V> extends MemberStore<K, V> implements MergingStore
   }
 
   private void keepArrived(Key key, Cell cell, CompletableFuture<Long> result) {
-    Calls.complete(result, () -> node.table().keep(key, cell));
+    Futures.complete(result, () -> node.table().keep(key, cell));
   }
 
   private Cell joined(Key key, Cell here, Cell arrived) {

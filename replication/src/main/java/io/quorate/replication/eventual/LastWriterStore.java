@@ -4,6 +4,7 @@ import static io.quorate.replication.calls.Values.required;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.Tag;
@@ -73,26 +74,18 @@ final class LastWriterStore<K, V> extends MemberStore<K, V> implements EventualS
         timeout,
         0,
         result ->
-            node.table()
-                .read(its)
-                .whenComplete(
-                    Calls.guarding(
-                        result,
-                        (cell, failure) -> {
-                          if (failure != null) {
-                            result.completeExceptionally(damaged(failure));
-                          } else {
-                            read(its, cell.orElse(Cell.NONE), timeout, result);
-                          }
-                        })));
+            whenRead(
+                node.table().read(its),
+                result,
+                cell -> read(its, cell.orElse(Cell.NONE), timeout, result)));
   }
 
   private void read(Key key, Cell cell, Duration timeout, CompletableFuture<Versioned<V>> result) {
     long nowMillis = node.clock().wallMillis();
     if (cell.isAbsentAt(nowMillis) || values.isReadAtOnce()) {
-      Calls.complete(result, () -> values.versioned(key, cell, nowMillis));
+      Futures.complete(result, () -> values.versioned(key, cell, nowMillis));
     } else {
-      Calls.pipe(
+      Futures.pipe(
           node.calls().aside(timeout, "the codec", () -> values.versioned(key, cell, nowMillis)),
           result);
     }

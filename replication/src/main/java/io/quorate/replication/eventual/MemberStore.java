@@ -10,6 +10,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
@@ -28,7 +29,9 @@ import java.io.OutputStream;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /** The common part of a member's stores, whichever way they resolve conflicts. */
@@ -122,8 +125,20 @@ abstract class MemberStore<K, V> implements Lifecycle {
         .whenDurable(sequence, cell.isTombstone() ? () -> node.whenPast(cell.tag(), done) : done);
   }
 
-  static RefusedException damaged(Throwable failure) {
-    return new RefusedException("the value is damaged on this node", failure);
+  /** Passes the cell of {@code read} to {@code next}; a damaged cell refuses {@code result}. */
+  static void whenRead(
+      CompletableFuture<Optional<Cell>> read,
+      CompletableFuture<?> result,
+      Consumer<Optional<Cell>> next) {
+    Futures.onOutcome(
+        read,
+        result,
+        (cell, failure) -> {
+          if (failure != null) {
+            throw new RefusedException("the value is damaged on this node", failure);
+          }
+          next.accept(cell);
+        });
   }
 
   private String nameForOperators() {

@@ -1,6 +1,7 @@
 package io.quorate.replication.replica;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.Futures;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.local.LocalStore;
 import io.quorate.replication.local.Stored;
@@ -86,11 +87,7 @@ final class KeyLists {
       store.whenFound(
           key,
           () -> {
-            try {
-              task.accept(key);
-            } catch (RuntimeException e) {
-              done.completeExceptionally(e);
-            }
+            Futures.orFail(done, () -> task.accept(key));
             end.run();
           });
     }

@@ -3,8 +3,8 @@ package io.quorate.replication.replica;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.replication.Tag;
-import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.Pipeline;
 import io.quorate.replication.calls.Values;
 import io.quorate.replication.local.Key;
@@ -146,7 +146,7 @@ final class RepairExchange {
               .thenAccept(answer -> differing.addAll(differing(level, batch, answer.hashes()))));
     }
     then(
-        CompletableFuture.allOf(compared.toArray(CompletableFuture<?>[]::new)),
+        Futures.all(compared),
         done -> descend(level + 1, differing));
   }
 
@@ -465,7 +465,7 @@ final class RepairExchange {
           if (all.isOver()) {
             return DONE;
           }
-          Calls.pipe(ask(all.summaries, payload, answerBytes), answer);
+          Futures.pipe(ask(all.summaries, payload, answerBytes), answer);
           return spend(payload.length + answerBytes);
         });
     return answer.thenApply(its -> decode(its, expected));

@@ -2,6 +2,7 @@ package io.quorate.replication.replica;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.callback.Futures;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.Endings;
 import io.quorate.replication.local.LocalOptions;
@@ -40,7 +41,7 @@ public final class ReplicaFiles {
         .thenCompose(ended -> LocalStore.open(environment, loop, options))
         .thenCompose(
             store ->
-                Calls.endingOnFailure(
+                Futures.endingOnFailure(
                     Identity.begin(environment, loop, options, Calls.millisOf(maxDrift))
                         .thenCompose(identity -> withTable.apply(store, identity)),
                     store::shutdown));

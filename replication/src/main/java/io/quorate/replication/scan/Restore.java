@@ -2,8 +2,9 @@ package io.quorate.replication.scan;
 
 import io.quorate.core.Clock;
 import io.quorate.core.IndeterminateException;
+import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.local.Key;
 import java.io.IOException;
@@ -41,11 +42,7 @@ public final class Restore {
   /** Reads {@code in} to the end of the backup; completes with the number of keys written. */
   public CompletableFuture<Long> from(InputStream in) {
     Backup.Reader reader = new Backup.Reader(in);
-    return calls.begin(
-        Calls.NO_LIMIT,
-        result -> {
-          next(reader, 0, result);
-        });
+    return calls.begin(Calls.NO_LIMIT, result -> next(reader, 0, result));
   }
 
   private record Batch(List<Backup.Item> items, boolean isLast) {}
@@ -54,35 +51,35 @@ public final class Restore {
     if (result.isDone()) {
       return;
     }
-    calls
-        .aside(Calls.NO_LIMIT, "the stream", () -> read(reader))
-        .thenCompose(
-            batch -> {
-              calls.takesEffect(result);
-              return write(batch).thenApply(written -> batch);
-            })
-        .whenComplete(
-            Calls.guarding(
-                result,
-                (batch, failure) -> {
-                  if (failure != null) {
-                    Throwable cause = Failures.cause(failure);
-                    // Damage found before the first write has no effect.
-                    result.completeExceptionally(
-                        count == 0 && cause instanceof IOException
-                            ? new RefusedException(cause.getMessage(), cause)
-                            : new IndeterminateException(
-                                "restored "
-                                    + count
-                                    + " or more keys before this failure: "
-                                    + cause.getMessage(),
-                                cause));
-                  } else if (batch.isLast) {
-                    result.complete(count + batch.items.size());
-                  } else {
-                    next(reader, count + batch.items.size(), result);
-                  }
-                }));
+    CompletableFuture<Batch> restored =
+        calls
+            .aside(Calls.NO_LIMIT, "the stream", () -> read(reader))
+            .thenCompose(
+                batch -> {
+                  calls.takesEffect(result);
+                  return write(batch).thenApply(written -> batch);
+                });
+    Futures.onOutcome(
+        restored,
+        result,
+        (batch, failure) -> {
+          if (failure != null) {
+            result.completeExceptionally(failureAfter(count, failure));
+          } else if (batch.isLast) {
+            result.complete(count + batch.items.size());
+          } else {
+            next(reader, count + batch.items.size(), result);
+          }
+        });
+  }
+
+  /** Damage that is found before the first write has no effect. */
+  private static OperationException failureAfter(long count, Throwable cause) {
+    return count == 0 && cause instanceof IOException
+        ? new RefusedException(cause.getMessage(), cause)
+        : new IndeterminateException(
+            "restored " + count + " or more keys before this failure: " + cause.getMessage(),
+            cause);
   }
 
   private Batch read(Backup.Reader reader) throws Exception {
@@ -113,6 +110,6 @@ public final class Restore {
                   ? Optional.empty()
                   : Optional.of(Duration.ofMillis(leftMillis))));
     }
-    return CompletableFuture.allOf(writes.toArray(CompletableFuture[]::new));
+    return Futures.all(writes);
   }
 }

@@ -2,7 +2,7 @@ package io.quorate.replication.scan;
 
 import io.quorate.core.Clock;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.merkle.MerkleTree;
@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 
 /**
  * Visits all keys of a store. The next page is fetched after the previous one has been processed,
@@ -72,27 +73,20 @@ public final class Scan {
 
     private void visit(Page page) {
       page.unreadable().forEach(this::leaveOut);
-      calls
-          .aside(Calls.NO_LIMIT, "the visitor", () -> visitAll(page))
-          .whenComplete(
-              Calls.guarding(
-                  result,
-                  (problems, failure) -> {
-                    if (failure != null) {
-                      result.completeExceptionally(Failures.cause(failure));
-                      return;
-                    }
-                    problems.forEach(this::leaveOut);
-                    if (page.nextLeaf() < MerkleTree.LEAVES) {
-                      from(page.nextLeaf());
-                    } else {
-                      Calls.pipe(
-                          calls
-                              .aside(Calls.NO_LIMIT, "the stream", atEnd)
-                              .thenApply(ended -> told()),
-                          result);
-                    }
-                  }));
+      Futures.onSuccess(
+          calls.aside(Calls.NO_LIMIT, "the visitor", () -> visitAll(page)),
+          result,
+          problems -> visited(page, problems));
+    }
+
+    private void visited(Page page, Map<Key, String> problems) {
+      problems.forEach(this::leaveOut);
+      if (page.nextLeaf() < MerkleTree.LEAVES) {
+        from(page.nextLeaf());
+      } else {
+        Futures.pipe(
+            calls.aside(Calls.NO_LIMIT, "the stream", atEnd).thenApply(ended -> told()), result);
+      }
     }
 
     /** Runs outside the event loop, which waits for the result. */
@@ -177,26 +171,11 @@ public final class Scan {
         });
   }
 
-  private interface Then {
-    void take(Page page);
-  }
-
   /** Continues with the next page unless the caller has cancelled. */
-  private void next(int leaf, boolean withValues, CompletableFuture<?> result, Then then) {
-    if (result.isDone()) {
-      return;
+  private void next(
+      int leaf, boolean withValues, CompletableFuture<?> result, Consumer<Page> then) {
+    if (!result.isDone()) {
+      Futures.onSuccess(pages.page(leaf, withValues), result, then);
     }
-    pages
-        .page(leaf, withValues)
-        .whenComplete(
-            Calls.guarding(
-                result,
-                (page, failure) -> {
-                  if (failure != null) {
-                    result.completeExceptionally(Failures.cause(failure));
-                  } else {
-                    then.take(page);
-                  }
-                }));
   }
 }

@@ -2,6 +2,7 @@ package io.quorate.consensus.raft.client;
 
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.flow.Timeouts;
 import io.quorate.core.transport.Endpoint;
@@ -58,17 +59,13 @@ public final class NodeQueries {
   /** The zones of {@code nodes}. Leaves out nodes that have none, are silent, or are too old. */
   public CompletableFuture<SortedMap<NodeId, String>> zones(Collection<NodeId> nodes) {
     SortedMap<NodeId, String> zones = new ConcurrentSkipListMap<>();
-    return CompletableFuture.allOf(
-            nodes.stream()
-                .map(
-                    node ->
-                        request(node, ClientService.ZONE, 0)
-                            .thenApply(answer -> new ByteReader(answer).text())
-                            .thenAccept(
-                                zone ->
-                                    zones.compute(
-                                        node, (same, none) -> zone.isEmpty() ? null : zone)))
-                .toArray(CompletableFuture[]::new))
+    return Futures.each(
+            nodes,
+            node ->
+                request(node, ClientService.ZONE, 0)
+                    .thenApply(answer -> new ByteReader(answer).text())
+                    .thenAccept(
+                        zone -> zones.compute(node, (same, none) -> zone.isEmpty() ? null : zone)))
         .handle((all, someUnknown) -> zones);
   }
 

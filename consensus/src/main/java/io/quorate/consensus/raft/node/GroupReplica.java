@@ -8,6 +8,7 @@ import io.quorate.consensus.replica.Replica;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
@@ -78,15 +79,7 @@ public final class GroupReplica<C, R> implements Replica<C, R> {
   public CompletableFuture<R> submit(C command, long withinNanos) {
     CompletableFuture<R> future = new CompletableFuture<>();
     callers.submit(
-        command,
-        withinNanos,
-        (result, failure) -> {
-          if (failure == null) {
-            future.complete(result);
-          } else {
-            future.completeExceptionally(failure);
-          }
-        });
+        command, withinNanos, (result, failure) -> Futures.settle(future, result, failure));
     return future;
   }
 

@@ -4,6 +4,7 @@ import io.quorate.core.Clock;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.Timeouts;
 import io.quorate.core.transport.Endpoint;
@@ -52,14 +53,7 @@ public final class LongRequests {
   public CompletableFuture<byte[]> request(NodeId member, byte[] payload, Duration timeout) {
     CompletableFuture<byte[]> answer = monitor(member);
     CompletableFuture<byte[]> request = endpoint.request(member, payload, timeout);
-    request.whenComplete(
-        (bytes, error) -> {
-          if (error == null) {
-            answer.complete(bytes);
-          } else {
-            answer.completeExceptionally(error);
-          }
-        });
+    Futures.pipe(request, answer);
     answer.whenComplete((bytes, error) -> request.cancel(false));
     return answer;
   }

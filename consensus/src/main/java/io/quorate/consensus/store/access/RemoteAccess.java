@@ -17,6 +17,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.codec.ByteReader;
@@ -61,15 +62,7 @@ public final class RemoteAccess implements Access {
   @Override
   public CompletableFuture<StoreResult> submitInternally(StoreCommand command) {
     CompletableFuture<StoreResult> future = new CompletableFuture<>();
-    client.submit(
-        command,
-        (result, failure) -> {
-          if (failure == null) {
-            future.complete(result);
-          } else {
-            future.completeExceptionally(failure);
-          }
-        });
+    client.submit(command, (result, failure) -> Futures.settle(future, result, failure));
     return future;
   }
 

@@ -7,6 +7,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.OwnedComponents;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
@@ -191,15 +192,7 @@ public final class BrokerBus implements MessageBus {
           CompletableFuture.failedFuture(
               new RefusedException("broker rejects the command: " + e.getMessage(), e));
     }
-    scope.then(
-        submitted,
-        (outcomes, failure) -> {
-          if (failure == null) {
-            future.complete(outcomes);
-          } else {
-            future.completeExceptionally(failure);
-          }
-        });
+    scope.then(submitted, (outcomes, failure) -> Futures.settle(future, outcomes, failure));
     return future;
   }
 

@@ -3,6 +3,7 @@ package io.quorate.core.pubsub.bus;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Wakeup;
 import io.quorate.core.pubsub.BrokerCommand;
@@ -319,7 +320,7 @@ final class Settler {
       }
     }
     fail("bus was closed");
-    return CompletableFuture.allOf(last.toArray(CompletableFuture[]::new));
+    return Futures.all(last);
   }
 
   private static void finish(List<Run> runs, List<Outcome> outcomes, Throwable failure) {

@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -103,15 +104,13 @@ final class CutHandOver implements Handler, AutoCloseable {
     }
 
     CompletableFuture<Void> run(List<NodeId> nodes) {
-      return CompletableFuture.allOf(
-              nodes.stream()
-                  .map(
-                      node ->
-                          noting(
-                              node,
-                              ask(node, question(SLOTS), TIMEOUT)
-                                  .thenAccept(slots -> held.put(node, BitSet.valueOf(slots)))))
-                  .toArray(CompletableFuture<?>[]::new))
+      return Futures.each(
+              nodes,
+              node ->
+                  noting(
+                      node,
+                      ask(node, question(SLOTS), TIMEOUT)
+                          .thenAccept(slots -> held.put(node, BitSet.valueOf(slots)))))
           .thenCompose(asked -> giveToEmptiest())
           .thenRun(this::requireHeld);
     }

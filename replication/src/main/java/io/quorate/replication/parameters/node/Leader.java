@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.replication.parameters.core.Answer;
 import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.Job;
@@ -244,7 +245,7 @@ final class Leader implements Exchange.Role {
                     return Optional.empty();
                   }));
     }
-    CompletableFuture.allOf(all.toArray(CompletableFuture[]::new))
+    Futures.all(all)
         .thenRun(
             () -> {
               BitSet slots = new BitSet();

@@ -9,7 +9,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.callback.ClosingStage;
-import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.cluster.ClusterNode;
@@ -266,11 +266,7 @@ public final class ParameterNode {
         .whenComplete(
             (rows, failure) -> {
               loop.execute(() -> leader.get().release(cut));
-              if (failure == null) {
-                result.complete(rows);
-              } else {
-                result.completeExceptionally(Failures.cause(failure));
-              }
+              Futures.settle(result, rows, failure);
             });
   }
 

@@ -3,6 +3,7 @@ package io.quorate.replication.parameters.node;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.replication.parameters.core.Answer;
 import io.quorate.replication.parameters.core.Job;
 import io.quorate.replication.parameters.core.Question;
@@ -145,7 +146,7 @@ final class RowImport {
                             answer instanceof Answer.Taken
                                 ? ""
                                 : node + ": " + (failure == null ? answer : failure))));
-    CompletableFuture.allOf(all.toArray(CompletableFuture[]::new))
+    Futures.all(all)
         .thenRun(
             () -> {
               List<String> problems =

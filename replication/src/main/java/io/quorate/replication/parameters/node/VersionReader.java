@@ -4,6 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Listeners;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
@@ -215,7 +216,7 @@ public final class VersionReader {
           client.renew(
               t, cache.keys(t), before, next, changed, () -> !plans.routes().plan.isServed(next)));
     }
-    CompletableFuture.allOf(all.toArray(CompletableFuture[]::new))
+    Futures.all(all)
         .whenComplete(
             (done, failure) -> {
               renewing = false;

@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Listeners;
 import io.quorate.partitioning.Member;
 import io.quorate.replication.calls.Calls;
@@ -272,7 +273,7 @@ final class Changes {
       askNewcomer(node, ATTEMPTS, mustAnswer, its);
       ready.add(its);
     }
-    return CompletableFuture.allOf(ready.toArray(CompletableFuture[]::new));
+    return Futures.all(ready);
   }
 
   /** More than once: the first question may find no connection yet. */

@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Endpoint;
@@ -182,7 +183,7 @@ final class Mover implements Handler, AutoCloseable {
                   },
                   scope));
     }
-    CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
+    Futures.all(answers)
         .whenComplete(
             (v, failure) -> {
               polling = false;

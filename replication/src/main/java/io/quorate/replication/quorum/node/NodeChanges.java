@@ -4,13 +4,13 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
 import io.quorate.partitioning.ConsistentHashRing;
 import io.quorate.partitioning.Member;
 import io.quorate.partitioning.Partitioner;
 import io.quorate.partitioning.RingOptions;
-import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.cluster.HandOver;
 import io.quorate.replication.local.Cell;
@@ -134,7 +134,7 @@ final class NodeChanges implements AutoCloseable {
     scope.then(
         hints.read(target, key),
         (hint, neverFails) ->
-            table.store().whenFound(key, () -> Calls.complete(kept, () -> keep(key, hint))));
+            table.store().whenFound(key, () -> Futures.complete(kept, () -> keep(key, hint))));
     return kept;
   }
 

@@ -6,10 +6,10 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.storage.StorageException;
-import io.quorate.replication.calls.Calls;
 import io.quorate.replication.local.LocalOptions;
 import io.quorate.replication.local.LocalStore;
 import io.quorate.replication.quorum.Placement;
@@ -161,7 +161,7 @@ final class Opening {
         .thenCompose(
             store -> {
               CompletableFuture<QuorumNode> node = new CompletableFuture<>();
-              Calls.complete(
+              Futures.complete(
                   node,
                   () ->
                       new QuorumNode(
@@ -174,7 +174,7 @@ final class Opening {
                               store, options.limits().maxHints(), cells.store()::isWritable),
                           zones,
                           register));
-              return Calls.endingOnFailure(node, store::shutdown);
+              return Futures.endingOnFailure(node, store::shutdown);
             });
   }
 

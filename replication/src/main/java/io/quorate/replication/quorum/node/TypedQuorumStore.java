@@ -8,6 +8,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
@@ -306,7 +307,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   private CompletableFuture<Versioned<V>> read(
       Key key, CoordinatorCore.Outcome outcome, Duration left) {
     CompletableFuture<Versioned<V>> result = new CompletableFuture<>();
-    Calls.orFail(
+    Futures.orFail(
         result,
         () -> {
           Cell cell = Outcomes.cellOf(outcome);
@@ -314,7 +315,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
           if (cell.isAbsentAt(nowMillis) || values.isReadAtOnce()) {
             result.complete(values.versioned(key, cell, nowMillis));
           } else {
-            Calls.pipe(
+            Futures.pipe(
                 node.calls().aside(left, "the codec", () -> values.versioned(key, cell, nowMillis)),
                 result);
           }
@@ -504,7 +505,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     Calls.Work<T> call =
         result -> {
           node.calls().takesEffect(result);
-          Calls.pipe(work.run(), result);
+          Futures.pipe(work.run(), result);
         };
     return gate.pass(TIMEOUT, left -> node.calls().begin(Calls.NO_LIMIT, call));
   }

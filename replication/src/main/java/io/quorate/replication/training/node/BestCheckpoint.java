@@ -1,6 +1,7 @@
 package io.quorate.replication.training.node;
 
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
@@ -103,13 +104,13 @@ final class BestCheckpoint {
         .pinnedBy(holder)
         .thenComposeAsync(
             pinned ->
-                CompletableFuture.allOf(
+                Futures.all(
                     candidates.stream()
                         .filter(each -> !Double.isNaN(each.loss()))
                         .map(Candidate::info)
                         .filter(info -> pinned.contains(info.id()))
                         .map(this::unpin)
-                        .toArray(CompletableFuture<?>[]::new)),
+                        .toList()),
             scope);
   }
 

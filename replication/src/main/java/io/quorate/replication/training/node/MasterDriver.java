@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
@@ -420,15 +421,7 @@ public final class MasterDriver {
     }
     loop.then(
         reducing.report(completed.get(), unsaved),
-        (result, failure) ->
-            announcer.afterAll(
-                () -> {
-                  if (failure == null) {
-                    report.complete(result);
-                  } else {
-                    report.completeExceptionally(failure);
-                  }
-                }));
+        (result, failure) -> announcer.afterAll(() -> Futures.settle(report, result, failure)));
   }
 
   private void stop(Throwable reason) {

@@ -3,6 +3,7 @@ package io.quorate.replication.training.node;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.transport.Request;
@@ -117,8 +118,7 @@ final class PeerService {
               ? CompletableFuture.completedFuture(contribution(wanted))
               : channels.askPatiently(holder, wanted).thenApply(Channels::content));
     }
-    return CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new))
-        .thenApply(all -> add(parts, sum.segment().count()));
+    return Futures.all(parts).thenApply(all -> add(parts, sum.segment().count()));
   }
 
   /** Adds in the order of shards, as the master would, so that the sum has the same bits. */

@@ -3,6 +3,7 @@ package io.quorate.replication.training.node;
 import io.quorate.core.Environment;
 import io.quorate.core.Text;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
 import io.quorate.replication.training.GradientCodec;
 import io.quorate.replication.training.TrainingException;
@@ -83,13 +84,9 @@ final class WorkerLane<B> {
     }
     Optional<MasterLink.EarlyPoll> sent = early;
     early = Optional.empty();
-    CompletableFuture<Void> turn;
-    try {
-      turn = link.joined().thenCompose(joined -> link.poll(lane, sent)).thenCompose(this::act);
-    } catch (RuntimeException e) {
-      turn = CompletableFuture.failedFuture(e);
-    }
-    turn.whenComplete((outcome, failure) -> next(failure));
+    Futures.begun(
+            () -> link.joined().thenCompose(joined -> link.poll(lane, sent)).thenCompose(this::act))
+        .whenComplete((outcome, failure) -> next(failure));
   }
 
   void stop() {
