@@ -1,8 +1,6 @@
 package io.quorate.consensus.topic;
 
-import io.quorate.consensus.raft.Raft;
-import io.quorate.core.Environment;
-import io.quorate.core.NodeId;
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.Receipt;
@@ -12,7 +10,6 @@ import io.quorate.core.pubsub.Subscriber;
 import io.quorate.core.pubsub.Subscription;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
-import java.util.Collection;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 
@@ -23,8 +20,8 @@ final class ModelUpdatesExample {
   private final MessageBus bus;
   private final CompletableFuture<Void> created;
 
-  ModelUpdatesExample(Environment environment, Collection<NodeId> members) {
-    bus = ReplicatedTopics.open(Raft.open(environment), "updates", members);
+  ModelUpdatesExample(Cluster cluster) {
+    bus = cluster.topics();
     TopicOptions newestOfEachKey = TopicOptions.of(TopicKind.DURABLE).asCompacted();
     // This node may start long before the others.
     created = bus.ready().thenCompose(ready -> bus.create(TOPIC, newestOfEachKey));

@@ -3,6 +3,8 @@ package io.quorate.consensus.topic;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.RaftOptions;
@@ -224,7 +226,9 @@ class ReplicatedTopicsTest {
             id,
             environment -> {
               connect(environment);
-              return new ModelUpdatesExample(environment, ids);
+              Raft raft = Raft.open(environment);
+              Coordination coordination = Coordination.open(raft, List.of());
+              return new ModelUpdatesExample(Cluster.open(raft, coordination, ids, List.of()));
             });
     return node.service();
   }

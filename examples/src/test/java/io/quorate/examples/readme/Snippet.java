@@ -23,8 +23,9 @@ import javax.tools.ToolProvider;
 
 /**
  * A Java block of a README, made into a class. What it may use without saying so: the packages of
- * the README's module and of core, and what the setting that is named above it declares. The mark
- * above it is {@code setting: NAME}, or {@code run by: TEST} for a class that another test runs.
+ * the README's module, of core and of {@code Cluster}, and what the setting that is named above it
+ * declares. The mark above it is {@code setting: NAME}, or {@code run by: TEST} for a class that
+ * another test runs.
  */
 final class Snippet {
   private static final Pattern MARK =
@@ -50,7 +51,6 @@ final class Snippet {
   /** The guide combines modules, so its snippets may use these packages too. */
   private static final List<String> GUIDE =
       List.of(
-          "consensus.cluster",
           "consensus.coordination",
           "consensus.raft",
           "consensus.store",
@@ -122,6 +122,10 @@ final class Snippet {
     if (!block.readme().module().equals("partitioning")
         && !block.readme().module().equals("resilience")) {
       CORE.forEach(name -> source.append("import io.quorate.core").append(name).append(".*;\n"));
+      source.append("import io.quorate.consensus.cluster.*;\n");
+    }
+    if (block.readme().path().startsWith("replication/models/")) {
+      source.append("import io.quorate.models.*;\nimport io.quorate.resilience.Deadline;\n");
     }
     String module = block.readme().module();
     for (String name : MODULES.getOrDefault(module, List.of())) {

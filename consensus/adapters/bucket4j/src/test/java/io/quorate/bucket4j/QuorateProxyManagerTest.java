@@ -10,6 +10,8 @@ import io.github.bucket4j.distributed.AsyncBucketProxy;
 import io.github.bucket4j.distributed.BucketProxy;
 import io.github.bucket4j.distributed.proxy.ClientSideConfig;
 import io.github.bucket4j.distributed.proxy.ProxyManager;
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.core.Environment;
@@ -83,21 +85,18 @@ class QuorateProxyManagerTest {
   }
 
   @Test
-  void one_node_is_enough() {
-    try (Environment node = Environment.local(directory.resolve("alone"), "d").get(0)) {
-      Bucket bucket = bucket(node, List.of(node.self()), HUNDRED);
+  void a_cluster_of_one_node_is_enough() {
+    Environment node = Environment.local(directory.resolve("alone"), "d").get(0);
+    ClusterOptions options = ClusterOptions.of("d", "d=" + node.transport().address());
+    try (Cluster cluster = Cluster.open(node, options)) {
+      cluster.ready().join();
+      BucketConfiguration configuration = HUNDRED;
+      ProxyManager<String> limits = new QuorateProxyManager(cluster.coordination());
+      Bucket bucket = limits.builder().build("user-7", () -> configuration);
 
       assertThat(bucket.tryConsume(100)).isTrue();
       assertThat(bucket.tryConsume(1)).isFalse();
     }
-  }
-
-  private static Bucket bucket(
-      Environment environment, List<NodeId> members, BucketConfiguration configuration) {
-    Coordination shared = Coordination.open(Raft.open(environment), members);
-    ProxyManager<String> limits = new QuorateProxyManager(shared);
-    Bucket bucket = limits.builder().build("user-7", () -> configuration);
-    return bucket;
   }
 
   @Test

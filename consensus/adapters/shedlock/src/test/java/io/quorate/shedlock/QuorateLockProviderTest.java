@@ -3,6 +3,8 @@ package io.quorate.shedlock;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.core.Environment;
@@ -50,9 +52,7 @@ class QuorateLockProviderTest {
   }
 
   private static LockProvider open(Environment environment, List<NodeId> members) {
-    Coordination shared = Coordination.open(Raft.open(environment), members);
-    LockProvider locks = new QuorateLockProvider(shared);
-    return locks;
+    return new QuorateLockProvider(Coordination.open(Raft.open(environment), members));
   }
 
   private LockProvider provider(int node) {
@@ -61,6 +61,19 @@ class QuorateLockProviderTest {
 
   private static LockConfiguration lock(Duration most, Duration least) {
     return new LockConfiguration(ClockProvider.now(), "nightly invoices", most, least);
+  }
+
+  @Test
+  void a_cluster_of_one_node_is_enough() {
+    Environment node = Environment.local(directory.resolve("alone"), "d").get(0);
+    ClusterOptions options = ClusterOptions.of("d", "d=" + node.transport().address());
+    try (Cluster cluster = Cluster.open(node, options)) {
+      cluster.ready().join();
+      LockProvider locks = new QuorateLockProvider(cluster.coordination());
+
+      assertThat(locks.lock(lock(HOUR, HOUR))).isPresent();
+      assertThat(locks.lock(lock(HOUR, HOUR))).isEmpty();
+    }
   }
 
   @Test

@@ -3,6 +3,8 @@ package io.quorate.integration;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.core.Environment;
@@ -43,14 +45,25 @@ class QuorateLockRegistryTest {
   }
 
   private static LockRegistry open(Environment environment, List<NodeId> members) {
-    Coordination shared = Coordination.open(Raft.open(environment), members);
-    LockRegistry locks = new QuorateLockRegistry(shared);
-    return locks;
+    return new QuorateLockRegistry(Coordination.open(Raft.open(environment), members));
   }
 
   @AfterEach
   void closeNodes() {
     nodes.forEach(Environment::close);
+  }
+
+  @Test
+  void a_cluster_of_one_node_is_enough() {
+    Environment node = Environment.local(directory.resolve("alone"), "d").get(0);
+    ClusterOptions options = ClusterOptions.of("d", "d=" + node.transport().address());
+    try (Cluster cluster = Cluster.open(node, options)) {
+      cluster.ready().join();
+      LockRegistry locks = new QuorateLockRegistry(cluster.coordination());
+
+      assertThat(locks.obtain(KEY).tryLock()).isTrue();
+      assertThat(CompletableFuture.supplyAsync(() -> locks.obtain(KEY).tryLock()).join()).isFalse();
+    }
   }
 
   @Test

@@ -2,20 +2,20 @@ package io.quorate.examples.readme.settings;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.quorate.core.Environment;
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.sim.Simulation;
 import io.quorate.examples.readme.Setting;
 import java.time.Duration;
-import java.util.List;
 
 /** A node that can only elect itself. */
 public abstract class Election extends Setting {
   private final Simulation simulation = Simulation.seeded(1);
   private long token;
 
-  protected final List<NodeId> members = List.of(NodeId.of("n1"));
-  protected final Environment environment = simulation.environment(members.get(0));
+  protected final Cluster cluster =
+      Cluster.open(simulation.environment(NodeId.of("n1")), ClusterOptions.of("n1", "n1=n1:7400"));
 
   protected void startTraining(long fencingToken) {
     token = fencingToken;

@@ -6,18 +6,16 @@ import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.core.codec.Codec;
 import java.io.IOException;
-import java.time.Duration;
-import java.util.List;
 
 /** A sharded store on one node, with the balance of one account. */
-public abstract class Transfers extends Accounts {
+public abstract class Transfers extends OneNodeCluster {
   protected final ShardedStore<String, Long> accounts =
-      ShardedStore.open(raft, "accounts", settings.item("accounts"), Codec.STRING, Codec.LONG);
+      cluster.sharded(
+          "accounts", Codec.STRING, Codec.LONG, ShardOptions.forNodes(1).groupedBy('/'));
 
-  /** Forms the store. */
+  /** Fills the store. */
   protected Transfers() {
-    ShardOptions options = ShardOptions.forNodes(1).groupedBy('/');
-    accounts.form(List.of(n1), options, Duration.ofMinutes(1)).join();
+    cluster.ready().join();
     accounts.put("ada/balance", 100L).join();
   }
 
