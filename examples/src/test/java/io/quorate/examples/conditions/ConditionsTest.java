@@ -12,7 +12,28 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 
-/** Every component keeps every check under every condition. Prints the table at the end. */
+/**
+ * Every component keeps every check under every condition. Prints the table at the end, in which
+ * {@code n/a} marks a condition that does not apply, and a dash a check that was not made. {@code
+ * ConditionsMutantsTest} injects faults one by one, and requires their cells to fail.
+ *
+ * <p>Some settings are reduced:
+ *
+ * <ul>
+ *   <li>full disk: one member with 128 MiB
+ *   <li>long: 90 days pass without power
+ *   <li>blocked: callbacks take virtual time, but occupy no thread
+ *   <li>busy, overloaded: values of 100 kB through one node, on links for eight a second;
+ *       checkpoints of 2 MB
+ *   <li>busy, overloaded, other components: ordinary work beside a quorum store with that load
+ *   <li>lossy: 7 % of messages are delayed by 200 ms; a transfer must use a third of its link
+ *   <li>latency: the second slowest of ten operations, against the longest round trip
+ *   <li>transfers: 32 to 48 MB at 100 Mbit/s, with eight round trips to accelerate
+ *   <li>bounds: only memory that {@code MemoryBudget} counts
+ *   <li>rest: only files
+ *   <li>silence: no warning before the first fault; a full disk must be logged
+ * </ul>
+ */
 class ConditionsTest {
   private static final ConditionsTable TABLE = new ConditionsTable();
   private static final int SEEDED_PAIRS = 12;
