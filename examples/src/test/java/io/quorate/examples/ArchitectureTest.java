@@ -277,7 +277,7 @@ class ArchitectureTest {
           Map.entry("io.quorate.core.transport.tcp.Link", "compares the places of a peer"),
           Map.entry("io.quorate.core.transport.tcp.TlsFiles", "reads keys and certificates"),
           Map.entry("io.quorate.core.runtime.RightsFile", "reads the file of rights"),
-          Map.entry("io.quorate.core.transport.tcp.TcpTransport", "TCP"),
+          Map.entry("io.quorate.core.transport.tcp.Sockets", "TCP"),
           Map.entry("io.quorate.core.transport.tcp.AcceptedConnection", "names a TCP peer"),
           Map.entry("io.quorate.core.transport.tcp.Admission", "counts TCP peers by address"),
           Map.entry("io.quorate.core.transport.Security", "tells loopback from the rest"),

@@ -54,6 +54,9 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
     void established(AcceptedConnection connection, NodeId peer);
 
     void ended(AcceptedConnection connection);
+
+    /** The number of peers that may connect beyond the limit. */
+    int reservedConnections();
   }
 
   /** A service that the peer has named. */

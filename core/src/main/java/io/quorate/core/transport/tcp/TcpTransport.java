@@ -1,14 +1,5 @@
 package io.quorate.core.transport.tcp;
 
-import io.netty.bootstrap.Bootstrap;
-import io.netty.bootstrap.ServerBootstrap;
-import io.netty.channel.Channel;
-import io.netty.channel.ChannelFuture;
-import io.netty.channel.ChannelInitializer;
-import io.netty.channel.ChannelOption;
-import io.netty.channel.ChannelPipeline;
-import io.netty.channel.ConnectTimeoutException;
-import io.netty.channel.WriteBufferWaterMark;
 import io.quorate.core.Clock;
 import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
@@ -20,13 +11,11 @@ import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Network;
 import io.quorate.core.transport.Security;
 import io.quorate.core.transport.Transport;
-import io.quorate.core.transport.TransportLimits;
 import io.quorate.core.transport.TransportOptions;
 import io.quorate.core.transport.rpc.Carrier;
 import io.quorate.core.transport.rpc.OutgoingRequest;
 import io.quorate.core.transport.rpc.ServiceEndpoint;
 import io.quorate.core.transport.rpc.Services;
-import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Instant;
@@ -48,9 +37,7 @@ import java.util.function.Consumer;
  * The transport over TCP. To each peer goes one {@link Link}; what peers send comes on connections
  * that they make. Thread-safe.
  */
-public final class TcpTransport
-    implements Transport, Carrier, Link.Dialer, AcceptedConnection.Acceptor {
-  private static final int BACKLOG = 1_024;
+public final class TcpTransport implements Transport, Carrier, AcceptedConnection.Acceptor {
   private static final long CLOSE_SECONDS = 1;
 
   /** Peers for whom requests wait before they are found; beyond it they are refused. */
@@ -77,9 +64,7 @@ public final class TcpTransport
   /** The peers that may connect beyond the limit. Only looked up. */
   private final Set<NodeId> reserved = ConcurrentHashMap.newKeySet();
 
-  private final Channel server;
-  private final Address address;
-  private final AdvertisedAddress advertised;
+  private final Sockets sockets;
 
   private boolean closed;
 
@@ -98,14 +83,7 @@ public final class TcpTransport
     this.services = new Services(this);
     this.loops = loops;
     this.background = background;
-    InetAddress given = background.resolveNow(options.listen().host());
-    options.security().checkListen(options.listen(), given);
-    // An advertised address that no interface has is translated to this machine.
-    boolean translated =
-        options.advertise().equals(Optional.of(options.listen().host()))
-            && !given.isAnyLocalAddress()
-            && !LocalHosts.isOwn(given);
-    InetAddress local = translated ? new InetSocketAddress(0).getAddress() : given;
+    InetAddress local = Sockets.hostToBind(options, background);
     options.peers().ifPresent(peers -> checkPeers(peers, options.security()));
     this.tls = TlsContexts.of(options, node, background);
     this.shared =
@@ -123,35 +101,7 @@ public final class TcpTransport
             new SparePayloads(),
             new FailedVisits(),
             node.gate());
-    this.server = bind(new InetSocketAddress(local, options.listen().port()));
-    int port = ((InetSocketAddress) server.localAddress()).getPort();
-    this.address = new Address(options.listen().host(), port);
-    this.advertised =
-        options.advertise().isEmpty() && local.isAnyLocalAddress()
-            ? AdvertisedAddress.guessed(LocalHosts.candidates(), address)
-            : AdvertisedAddress.fixed(
-                new Address(options.advertise().orElse(address.host()), port));
-  }
-
-  /** Other nodes and this one reach each other by {@code host}, an address of this machine. */
-  private void advertise(InetAddress host) {
-    if (advertised.isProvisional() && LocalHosts.isForOthers(host)) {
-      Address former = advertised.current();
-      advertised.usedWithPeer(LocalHosts.describe(host));
-      Address chosen = advertised.current();
-      if (!chosen.equals(former)) {
-        NettyLoops.log.info("advertised address chosen node={} advertised={}", self(), chosen);
-      }
-    }
-  }
-
-  /** Advertises the local end of the route to {@code hosts}, unless the address is certain. */
-  private void advertiseRouteTo(List<InetAddress> hosts, int port) {
-    for (InetAddress host : hosts) {
-      if (advertised.isProvisional() && !host.isLoopbackAddress()) {
-        LocalHosts.towards(new InetSocketAddress(host, port)).ifPresent(this::advertise);
-      }
-    }
+    this.sockets = new Sockets(shared, loops, background, tls, local, this);
   }
 
   /** Refuses peers that could never be reached, rather than trying to reach them for ever. */
@@ -172,7 +122,7 @@ public final class TcpTransport
 
   @Override
   public Address address() {
-    return address;
+    return sockets.address();
   }
 
   @Override
@@ -208,7 +158,7 @@ public final class TcpTransport
 
   /** {@code set} says whether {@code address}, which may be null, was set and not suggested. */
   private Link newLink(NodeId peer, Address address, boolean set) {
-    return new Link(shared, this, peer, new PeerAddresses(address, set), loops.next());
+    return new Link(shared, sockets, peer, new PeerAddresses(address, set), loops.next());
   }
 
   @Override
@@ -229,12 +179,12 @@ public final class TcpTransport
 
   @Override
   public boolean isLocal() {
-    return ((InetSocketAddress) server.localAddress()).getAddress().isLoopbackAddress();
+    return sockets.isLoopback();
   }
 
   @Override
   public Address advertised() {
-    return advertised.current();
+    return sockets.advertised();
   }
 
   @Override
@@ -248,12 +198,14 @@ public final class TcpTransport
                   address.host(),
                   loop,
                   (resolved, problem) -> {
-                    advertiseRouteTo(resolved, address.port());
+                    sockets.advertiseRouteTo(resolved, address.port());
                     if (!problem.isEmpty()) {
                       shared.failedVisits().failed(address, problem);
                     }
                     meeting.visit(
-                        resolved.stream().filter(host -> isAnother(host, address.port())).toList(),
+                        resolved.stream()
+                            .filter(host -> sockets.isAnother(host, address.port()))
+                            .toList(),
                         address.port(),
                         (to, outcome) -> greet(to, loop, outcome));
                   }));
@@ -262,28 +214,6 @@ public final class TcpTransport
       return CompletableFuture.completedFuture(List.of());
     }
     return meeting.future();
-  }
-
-  /** Returns whether a node at {@code host} may be spoken to, and is not this one. */
-  private boolean isAnother(InetAddress host, int port) {
-    InetAddress local = ((InetSocketAddress) server.localAddress()).getAddress();
-    boolean same = local.isAnyLocalAddress() ? LocalHosts.isOwn(host) : local.equals(host);
-    if (same && port == address.port()) {
-      return false;
-    }
-    String problem = shared.options().security().dialProblem(host);
-    if (!problem.isEmpty()) {
-      shared.failedVisits().failed(new Address(host.getHostAddress(), port), problem);
-    }
-    return problem.isEmpty();
-  }
-
-  private static void onLoop(NettyLoop loop, Runnable task) {
-    if (loop.inLoop()) {
-      task.run();
-    } else {
-      loop.execute(task);
-    }
   }
 
   /** Finds out who is at {@code to}, unless that is known; tells null if nobody is. */
@@ -300,7 +230,7 @@ public final class TcpTransport
           .then(underWay, (node, failure) -> outcome.accept(node.orElse(null)));
       return;
     }
-    Address place = new Address(to.getAddress().getHostAddress(), to.getPort());
+    Address place = Sockets.addressOf(to);
     VisitingConnection visit =
         new VisitingConnection(
             shared,
@@ -312,7 +242,7 @@ public final class TcpTransport
               outcome.accept(other.orElse(null));
               found.complete(other);
             });
-    connect(to, loop, visit, (why, refused) -> visit.failed(why));
+    sockets.connect(to, loop, visit, (why, refused) -> visit.failed(why));
   }
 
   @Override
@@ -331,6 +261,11 @@ public final class TcpTransport
   @Override
   public void reserveConnection(NodeId peer) {
     reserved.add(peer);
+  }
+
+  @Override
+  public int reservedConnections() {
+    return reserved.size();
   }
 
   @Override
@@ -443,7 +378,7 @@ public final class TcpTransport
       closed = true;
       callers = List.copyOf(accepted.values());
     }
-    server.close();
+    sockets.stopListening();
     services.close();
     List<Link> leaving = List.copyOf(new TreeMap<>(links).values());
     links.clear();
@@ -462,92 +397,6 @@ public final class TcpTransport
         nanos -> open.await(nanos, TimeUnit.NANOSECONDS))) {
       NettyLoops.log.debug("connections still open after close count={}", open.getCount());
     }
-  }
-
-  @Override
-  public void dial(
-      Address to, int attempt, NettyLoop loop, DialedConnection connection, Failed failed) {
-    background.resolve(
-        to.host(),
-        loop,
-        (resolved, problem) -> {
-          InetAddress host = resolved.isEmpty() ? null : resolved.get(attempt % resolved.size());
-          // A peer may have guessed the address of its bridge, which this machine has too.
-          if (host != null && advertised.isProvisional() && !LocalHosts.isOwn(host)) {
-            advertiseRouteTo(List.of(host), to.port());
-          }
-          String trouble = host == null ? problem : shared.options().security().dialProblem(host);
-          if (trouble.isEmpty()) {
-            connect(new InetSocketAddress(host, to.port()), loop, connection, failed);
-          } else {
-            failed.failed(trouble, false);
-          }
-        });
-  }
-
-  private void connect(InetSocketAddress to, NettyLoop loop, Connection connection, Failed failed) {
-    ChannelFuture connected =
-        new Bootstrap()
-            .group(loop.netty())
-            .channel(loops.kind().socket())
-            .option(ChannelOption.TCP_NODELAY, true)
-            .option(ChannelOption.SO_KEEPALIVE, true)
-            .option(
-                ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) shared.timeouts().connect().toMillis())
-            .handler(
-                new ChannelInitializer<>() {
-                  @Override
-                  protected void initChannel(Channel channel) {
-                    ChannelPipeline pipeline = channel.pipeline();
-                    tls.addClient(pipeline);
-                    pipeline.addLast(connection);
-                  }
-                })
-            .connect(to);
-    connected.addListener(
-        done -> {
-          if (!done.isSuccess()) {
-            Throwable cause = done.cause();
-            boolean refused =
-                cause instanceof ConnectException && !(cause instanceof ConnectTimeoutException);
-            // Without a channel, for want of descriptors say, another thread tells of it.
-            onLoop(loop, () -> failed.failed(String.valueOf(cause.getMessage()), refused));
-          }
-        });
-  }
-
-  private Channel bind(InetSocketAddress local) {
-    TransportLimits limits = shared.limits();
-    ChannelFuture bound =
-        new ServerBootstrap()
-            .group(loops.group())
-            .channel(loops.kind().serverSocket())
-            .option(ChannelOption.SO_BACKLOG, BACKLOG)
-            .option(ChannelOption.SO_REUSEADDR, true)
-            .handler(new Admission(limits, shared.metrics(), shared.warnings(), reserved::size))
-            .childOption(ChannelOption.TCP_NODELAY, true)
-            .childOption(ChannelOption.SO_KEEPALIVE, true)
-            .childOption(
-                ChannelOption.WRITE_BUFFER_WATER_MARK,
-                new WriteBufferWaterMark(limits.lowWaterBytes(), limits.highWaterBytes()))
-            .childHandler(
-                new ChannelInitializer<>() {
-                  @Override
-                  protected void initChannel(Channel channel) {
-                    ChannelPipeline pipeline = channel.pipeline();
-                    tls.addServer(pipeline);
-                    pipeline.addLast(new AcceptedConnection(shared, TcpTransport.this));
-                  }
-                })
-            .bind(local)
-            .awaitUninterruptibly();
-    if (!bound.isSuccess()) {
-      tls.close();
-      Throwable cause = bound.cause();
-      throw new IllegalStateException(
-          "cannot listen at " + local + ": " + cause.getMessage(), cause);
-    }
-    return bound.channel();
   }
 
   @Override
@@ -583,9 +432,7 @@ public final class TcpTransport
   @Override
   public void established(AcceptedConnection connection, NodeId peer) {
     Admission.proven(connection.context().channel());
-    if (connection.context().channel().localAddress() instanceof InetSocketAddress here) {
-      advertise(here.getAddress());
-    }
+    sockets.advertiseLocalEndOf(connection.context().channel());
     services.connected(peer);
     Link back = links.get(peer);
     if (back != null) {
