@@ -4,18 +4,15 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
-import io.quorate.core.RefusedException;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import java.util.Collection;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -43,28 +40,19 @@ public final class Repair implements AutoCloseable {
   private final CellTable table;
   private final Options options;
   private final EventLoop loop;
-  private final Environment environment;
   private final NodeId self;
   private final Endpoint endpoint;
   private final Optional<Roots> roots;
   private final DiskRecord disk;
   private final TombstonePurge purge;
   private final Arrival arrival;
-  private final Map<NodeId, Long> comparedAtNanos = new TreeMap<>();
-
-  /** The end of the last comparison that is in progress or waits, for each peer. */
-  private final Map<NodeId, CompletableFuture<Void>> lastComparisons = new TreeMap<>();
-
-  private final Metrics.Counter exchanges;
-  private final Metrics.Counter failures;
   private final Metrics.Counter repaired;
-  private final Metrics.Counter bytes;
+  private final Comparisons comparisons;
   private final CatchUp catchUp;
   private final Transfer transfer;
   private final FirstContact firstContact;
   private final GenerationExchange generations;
   private final Exchanges.Tools tools;
-  private final Pace pace;
   private final Strays strays;
   private final boolean hadData;
   private Consumer<NodeId> onNewerTopology = peer -> {};
@@ -134,7 +122,6 @@ public final class Repair implements AutoCloseable {
       Arrival arrival,
       Options options,
       DiskRecord disk) {
-    this.environment = environment;
     this.loop = loop;
     this.table = table;
     this.arrival = arrival;
@@ -157,14 +144,8 @@ public final class Repair implements AutoCloseable {
       tellOfOldCopy();
     }
     Metrics metrics = environment.metrics();
-    metrics.describe("repair_exchanges_total", "Anti-entropy comparisons with a peer.");
-    metrics.describe("repair_failures_total", "Anti-entropy comparisons that failed.");
     metrics.describe("repair_cells_total", "Values sent or received by anti-entropy.");
-    metrics.describe("repair_bytes_total", "Bytes sent and received by anti-entropy.");
-    this.exchanges = metrics.counter("repair_exchanges_total", "service", options.service());
-    this.failures = metrics.counter("repair_failures_total", "service", options.service());
     this.repaired = metrics.counter("repair_cells_total", "service", options.service());
-    this.bytes = metrics.counter("repair_bytes_total", "service", options.service());
     LeftOut leftOut = new LeftOut(metrics, options.service());
     Intake intake = new Intake(loop, environment.clock());
     this.endpoint =
@@ -198,12 +179,21 @@ public final class Repair implements AutoCloseable {
                         this::firstContactWith,
                         peer -> onNewerTopology.accept(peer),
                         loop));
-    this.pace = new Pace(loop, environment.clock(), options.bytesPerSecond());
+    Pace pace = new Pace(loop, environment.clock(), options.bytesPerSecond());
     this.tools =
         new Exchanges.Tools(environment, loop, table, this::take, endpoint, leftOut, intake);
     this.strays = new Strays(tools, options.service() + "-strays", pace, this::standing);
-    this.transfer =
-        new Transfer(tools, catchUp, pace, result -> bytes.add(result.bytes()), this::received);
+    this.comparisons =
+        new Comparisons(
+            tools,
+            options.service(),
+            roots,
+            pace,
+            catchUp,
+            purge,
+            this::firstContactWith,
+            this::consider);
+    this.transfer = new Transfer(tools, catchUp, pace, comparisons::countBytes, this::received);
     this.generations =
         new GenerationExchange(
             environment, options.service(), loop, disk.generations(), hadData, transfer::standing);
@@ -528,7 +518,8 @@ public final class Repair implements AutoCloseable {
       return;
     }
     running = true;
-    compare(peers.get(turn++ % peers.size()))
+    comparisons
+        .compare(peers.get(turn++ % peers.size()))
         .whenComplete(
             (result, failure) -> {
               running = false;
@@ -543,10 +534,7 @@ public final class Repair implements AutoCloseable {
    * comparison that has succeeded began; empty if there was none.
    */
   public OptionalLong staleNanos(NodeId peer) {
-    Long compared = comparedAtNanos.get(peer);
-    return compared == null
-        ? OptionalLong.empty()
-        : OptionalLong.of(environment.clock().monotonicNanos() - compared);
+    return comparisons.staleNanos(peer);
   }
 
   /** The services of a peer for comparisons. */
@@ -582,17 +570,7 @@ public final class Repair implements AutoCloseable {
    * @return how many values did not come
    */
   public CompletableFuture<Integer> compareWith(NodeId peer) {
-    return compare(peer).thenApply(RepairExchange.Result::missing);
-  }
-
-  /** An old copy is compared in another way, see {@link Transfer}. */
-  private void requireComparable() {
-    if (!table.isSummarized()) {
-      throw new RefusedException(CellTable.NOT_SUMMARIZED);
-    }
-    if (catchUp.isOldCopy()) {
-      throw new RefusedException("the disk of this node is an old copy");
-    }
+    return comparisons.compare(peer).thenApply(RepairExchange.Result::missing);
   }
 
   /**
@@ -613,77 +591,11 @@ public final class Repair implements AutoCloseable {
   public CompletableFuture<Integer> all() {
     CompletableFuture<Integer> done = CompletableFuture.completedFuture(0);
     for (NodeId peer : peers()) {
-      done = done.thenCompose(sum -> compare(peer).thenApply(r -> sum + r.received() + r.sent()));
+      done =
+          done.thenCompose(
+              sum -> comparisons.compare(peer).thenApply(r -> sum + r.received() + r.sent()));
     }
     return done;
-  }
-
-  private Pace pace() {
-    return table.topology().isMoving()
-        ? pace
-        : new Pace(loop, tools.environment.clock(), Long.MAX_VALUE);
-  }
-
-  /**
-   * Compares all keys that are shared with {@code peer}, after earlier comparisons with that peer
-   * have ended. Two at once would send the same cells.
-   */
-  private CompletableFuture<RepairExchange.Result> compare(NodeId peer) {
-    CompletableFuture<Void> ended = new CompletableFuture<>();
-    CompletableFuture<Void> earlier = lastComparisons.put(peer, ended);
-    CompletableFuture<RepairExchange.Result> compared =
-        earlier == null ? compareNow(peer) : earlier.thenCompose(its -> compareNow(peer));
-    compared.whenComplete(
-        (result, failure) -> {
-          lastComparisons.remove(peer, ended);
-          ended.complete(null);
-        });
-    return compared;
-  }
-
-  private CompletableFuture<RepairExchange.Result> compareNow(NodeId peer) {
-    // Everything up to here is in the trees that are about to be compared.
-    long through = table.store().durableSequence();
-    long startNanos = environment.clock().monotonicNanos();
-    long epoch = table.topology().epoch();
-    exchanges.increment();
-    return firstContact
-        .with(peer)
-        .thenCompose(
-            known -> {
-              requireComparable();
-              return differing(peer);
-            })
-        .thenCompose(
-            its -> new Exchanges(tools, peer, pace(), false).run(its.differing(), its.standing()))
-        .whenComplete(
-            (result, failure) -> {
-              if (failure != null) {
-                failures.increment();
-                log.debug("repair failed peer={}", peer, failure);
-              } else {
-                bytes.add(result.bytes());
-                comparedAtNanos.put(peer, startNanos);
-                if (table.topology().epoch() == epoch) {
-                  purge.synced(peer, through);
-                  catchUp.heard(peer, result.peer());
-                  consider();
-                }
-              }
-            });
-  }
-
-  /** The sets whose keys may differ: one tree alone is compared as cheaply as its root. */
-  private CompletableFuture<Roots.Comparison> differing(NodeId peer) {
-    List<List<NodeId>> sets = table.setsWith(peer);
-    // Each exchange replaces the standing by what the peer reports.
-    Roots.Comparison all =
-        new Roots.Comparison(new RepairMessage.Standing(false, true, 0), sets);
-    if (roots.isEmpty() || sets.size() == 1 && !table.topology().isMoving()) {
-      return CompletableFuture.completedFuture(all);
-    }
-    CompletableFuture<Roots.Comparison> compared = roots.get().compare(peer);
-    return sets.isEmpty() ? compared : compared.exceptionally(failure -> all);
   }
 
   @Override
