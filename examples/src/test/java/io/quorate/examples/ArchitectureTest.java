@@ -313,9 +313,6 @@ class ArchitectureTest {
               "io.quorate.replication.checkpoint.ReplicatedCheckpointStore",
               "copies into sorted maps before iterating"),
           Map.entry("io.quorate.replication.quorum.node.HintLog", "sorts nodes; keys are linked"),
-          Map.entry(
-              "io.quorate.replication.local.LogStructuredStore",
-              "keys hash by their bytes: the same in every process"),
           Map.entry("io.quorate.replication.local.Recovery", "looks for a missing file"),
           Map.entry("io.quorate.replication.training.node.StateShards", "iterates sorted maps"),
           Map.entry("io.quorate.replication.replica.CellTable", "sorts before it returns"));
@@ -338,7 +335,7 @@ class ArchitectureTest {
           Map.entry(
               "io.quorate.replication.checkpoint.ReplicatedCheckpointStore", "ends in any case"),
           Map.entry("io.quorate.replication.eventual.AgreedMembers", "notes failures itself"),
-          Map.entry("io.quorate.replication.local.LogStructuredStore", "notes failures itself"),
+          Map.entry("io.quorate.replication.local.SnapshotSchedule", "notes failures itself"),
           Map.entry("io.quorate.replication.parameters.node.Leader", "follows on what was handled"),
           Map.entry("io.quorate.replication.parameters.node.VersionReader", "no refresh fails"),
           Map.entry("io.quorate.replication.parameters.node.ParameterNode", "no refresh fails"),

@@ -10,10 +10,8 @@ import io.quorate.core.callback.Scope;
 import io.quorate.core.storage.CorruptionException;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
@@ -34,9 +32,6 @@ final class LogStructuredStore implements LocalStore {
   /** More than a record, and the group it is in, add to its key and its value. */
   private static final int MAX_OVERHEAD_BYTES = 1 << 10;
 
-  /** An index that takes too much memory is not saved more often than this part of the log. */
-  private static final int PARTS = 16;
-
   private final EventLoop loop;
   private final LocalOptions options;
   private final Executor disk;
@@ -56,19 +51,13 @@ final class LogStructuredStore implements LocalStore {
   private final MemoryShares.Share cacheShare;
   private final Merge merge;
   private final GroupCommit commit;
-  /** The number of bytes that the log had written when the last index snapshot began. */
-  private long snapshotAtBytes;
-
-  private boolean snapshotting;
+  private final SnapshotSchedule snapshots;
 
   /** The sequence of the last {@link #forget}; no other write can make a key absent. */
   private long forgottenSequence;
 
   /** The first failure to read the index. */
   private Optional<StorageException> indexFailure = Optional.empty();
-
-  /** Snapshots in progress. */
-  private final Set<CompletableFuture<Void>> snapshots = new LinkedHashSet<>();
 
   private CompletableFuture<Void> shutdown;
 
@@ -110,7 +99,7 @@ final class LogStructuredStore implements LocalStore {
     this.merge = new Merge(this, files, reads, loop, options);
     Reserve reserve = new Reserve(files, index::totals, options.onDisk());
     this.commit = new GroupCommit(loop, disk, files, options, tail, reserve, this::written);
-    commit.onFailure(e -> List.copyOf(snapshots).forEach(its -> its.completeExceptionally(e)));
+    this.snapshots = new SnapshotSchedule(loop, options, commit, saved);
   }
 
   static CompletableFuture<LocalStore> open(
@@ -347,11 +336,7 @@ final class LogStructuredStore implements LocalStore {
 
   /** A group was written, or there may be room again. */
   private void written() {
-    long bytes = commit.writtenBytes() - snapshotAtBytes;
-    boolean isDue = saved.isDue() && bytes >= options.snapshotEveryBytes() / PARTS;
-    if (!snapshotting && (isDue || bytes >= options.snapshotEveryBytes())) {
-      snapshot();
-    }
+    snapshots.takeIfDue();
     if (shutdown == null) {
       merge.consider();
     }
@@ -488,45 +473,7 @@ final class LogStructuredStore implements LocalStore {
 
   @Override
   public CompletableFuture<Void> snapshot() {
-    CompletableFuture<Void> result = new CompletableFuture<>();
-    if (hasFailed()) {
-      result.completeExceptionally(commit.failure());
-      return result;
-    }
-    snapshots.add(result);
-    result.whenComplete((done, failure) -> snapshots.remove(result));
-    snapshotting = true;
-    snapshotAtBytes = commit.writtenBytes();
-    // Writes that arrive while entries are gathered come after the position, and are read from the
-    // log again.
-    saved
-        .capture(commit.position())
-        .thenAccept(
-            write ->
-                whenDurable(
-                    lastSequence(), () -> saved.writer().execute(() -> write(write, result))));
-    return result;
-  }
-
-  private void write(Runnable snapshot, CompletableFuture<Void> result) {
-    StorageException failure;
-    try {
-      snapshot.run();
-      failure = null;
-    } catch (StorageException e) {
-      log.warn("index not saved directory={}", options.directory(), e);
-      failure = e;
-    }
-    StorageException its = failure;
-    loop.execute(
-        () -> {
-          snapshotting = false;
-          if (its == null) {
-            result.complete(null);
-          } else {
-            result.completeExceptionally(its);
-          }
-        });
+    return snapshots.take();
   }
 
   @Override
