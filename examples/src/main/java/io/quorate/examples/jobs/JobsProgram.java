@@ -1,5 +1,7 @@
 package io.quorate.examples.jobs;
 
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.pubsub.Message;
@@ -23,6 +25,7 @@ import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -100,15 +103,12 @@ public final class JobsProgram implements Callable<Integer> {
   }
 
   private MessageBus start(Simulation simulation, Environment environment) {
-    NODES.forEach(
-        peer -> {
-          if (!peer.equals(environment.self())) {
-            environment.transport().setPeer(peer, SimNode.addressOf(peer));
-          }
-        });
+    String founders =
+        NODES.stream().map(id -> id + "=" + SimNode.addressOf(id)).collect(Collectors.joining(","));
+    Cluster cluster =
+        Cluster.open(environment, ClusterOptions.of(environment.self().value(), founders));
     MessageBus bus =
-        Worker.start(
-            environment, NODES, (job, finished) -> work(simulation, environment, job, finished));
+        Worker.start(cluster, (job, finished) -> work(simulation, environment, job, finished));
     readGivenUp(environment, bus);
     return bus;
   }

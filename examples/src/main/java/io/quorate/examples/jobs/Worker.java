@@ -1,9 +1,7 @@
 package io.quorate.examples.jobs;
 
-import io.quorate.consensus.raft.Raft;
-import io.quorate.consensus.topic.ReplicatedTopics;
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.Environment;
-import io.quorate.core.NodeId;
 import io.quorate.core.pubsub.Delivery;
 import io.quorate.core.pubsub.MessageBus;
 import io.quorate.core.pubsub.Redelivery;
@@ -12,7 +10,6 @@ import io.quorate.core.pubsub.Subscriber;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import java.time.Duration;
-import java.util.List;
 
 /**
  * A node of the queue: holds a replica of the jobs, and works on some of them. This class is a
@@ -42,9 +39,9 @@ final class Worker implements Subscriber {
   }
 
   /** Starts the queue on this node. Use the returned bus to publish jobs. */
-  static MessageBus start(Environment environment, List<NodeId> nodes, Work work) {
-    MessageBus bus = ReplicatedTopics.open(Raft.open(environment), "queue", nodes);
-    new Worker(environment, bus, work).join();
+  static MessageBus start(Cluster cluster, Work work) {
+    MessageBus bus = cluster.topics();
+    new Worker(cluster.environment(), bus, work).join();
     return bus;
   }
 
