@@ -33,7 +33,11 @@ public final class MemoryShares {
     this.data = data;
   }
 
-  /** The share of one component. Closed when the component ends. */
+  /**
+   * The share of one component. Closed when the component ends.
+   *
+   * @hidden
+   */
   public final class Share implements Registration {
     private final long wantedBytes;
 

@@ -29,7 +29,11 @@ public final class BlockStream {
 
   private BlockStream() {}
 
-  /** Writes blocks. */
+  /**
+   * Writes blocks.
+   *
+   * @hidden
+   */
   public static final class Writer {
     private final OutputStream out;
     private final int magic;
@@ -53,7 +57,11 @@ public final class BlockStream {
     }
   }
 
-  /** Reads blocks. */
+  /**
+   * Reads blocks.
+   *
+   * @hidden
+   */
   public static final class Reader {
     private final InputStream in;
     private final int magic;

@@ -31,7 +31,11 @@ public sealed interface BrokerCommand {
     return List.of();
   }
 
-  /** Creates a topic; may be repeated. */
+  /**
+   * Creates a topic; may be repeated.
+   *
+   * @hidden
+   */
   record Create(String topic, TopicOptions options) implements BrokerCommand {
     public Create {
       TopicPattern.requireTopic(topic);
@@ -42,6 +46,8 @@ public sealed interface BrokerCommand {
   /**
    * Deletes a topic with its messages and groups. Since 0.2: to be given only to who is known to
    * understand it, as a {@link Broker} takes care of.
+   *
+   * @hidden
    */
   record Delete(String topic) implements BrokerCommand {
     public Delete {
@@ -52,6 +58,8 @@ public sealed interface BrokerCommand {
   /**
    * Drops the messages that exceed the size limits of a topic, as far as its {@link Overflow}
    * allows; may be repeated. Brokers submit this after a {@link Change}, if all replicas support it.
+   *
+   * @hidden
    */
   record Trim(String topic) implements BrokerCommand {
     public Trim {
@@ -68,6 +76,7 @@ public sealed interface BrokerCommand {
    * @param sequences the former sequence of each message, and then that of the next one; empty if
    *     they are unknown. No message gets a lower sequence, and a message that is still at its
    *     sequence is not appended again
+   * @hidden
    */
   record Load(
       String topic,
@@ -102,6 +111,7 @@ public sealed interface BrokerCommand {
    * created. As with {@link Delete}, all members must support it.
    *
    * @param sequences the next message of each partition
+   * @hidden
    */
   record Seek(String topic, String group, List<Long> sequences) implements BrokerCommand {
     public Seek {
@@ -114,7 +124,11 @@ public sealed interface BrokerCommand {
     }
   }
 
-  /** Changes the options of a topic; may be repeated. As {@link Delete}, since 0.2. */
+  /**
+   * Changes the options of a topic; may be repeated. As {@link Delete}, since 0.2.
+   *
+   * @hidden
+   */
   record Change(String topic, TopicOptions options) implements BrokerCommand {
     public Change {
       TopicPattern.requireTopic(topic);
@@ -122,14 +136,22 @@ public sealed interface BrokerCommand {
     }
   }
 
-  /** Asks for the options of a topic. */
+  /**
+   * Asks for the options of a topic.
+   *
+   * @hidden
+   */
   record Describe(String topic) implements BrokerCommand {
     public Describe {
       TopicPattern.requireTopic(topic);
     }
   }
 
-  /** Forgets a group without members; refused if there is none. */
+  /**
+   * Forgets a group without members; refused if there is none.
+   *
+   * @hidden
+   */
   record DropGroup(String topic, String group) implements BrokerCommand {
     public DropGroup {
       TopicPattern.requireTopic(topic);
@@ -142,6 +164,7 @@ public sealed interface BrokerCommand {
    *
    * @param stamp the sequence of the first message, and by counting on of each other, on a DEDUP
    *     topic; a message's own comes first
+   * @hidden
    */
   record Publish(String topic, Optional<ProducerSequence> stamp, List<Message> messages)
       implements BrokerCommand {
@@ -158,6 +181,7 @@ public sealed interface BrokerCommand {
    * Delete}, all members must run the present release.
    *
    * @param stamp as in {@link Publish}
+   * @hidden
    */
   record Schedule(String topic, Optional<ProducerSequence> stamp, List<Message> messages)
       implements BrokerCommand {
@@ -172,6 +196,7 @@ public sealed interface BrokerCommand {
    * Says what time it is, for messages that wait for one. May be repeated. As {@link Schedule}.
    *
    * @param wallMillis in milliseconds since 1970
+   * @hidden
    */
   record Clock(long wallMillis) implements BrokerCommand {
     public Clock {
@@ -181,7 +206,11 @@ public sealed interface BrokerCommand {
     }
   }
 
-  /** Stores a message whose answer goes to {@code replyTo}, if anybody is subscribed. */
+  /**
+   * Stores a message whose answer goes to {@code replyTo}, if anybody is subscribed.
+   *
+   * @hidden
+   */
   record Ask(String topic, Message message, ReplyTo replyTo) implements BrokerCommand {
     public Ask {
       TopicPattern.requireTopic(topic);
@@ -190,7 +219,11 @@ public sealed interface BrokerCommand {
     }
   }
 
-  /** Sends an answer to who has asked. */
+  /**
+   * Sends an answer to who has asked.
+   *
+   * @hidden
+   */
   record Answer(ReplyTo replyTo, Message message) implements BrokerCommand {
     public Answer {
       Objects.requireNonNull(replyTo, "replyTo");
@@ -203,6 +236,7 @@ public sealed interface BrokerCommand {
    *
    * @param session unique for ever; a {@linkplain Text#requireName name}
    * @param leaseMillis without a sign of life after which it ends; 1 to a day
+   * @hidden
    */
   record OpenSession(String session, long leaseMillis) implements BrokerCommand {
     private static final long MAX_LEASE_MILLIS = 86_400_000;
@@ -215,14 +249,22 @@ public sealed interface BrokerCommand {
     }
   }
 
-  /** A sign of life; may be repeated. */
+  /**
+   * A sign of life; may be repeated.
+   *
+   * @hidden
+   */
   record KeepAlive(String session) implements BrokerCommand {
     public KeepAlive {
       Objects.requireNonNull(session, "session");
     }
   }
 
-  /** Ends a session and all its subscriptions; may be repeated. */
+  /**
+   * Ends a session and all its subscriptions; may be repeated.
+   *
+   * @hidden
+   */
   record CloseSession(String session) implements BrokerCommand {
     public CloseSession {
       Objects.requireNonNull(session, "session");
@@ -232,6 +274,8 @@ public sealed interface BrokerCommand {
   /**
    * Hands out again, with the same tags, what the session has not settled: effects may have been
    * lost. May be repeated, for a tag that is known already says nothing new.
+   *
+   * @hidden
    */
   record Resume(String session) implements BrokerCommand {
     public Resume {
@@ -244,6 +288,7 @@ public sealed interface BrokerCommand {
    *
    * @param subscription the session's number for it; never used again
    * @param credits deliveries that may be outstanding
+   * @hidden
    */
   record Subscribe(
       String session,
@@ -264,14 +309,22 @@ public sealed interface BrokerCommand {
     }
   }
 
-  /** Ends a subscription; may be repeated. */
+  /**
+   * Ends a subscription; may be repeated.
+   *
+   * @hidden
+   */
   record Unsubscribe(String session, long subscription) implements BrokerCommand {
     public Unsubscribe {
       Objects.requireNonNull(session, "session");
     }
   }
 
-  /** Settles deliveries in order; one outcome for each. A repeated one is fenced. */
+  /**
+   * Settles deliveries in order; one outcome for each. A repeated one is fenced.
+   *
+   * @hidden
+   */
   record Settle(String session, List<Settlement> settlements) implements BrokerCommand {
     public Settle {
       Objects.requireNonNull(session, "session");
@@ -279,7 +332,11 @@ public sealed interface BrokerCommand {
     }
   }
 
-  /** Only time has passed. */
+  /**
+   * Only time has passed.
+   *
+   * @hidden
+   */
   record Tick() implements BrokerCommand {}
 
   /**
@@ -290,6 +347,7 @@ public sealed interface BrokerCommand {
    *     to 65,536
    * @param delayMillis of a NACK, until the message comes again; 0 to 365 days
    * @param reason of a NACK or REJECT, for people; at most 1,024 characters are kept
+   * @hidden
    */
   record Settlement(
       long subscription, long tag, int count, Verdict verdict, long delayMillis, String reason) {
@@ -309,7 +367,11 @@ public sealed interface BrokerCommand {
     }
   }
 
-  /** The order of these is part of the wire format. */
+  /**
+   * The order of these is part of the wire format.
+   *
+   * @hidden
+   */
   enum Verdict {
     /** The message is done with. */
     ACK,

@@ -93,6 +93,7 @@ public final class BrokerCore {
    *
    * @param outcomes one, or one for each message or settlement of the command, in order
    * @param effects in the order in which each session is to hear of them
+   * @hidden
    */
   public record Step(List<Outcome> outcomes, List<BrokerEffect> effects) {}
 
@@ -135,7 +136,11 @@ public final class BrokerCore {
     return machine.topics(pattern);
   }
 
-  /** A stored message, with its place in its partition or among the messages for later. */
+  /**
+   * A stored message, with its place in its partition or among the messages for later.
+   *
+   * @hidden
+   */
   public record Item(long sequence, Message message) {}
 
   /**

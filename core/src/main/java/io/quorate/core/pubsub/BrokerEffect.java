@@ -28,6 +28,7 @@ public sealed interface BrokerEffect {
    *     count how often they have handed it out
    * @param heldFrom what is below it was handed out, or is gone; from here on something may be
    *     held back though later messages are not; {@link Long#MAX_VALUE} if the broker did not say
+   * @hidden
    */
   record Deliver(
       String session,
@@ -53,10 +54,18 @@ public sealed interface BrokerEffect {
     }
   }
 
-  /** Messages that a subscription will not get. */
+  /**
+   * Messages that a subscription will not get.
+   *
+   * @hidden
+   */
   record Missed(String session, long subscription, Gap gap) implements BrokerEffect {}
 
-  /** The partitions of a topic that a member of a group has from now on. */
+  /**
+   * The partitions of a topic that a member of a group has from now on.
+   *
+   * @hidden
+   */
   record Assign(
       String session, long subscription, String topic, long generation, List<Integer> partitions)
       implements BrokerEffect {
@@ -65,9 +74,17 @@ public sealed interface BrokerEffect {
     }
   }
 
-  /** An answer to a request of the session. */
+  /**
+   * An answer to a request of the session.
+   *
+   * @hidden
+   */
   record Answered(String session, long correlation, Message message) implements BrokerEffect {}
 
-  /** The session is over, and so are its subscriptions. */
+  /**
+   * The session is over, and so are its subscriptions.
+   *
+   * @hidden
+   */
   record Ended(String session, String reason) implements BrokerEffect {}
 }

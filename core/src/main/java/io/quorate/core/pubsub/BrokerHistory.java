@@ -29,7 +29,11 @@ public interface BrokerHistory extends AutoCloseable {
   @Override
   void close();
 
-  /** A stored block of bytes. */
+  /**
+   * A stored block of bytes.
+   *
+   * @hidden
+   */
   interface Block {
     /**
      * Reads the bytes.
@@ -50,7 +54,11 @@ public interface BrokerHistory extends AutoCloseable {
     void release();
   }
 
-  /** A reference that keeps the bytes until it is closed. Thread-safe. */
+  /**
+   * A reference that keeps the bytes until it is closed. Thread-safe.
+   *
+   * @hidden
+   */
   interface Pinned extends AutoCloseable {
     /** As {@link Block#read}. */
     byte[] read();

@@ -17,10 +17,18 @@ public sealed interface Outcome {
   /** It is done. */
   Outcome DONE = new Done();
 
-  /** It is done. */
+  /**
+   * It is done.
+   *
+   * @hidden
+   */
   record Done() implements Outcome {}
 
-  /** The message is stored. */
+  /**
+   * The message is stored.
+   *
+   * @hidden
+   */
   record Stored(Receipt receipt) implements Outcome {
     public Stored {
       Objects.requireNonNull(receipt, "receipt");
@@ -31,6 +39,7 @@ public sealed interface Outcome {
    * The subscription is there.
    *
    * @param places where it is in topics that it has to itself; none for a member of a group
+   * @hidden
    */
   record Subscribed(StartPosition.Resume places) implements Outcome {
     public Subscribed {
@@ -42,6 +51,7 @@ public sealed interface Outcome {
    * The message is not settled: it comes again, or was given up.
    *
    * @param nextTag deliveries of its key with lower tags were made before, and may not count
+   * @hidden
    */
   record PutBack(long nextTag) implements Outcome {}
 
@@ -50,6 +60,7 @@ public sealed interface Outcome {
    * done.
    *
    * @param tags of those that did not count, ascending
+   * @hidden
    */
   record PartlyFenced(List<Long> tags) implements Outcome {
     public PartlyFenced {
@@ -57,14 +68,22 @@ public sealed interface Outcome {
     }
   }
 
-  /** The topic is there. */
+  /**
+   * The topic is there.
+   *
+   * @hidden
+   */
   record Described(TopicOptions options) implements Outcome {
     public Described {
       Objects.requireNonNull(options, "options");
     }
   }
 
-  /** It is not done. */
+  /**
+   * It is not done.
+   *
+   * @hidden
+   */
   record Refused(Refusal refusal) implements Outcome {
     public Refused {
       Objects.requireNonNull(refusal, "refusal");

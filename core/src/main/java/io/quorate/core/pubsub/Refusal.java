@@ -13,7 +13,11 @@ import java.util.Objects;
  * @hidden
  */
 public record Refusal(Code code, String text) {
-  /** The kinds of refusal; their order is part of the wire format. */
+  /**
+   * The kinds of refusal; their order is part of the wire format.
+   *
+   * @hidden
+   */
   public enum Code {
     /** There is no such topic. */
     NO_TOPIC,

@@ -39,6 +39,7 @@ public final class Network implements AutoCloseable {
    * @param metrics the node's
    * @param random chance for back-off and nonces
    * @param gate admits the peers
+   * @hidden
    */
   public record Node(
       NodeId self,
@@ -72,7 +73,11 @@ public final class Network implements AutoCloseable {
     }
   }
 
-  /** The checks of peers and of their calls. Thread-safe; its methods must not block. */
+  /**
+   * The checks of peers and of their calls. Thread-safe; its methods must not block.
+   *
+   * @hidden
+   */
   public interface Gate {
     /** The bytes that this node presents to its peers; at most 512. */
     default byte[] credentials() {
