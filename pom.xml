@@ -43,13 +43,12 @@
     <project.build.outputTimestamp>2026-11-24T00:00:00Z</project.build.outputTimestamp>
 
     <!-- Run time. Netty: the transport. SLF4J: logging without choosing a logger. -->
-    <netty.version>4.2.20.Final</netty.version>
+    <netty.version>4.2.22.Final</netty.version>
     <slf4j.version>2.0.20</slf4j.version>
     <!-- The examples' command line. -->
     <picocli.version>4.7.7</picocli.version>
     <!-- The examples' JSON. -->
-    <gson.version>2.13.2</gson.version>
-    <!-- The examples' CSV. -->
+    <gson.version>2.15.0</gson.version>
 
     <!-- The adapter for PyTorch calls a part of DJL without a stable API: run all its tests after an update. -->
     <djl.version>0.36.0</djl.version>
@@ -59,7 +58,7 @@
     <junit.version>6.1.3</junit.version>
     <assertj.version>3.27.7</assertj.version>
     <!-- Tests: compiled classes are scanned for forbidden calls. -->
-    <archunit.version>1.5.0</archunit.version>
+    <archunit.version>1.5.1</archunit.version>
     <!-- Tests: interleavings of lock-free classes are explored. -->
     <lincheck.version>3.7</lincheck.version>
     <!-- Benchmarks, in the profile benchmarks alone. -->

@@ -15,7 +15,7 @@
   <description>Circuit breakers, retries, limits, health checks and load balancers</description>
 
   <properties>
-    <grpc.version>1.78.0</grpc.version>
+    <grpc.version>1.86.0</grpc.version>
   </properties>
 
   <dependencies>
@@ -37,7 +37,7 @@
     <dependency>
       <groupId>com.h2database</groupId>
       <artifactId>h2</artifactId>
-      <version>2.3.232</version>
+      <version>2.6.260</version>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -55,7 +55,7 @@
     <dependency>
       <groupId>io.projectreactor</groupId>
       <artifactId>reactor-core</artifactId>
-      <version>3.7.8</version>
+      <version>3.9.1</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

@@ -21,7 +21,7 @@
   </licenses>
 
   <properties>
-    <netty.version>4.2.20.Final</netty.version>
+    <netty.version>4.2.22.Final</netty.version>
   </properties>
 
   <dependencyManagement>

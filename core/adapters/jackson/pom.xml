@@ -16,7 +16,7 @@
   <description>A codec that stores records as JSON</description>
 
   <properties>
-    <jackson.version>3.1.8</jackson.version>
+    <jackson.version>3.3.1</jackson.version>
   </properties>
 
   <dependencies>

@@ -16,7 +16,7 @@
   <description>Reports the library's figures to a Micrometer registry</description>
 
   <properties>
-    <micrometer.version>1.18.0</micrometer.version>
+    <micrometer.version>1.18.1</micrometer.version>
   </properties>
 
   <dependencies>

@@ -16,7 +16,7 @@
   <description>Traces through the bus, the transport and the stores</description>
 
   <properties>
-    <opentelemetry.version>1.68.0</opentelemetry.version>
+    <opentelemetry.version>1.69.1</opentelemetry.version>
   </properties>
 
   <dependencies>

@@ -17,7 +17,7 @@
 
   <properties>
     <spring.version>6.2.19</spring.version>
-    <grpc.version>1.78.0</grpc.version>
+    <grpc.version>1.86.0</grpc.version>
   </properties>
 
   <dependencies>

@@ -16,7 +16,7 @@
   <description>A server and a client of the HTTP protocol of Triton and KServe</description>
 
   <properties>
-    <jackson.version>2.22.3</jackson.version>
+    <jackson.version>2.23.1</jackson.version>
   </properties>
 
   <dependencies>

@@ -16,7 +16,7 @@
   <description>Tests of Guard from Kotlin, with the recipe of resilience/RECIPES.md</description>
 
   <properties>
-    <kotlin.version>2.2.0</kotlin.version>
+    <kotlin.version>2.5.0</kotlin.version>
     <maven.deploy.skip>true</maven.deploy.skip>
   </properties>
 
@@ -35,7 +35,7 @@
     <dependency>
       <groupId>org.jetbrains.kotlinx</groupId>
       <artifactId>kotlinx-coroutines-core-jvm</artifactId>
-      <version>1.10.2</version>
+      <version>1.11.0</version>
       <scope>test</scope>
     </dependency>
   </dependencies>
