@@ -1,10 +1,10 @@
 package io.quorate.consensus.sharded;
 
+import io.quorate.core.checksum.Crc;
 import io.quorate.core.codec.ByteWriter;
 import java.io.ByteArrayOutputStream;
 import java.util.Arrays;
 import java.util.List;
-import java.util.zip.CRC32C;
 
 /**
  * The keys in the store of a shard. A user's key has one for its value, and one for the lock of a
@@ -47,9 +47,7 @@ final class StoredKey {
 
   /** The key that transactions take in turn while they contend for {@code key}. */
   static byte[] turn(byte[] key) {
-    CRC32C crc = new CRC32C();
-    crc.update(key);
-    return advisory(TURN).int32((int) crc.getValue()).int8(ESCAPED).finish();
+    return advisory(TURN).int32(Crc.of(key)).int8(ESCAPED).finish();
   }
 
   /** The key that keeps a shard from deciding transactions over several shards. */

@@ -7,7 +7,6 @@ import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
 import java.nio.ByteBuffer;
 import java.util.Optional;
-import java.util.zip.CRC32C;
 
 /**
  * Reads and writes a small file that is replaced as a whole. The content carries its own version,
@@ -31,7 +30,7 @@ public final class ChecksummedFile {
   public static byte[] encode(ByteWriter content) {
     return new ByteWriter(content.size() + Integer.BYTES)
         .bytes(content.array(), 0, content.size())
-        .int32(crc(content.array(), content.size()))
+        .int32(Crc.of(content))
         .toByteArray();
   }
 
@@ -70,7 +69,7 @@ public final class ChecksummedFile {
           path, 0, "content and a checksum expected, found " + bytes.length + " bytes");
     }
     int expected = new ByteReader(bytes, length, Integer.BYTES).int32();
-    int found = crc(bytes, length);
+    int found = Crc.of(bytes, 0, length);
     if (found != expected) {
       throw new CorruptionException(
           path,
@@ -81,11 +80,5 @@ public final class ChecksummedFile {
               + Integer.toHexString(found));
     }
     return new ByteReader(bytes, 0, length);
-  }
-
-  private static int crc(byte[] bytes, int length) {
-    CRC32C crc = new CRC32C();
-    crc.update(bytes, 0, length);
-    return (int) crc.getValue();
   }
 }

@@ -1,2 +1,2 @@
-/** Small files that end with a checksum. */
+/** Checksums, a hash function, and small files that end with a checksum. */
 package io.quorate.core.checksum;

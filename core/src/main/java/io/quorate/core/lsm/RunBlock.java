@@ -1,5 +1,6 @@
 package io.quorate.core.lsm;
 
+import io.quorate.core.checksum.Crc;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
@@ -8,7 +9,6 @@ import io.quorate.core.storage.StorageFile;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Locale;
-import java.util.zip.CRC32C;
 
 /** The entries of one block of a {@link SortedRun}, read in order. Reusable for other blocks. */
 final class RunBlock {
@@ -30,18 +30,13 @@ final class RunBlock {
     }
     int read = file.read(offset, ByteBuffer.wrap(bytes, 0, length));
     int contents = length - CRC_BYTES;
-    CRC32C crc = new CRC32C();
-    crc.update(bytes, 0, contents);
+    int found = Crc.of(bytes, 0, contents);
     int expected = new ByteReader(bytes, contents, CRC_BYTES).int32();
-    if (read < length || expected != (int) crc.getValue()) {
+    if (read < length || expected != found) {
       throw new CorruptionException(
           file.path(),
           offset,
-          String.format(
-              Locale.ROOT,
-              "CRC32C %08x expected, the block has %08x",
-              expected,
-              (int) crc.getValue()));
+          String.format(Locale.ROOT, "CRC32C %08x expected, the block has %08x", expected, found));
     }
     in = new ByteReader(bytes, 0, contents);
     keyBytes = 0;

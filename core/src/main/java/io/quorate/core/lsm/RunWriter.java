@@ -1,12 +1,12 @@
 package io.quorate.core.lsm;
 
+import io.quorate.core.checksum.Crc;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageException;
 import io.quorate.core.storage.StorageFile;
 import io.quorate.core.storage.StorageOutput;
 import java.util.Arrays;
-import java.util.zip.CRC32C;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -85,16 +85,10 @@ final class RunWriter<V> {
   }
 
   private void endBlock() {
-    block.int32(crc(block));
+    block.int32(Crc.of(block));
     out.write(block.array(), 0, block.size());
     index.varint(block.size());
     block.clear();
-  }
-
-  private static int crc(ByteWriter bytes) {
-    CRC32C crc = new CRC32C();
-    crc.update(bytes.array(), 0, bytes.size());
-    return (int) crc.getValue();
   }
 
   /** Makes the run durable and opens it. */
@@ -107,7 +101,7 @@ final class RunWriter<V> {
     tail.varint(keys).varint(deletions).varint(blocks).bytes(index.array(), 0, index.size());
     fitted.write(tail);
     out.write(tail.array(), 0, tail.size());
-    out.write(new ByteWriter().int32(tail.size()).int32(crc(tail)).toByteArray());
+    out.write(new ByteWriter().int32(tail.size()).int32(Crc.of(tail)).toByteArray());
     int crc = out.crc();
     out.force();
     file.close();

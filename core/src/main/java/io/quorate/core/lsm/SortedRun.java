@@ -1,5 +1,6 @@
 package io.quorate.core.lsm;
 
+import io.quorate.core.checksum.Crc;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.storage.CorruptionException;
@@ -10,7 +11,6 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.zip.CRC32C;
 
 /**
  * An immutable file of sorted entries. Its index and its filter are in memory.
@@ -96,9 +96,7 @@ final class SortedRun<V> {
       throw new CorruptionException(file.path(), size - END_BYTES, "an index of " + length);
     }
     byte[] tail = read(file, from, length);
-    CRC32C crc = new CRC32C();
-    crc.update(tail);
-    if (end.int32() != (int) crc.getValue()) {
+    if (end.int32() != Crc.of(tail)) {
       throw new CorruptionException(file.path(), from, "the index has another CRC32C");
     }
     try {

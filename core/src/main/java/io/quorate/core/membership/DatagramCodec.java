@@ -1,6 +1,7 @@
 package io.quorate.core.membership;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.checksum.Crc;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
@@ -12,7 +13,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
-import java.util.zip.CRC32C;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 
@@ -155,9 +155,7 @@ final class DatagramCodec {
       mac.get().update(bytes, from, length);
       return Arrays.copyOf(mac.get().doFinal(), MAC_BYTES);
     }
-    CRC32C crc = new CRC32C();
-    crc.update(bytes, from, length);
-    return new ByteWriter(CRC_BYTES).int32((int) crc.getValue()).toByteArray();
+    return new ByteWriter(CRC_BYTES).int32(Crc.of(bytes, from, length)).toByteArray();
   }
 
   private static Mac mac(byte[] key) {

@@ -1,6 +1,7 @@
 package io.quorate.core.membership;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.checksum.SplitMix;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -407,9 +408,7 @@ final class Roster {
       hash = hash * 31 + id.charAt(i);
     }
     // The finalizer of SplitMix64: what differs in one bit must differ in half of them, for sums.
-    hash = (hash ^ hash >>> 30) * 0xbf58476d1ce4e5b9L;
-    hash = (hash ^ hash >>> 27) * 0x94d049bb133111ebL;
-    return hash ^ hash >>> 31;
+    return SplitMix.mix(hash);
   }
 
   /** All that is known, this member first. */

@@ -1,5 +1,6 @@
 package io.quorate.core.sim;
 
+import io.quorate.core.checksum.SplitMix;
 import java.util.zip.CRC32C;
 
 /** A rolling hash over what has happened, in the order in which it happened. */
@@ -8,15 +9,15 @@ final class Digest {
   private long value = 0x51ed_270b_1f0c_a8d3L;
 
   void add(long word) {
-    value = SeededRandom.mix(value ^ word) + 0x9e3779b97f4a7c15L;
+    value = SplitMix.mix(value ^ word) + 0x9e3779b97f4a7c15L;
   }
 
   void add(long a, long b, long c) {
-    value = SeededRandom.mix(value ^ a) + b * 0x9e3779b97f4a7c15L + Long.rotateLeft(c, 17);
+    value = SplitMix.mix(value ^ a) + b * 0x9e3779b97f4a7c15L + Long.rotateLeft(c, 17);
   }
 
   long value() {
-    return SeededRandom.mix(value);
+    return SplitMix.mix(value);
   }
 
   /** A checksum of bytes, to be added or compared. */

@@ -1,5 +1,6 @@
 package io.quorate.core.sim;
 
+import io.quorate.core.checksum.SplitMix;
 import java.util.random.RandomGenerator;
 
 /**
@@ -19,23 +20,17 @@ final class SeededRandom implements RandomGenerator {
 
   /** The stream that belongs to {@code use} under {@code seed}, independent of all others. */
   static SeededRandom of(long seed, String use) {
-    long hash = mix(seed + GOLDEN);
+    long hash = SplitMix.mix(seed + GOLDEN);
     for (int i = 0; i < use.length(); i++) {
-      hash = mix(hash ^ use.charAt(i) + GOLDEN);
+      hash = SplitMix.mix(hash ^ use.charAt(i) + GOLDEN);
     }
     return new SeededRandom(hash);
-  }
-
-  static long mix(long value) {
-    long z = (value ^ (value >>> 30)) * 0xbf58476d1ce4e5b9L;
-    z = (z ^ (z >>> 27)) * 0x94d049bb133111ebL;
-    return z ^ (z >>> 31);
   }
 
   @Override
   public long nextLong() {
     state += GOLDEN;
-    return mix(state);
+    return SplitMix.mix(state);
   }
 
   @Override

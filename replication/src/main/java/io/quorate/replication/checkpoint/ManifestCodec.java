@@ -3,6 +3,7 @@ package io.quorate.replication.checkpoint;
 import static io.quorate.replication.calls.Values.required;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.checksum.Crc;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
@@ -15,7 +16,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.zip.CRC32C;
 
 /**
  * The manifest: the file whose presence makes a checkpoint, and by which it is verified.
@@ -94,7 +94,7 @@ final class ManifestCodec implements Codec<CheckpointInfo> {
       out.text(shard.name()).varint(shard.bytes()).int32(shard.crc32c());
       out.bytes(HexFormat.of().parseHex(shard.sha256()));
     }
-    out.int32(crc(out.array(), start, out.size() - start));
+    out.int32(Crc.of(out.array(), start, out.size() - start));
     MessageDigest sha = sha256();
     sha.update(out.array(), start, out.size() - start);
     out.bytes(sha.digest());
@@ -128,7 +128,7 @@ final class ManifestCodec implements Codec<CheckpointInfo> {
   }
 
   private static void verify(ByteReader in, int start) {
-    int crc = crc(in.array(), start, in.position() - start);
+    int crc = Crc.of(in.array(), start, in.position() - start);
     if (in.int32() != crc) {
       throw in.malformed("CRC32C of the manifest does not match");
     }
@@ -137,11 +137,5 @@ final class ManifestCodec implements Codec<CheckpointInfo> {
     if (!MessageDigest.isEqual(sha.digest(), in.bytes(SHA_BYTES))) {
       throw in.malformed("SHA-256 of the manifest does not match");
     }
-  }
-
-  private static int crc(byte[] bytes, int from, int length) {
-    CRC32C crc = new CRC32C();
-    crc.update(bytes, from, length);
-    return (int) crc.getValue();
   }
 }

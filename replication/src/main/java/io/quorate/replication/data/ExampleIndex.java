@@ -1,5 +1,6 @@
 package io.quorate.replication.data;
 
+import io.quorate.core.checksum.Crc;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import java.util.ArrayList;
@@ -9,7 +10,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.zip.CRC32C;
 
 /**
  * The number of examples in each file, and the positions of some of them: {@link FileBatches} needs
@@ -69,14 +69,14 @@ public final class ExampleIndex {
         + " examples="
         + examples()
         + " fileLengths="
-        + Integer.toHexString(crc(lengths.array(), lengths.size()))
+        + Integer.toHexString(Crc.of(lengths))
         + (checksums.size() == files.size() ? " contents=" + contents() : "");
   }
 
   private String contents() {
     ByteWriter all = new ByteWriter();
     checksums.values().forEach(all::int64);
-    return Integer.toHexString(crc(all.array(), all.size()));
+    return Integer.toHexString(Crc.of(all));
   }
 
   /** The number of skipped lines that are not valid examples. */
@@ -135,7 +135,7 @@ public final class ExampleIndex {
         out.varint(mark.number()).varint(mark.position().offset()).varint(mark.position().line());
       }
     }
-    return out.int32(crc(out.array(), out.size())).toByteArray();
+    return out.int32(Crc.of(out)).toByteArray();
   }
 
   /**
@@ -158,17 +158,11 @@ public final class ExampleIndex {
       }
       files.add(new File(name, length, examples, marks));
     }
-    int expected = crc(bytes, in.position());
+    int expected = Crc.of(bytes, 0, in.position());
     if (in.int32() != expected) {
       throw in.malformed("a bad checksum");
     }
     in.expectEnd();
     return new ExampleIndex(files, broken, Map.of());
-  }
-
-  private static int crc(byte[] bytes, int length) {
-    CRC32C crc = new CRC32C();
-    crc.update(bytes, 0, length);
-    return (int) crc.getValue();
   }
 }

@@ -1,6 +1,7 @@
 package io.quorate.replication.local;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.checksum.Crc;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
@@ -109,7 +110,7 @@ final class IndexSnapshot {
       file.read(0, ByteBuffer.wrap(bytes));
     }
     int body = bytes.length - Integer.BYTES;
-    if (new ByteReader(bytes, body, Integer.BYTES).int32() != RecordFormat.crc(bytes, 0, body)) {
+    if (new ByteReader(bytes, body, Integer.BYTES).int32() != Crc.of(bytes, 0, body)) {
       return Optional.empty();
     }
     try {

@@ -1,6 +1,7 @@
 package io.quorate.replication.local;
 
 import io.quorate.core.Text;
+import io.quorate.core.checksum.SplitMix;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.HexFormat;
@@ -28,10 +29,7 @@ public final class Key implements Comparable<Key> {
     for (byte b : key) {
       hash = (hash ^ b & 0xff) * 0x100000001b3L;
     }
-    hash ^= key.length;
-    hash = (hash ^ hash >>> 30) * 0xbf58476d1ce4e5b9L;
-    hash = (hash ^ hash >>> 27) * 0x94d049bb133111ebL;
-    return hash ^ hash >>> 31;
+    return SplitMix.mix(hash ^ key.length);
   }
 
   /** The bytes themselves; do not modify. */

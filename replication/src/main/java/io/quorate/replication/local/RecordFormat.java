@@ -1,8 +1,8 @@
 package io.quorate.replication.local;
 
+import io.quorate.core.checksum.Crc;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
-import java.util.zip.CRC32C;
 
 /**
  * The bytes of the log.
@@ -46,7 +46,7 @@ final class RecordFormat {
   static byte[] segmentHeader(int number, long firstSequence, boolean forced) {
     ByteWriter out = new ByteWriter(SEGMENT_HEADER_BYTES);
     out.int32(MAGIC).int32(number).int64(firstSequence).int32(forced ? 1 : 0).int64(0);
-    return out.int32(crc(out.array(), 0, out.size())).toByteArray();
+    return out.int32(Crc.of(out)).toByteArray();
   }
 
   /** Appends a record; returns its length. */
@@ -58,7 +58,7 @@ final class RecordFormat {
     }
     int length = out.size() - start;
     out.setInt32(start + 4, length - RECORD_HEADER_BYTES);
-    out.setInt32(start, crc(out.array(), start + 4, length - 4));
+    out.setInt32(start, Crc.of(out.array(), start + 4, length - 4));
     return length;
   }
 
@@ -66,7 +66,7 @@ final class RecordFormat {
   static Parsed parse(byte[] bytes, int from, int length) {
     ByteReader in = new ByteReader(bytes, from, length);
     if (length < RECORD_HEADER_BYTES
-        || in.int32() != crc(bytes, from + 4, length - 4)
+        || in.int32() != Crc.of(bytes, from + 4, length - 4)
         || in.int32() != length - RECORD_HEADER_BYTES) {
       throw in.malformed("checksum of a record does not match");
     }
@@ -81,12 +81,6 @@ final class RecordFormat {
   }
 
   static int groupCrc(byte[] bytes, int from, int length) {
-    return crc(bytes, from, length);
-  }
-
-  static int crc(byte[] bytes, int from, int length) {
-    CRC32C crc = new CRC32C();
-    crc.update(bytes, from, length);
-    return (int) crc.getValue();
+    return Crc.of(bytes, from, length);
   }
 }

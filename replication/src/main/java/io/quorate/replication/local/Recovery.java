@@ -1,6 +1,7 @@
 package io.quorate.replication.local;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.checksum.Crc;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.storage.CorruptionException;
@@ -109,7 +110,7 @@ final class Recovery {
     ByteReader in = new ByteReader(bytes);
     int crcAt = RecordFormat.SEGMENT_HEADER_BYTES - Integer.BYTES;
     boolean whole =
-        new ByteReader(bytes, crcAt, Integer.BYTES).int32() == RecordFormat.crc(bytes, 0, crcAt);
+        new ByteReader(bytes, crcAt, Integer.BYTES).int32() == Crc.of(bytes, 0, crcAt);
     int magic = in.int32();
     if (whole && magic != RecordFormat.MAGIC) {
       throw new StorageException(

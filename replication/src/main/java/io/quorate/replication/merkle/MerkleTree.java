@@ -1,5 +1,7 @@
 package io.quorate.replication.merkle;
 
+import static io.quorate.core.checksum.SplitMix.mix;
+
 import io.quorate.replication.Tag;
 import io.quorate.replication.local.Key;
 import java.util.ArrayList;
@@ -154,12 +156,5 @@ public final class MerkleTree {
       }
     }
     return differing;
-  }
-
-  /** The finalizer of SplitMix64. */
-  private static long mix(long z) {
-    z = (z ^ z >>> 30) * 0xbf58476d1ce4e5b9L;
-    z = (z ^ z >>> 27) * 0x94d049bb133111ebL;
-    return z ^ z >>> 31;
   }
 }

@@ -1,5 +1,6 @@
 package io.quorate.replication.training;
 
+import io.quorate.core.checksum.SplitMix;
 import java.util.SplittableRandom;
 import java.util.function.BooleanSupplier;
 import java.util.random.RandomGenerator;
@@ -28,9 +29,6 @@ public record StepContext(
   }
 
   private static long mix(long a, long b) {
-    long x = a ^ (b + 0x9e3779b97f4a7c15L);
-    x = (x ^ (x >>> 30)) * 0xbf58476d1ce4e5b9L;
-    x = (x ^ (x >>> 27)) * 0x94d049bb133111ebL;
-    return x ^ (x >>> 31);
+    return SplitMix.mix(a ^ (b + 0x9e3779b97f4a7c15L));
   }
 }

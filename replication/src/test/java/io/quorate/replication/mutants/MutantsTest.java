@@ -126,7 +126,7 @@ class MutantsTest {
             "    int behind = -1;", LOCAL
                 + "p27_damage_before_good_data_is_an_error_that_names_the_place_and_not_a_shorter_log"),
         new Bug("values are not verified when read", "local/RecordFormat",
-            "|| in.int32() != crc(bytes, from + 4, length - 4)",
+            "|| in.int32() != Crc.of(bytes, from + 4, length - 4)",
             "|| in.int32() == 0 && false", LOCAL
                 + "p30_a_flipped_bit_in_a_value_is_found_when_it_is_read"),
         new Bug("a failed force is tried again", "local/GroupCommit",

@@ -2,11 +2,11 @@ package io.quorate.consensus.raft.client;
 
 import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.core.NodeId;
+import io.quorate.core.checksum.Crc;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import java.util.Optional;
 import java.util.SortedSet;
-import java.util.zip.CRC32C;
 
 /**
  * The members and the leader of a group, as one member reports them.
@@ -54,8 +54,6 @@ public record Roster(
   }
 
   public static int digestOf(byte[] answer) {
-    CRC32C crc = new CRC32C();
-    crc.update(answer);
-    return (int) crc.getValue();
+    return Crc.of(answer);
   }
 }

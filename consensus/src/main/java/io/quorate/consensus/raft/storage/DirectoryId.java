@@ -1,6 +1,7 @@
 package io.quorate.consensus.raft.storage;
 
 import io.quorate.consensus.raft.core.Electorate;
+import io.quorate.core.checksum.Crc;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.storage.Storage;
@@ -9,7 +10,6 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.OptionalLong;
 import java.util.function.IntSupplier;
-import java.util.zip.CRC32C;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -91,7 +91,7 @@ public final class DirectoryId {
   }
 
   private void write(String path, ByteWriter out) {
-    storage.replace(path, out.int32(crc(out.toByteArray())).toByteArray());
+    storage.replace(path, out.int32(Crc.of(out.toByteArray())).toByteArray());
   }
 
   /** Returns null if the record is incomplete: then the past is unknown, as with older releases. */
@@ -103,15 +103,9 @@ public final class DirectoryId {
     int end = NOTE_BYTES - Integer.BYTES;
     ByteReader in = new ByteReader(bytes.array());
     return bytes.hasRemaining()
-            || bytes.getInt(end) != crc(Arrays.copyOf(bytes.array(), end))
+            || bytes.getInt(end) != Crc.of(Arrays.copyOf(bytes.array(), end))
             || in.uint8() != VERSION
         ? null
         : new Note(in.int64(), in.int64(), in.int64(), in.int64());
-  }
-
-  private static int crc(byte[] bytes) {
-    CRC32C crc = new CRC32C();
-    crc.update(bytes);
-    return (int) crc.getValue();
   }
 }

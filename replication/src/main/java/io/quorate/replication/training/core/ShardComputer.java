@@ -1,5 +1,6 @@
 package io.quorate.replication.training.core;
 
+import io.quorate.core.checksum.Crc;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.replication.training.BatchSource;
@@ -116,14 +117,14 @@ public final class ShardComputer<B> {
     if (stateful && residualCodec.isPresent()) {
       handIn(gradient, residualCodec.get());
     }
-    return new Computed(loss, out, crc(out), stateful ? gradient : NONE);
+    return new Computed(loss, out, Crc.of(out), stateful ? gradient : NONE);
   }
 
   /** A result that consists of {@code vector} alone, with all its bits. */
   public static Computed dense(float[] vector) {
     ByteWriter bytes = new ByteWriter().int32(Float.BYTES * vector.length);
     GradientCodec.dense().encode(vector.clone(), bytes);
-    return new Computed(Loss.NONE, bytes, crc(bytes), NONE);
+    return new Computed(Loss.NONE, bytes, Crc.of(bytes), NONE);
   }
 
   /** Checks, writes and clears {@code vector} in one pass, and returns the checksum. */
@@ -148,12 +149,6 @@ public final class ShardComputer<B> {
     if (!finite) {
       throw new TrainingException("the gradient has NaN or infinity");
     }
-  }
-
-  private static int crc(ByteWriter bytes) {
-    CRC32C crc = new CRC32C();
-    crc.update(bytes.array(), 0, bytes.size());
-    return (int) crc.getValue();
   }
 
   /** Writes {@code residual}, and goes on from what the master will read: so does a successor. */
