@@ -14,6 +14,9 @@ module io.quorate.core {
   exports io.quorate.core.admin.keys to
       io.quorate.consensus,
       io.quorate.replication;
+  exports io.quorate.core.argument to
+      io.quorate.consensus,
+      io.quorate.replication;
   exports io.quorate.core.callback to
       io.quorate.cli,
       io.quorate.consensus,

@@ -3,6 +3,7 @@ package io.quorate.consensus.coordination;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.Environment;
 import io.quorate.core.Text;
+import io.quorate.core.argument.Bounds;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.codec.Codec;
 import java.nio.charset.StandardCharsets;
@@ -66,9 +67,7 @@ final class OpenLimits {
 
   SharedLimit open(String name, long permits, Duration period) {
     Text.requireName("limit", name);
-    if (permits < 1) {
-      throw new IllegalArgumentException("permits must be at least 1, was " + permits);
-    }
+    Bounds.requireAtLeast("permits", permits, 1);
     if (period.compareTo(MIN_PERIOD) < 0 || period.compareTo(MAX_PERIOD) > 0) {
       throw new IllegalArgumentException(
           "period must be " + MIN_PERIOD + " to " + MAX_PERIOD + ", was " + period);

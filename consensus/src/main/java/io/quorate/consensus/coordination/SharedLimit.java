@@ -2,6 +2,7 @@ package io.quorate.consensus.coordination;
 
 import io.quorate.consensus.time.Spans;
 import io.quorate.core.Registration;
+import io.quorate.core.argument.Bounds;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
@@ -70,9 +71,7 @@ public final class SharedLimit implements Registration {
   }
 
   private void requirePermits(long permits) {
-    if (permits < 1 || permits > named) {
-      throw new IllegalArgumentException("permits must be 1 to " + named + ", was " + permits);
-    }
+    Bounds.requireRange("permits", permits, 1, named);
   }
 
   /**

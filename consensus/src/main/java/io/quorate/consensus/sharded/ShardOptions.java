@@ -1,5 +1,6 @@
 package io.quorate.consensus.sharded;
 
+import io.quorate.core.argument.Bounds;
 import java.util.Optional;
 
 /**
@@ -23,9 +24,7 @@ public record ShardOptions(int shards, int replicas, Optional<Character> separat
       throw new IllegalArgumentException(
           "shards must be a power of two from 2 to " + MAX_SHARDS + ", was " + shards);
     }
-    if (replicas < 1 || replicas > 7) {
-      throw new IllegalArgumentException("replicas must be 1 to 7, was " + replicas);
-    }
+    Bounds.requireRange("replicas", replicas, 1, 7);
     if (separator.isPresent() && separator.get() > 127) {
       throw new IllegalArgumentException(
           "separator must be an ASCII character, was " + separator.get());
@@ -34,10 +33,7 @@ public record ShardOptions(int shards, int replicas, Optional<Character> separat
 
   /** The layout for clusters of up to {@code nodes}: 8 to 16 shards for each, with 3 replicas. */
   public static ShardOptions forNodes(int nodes) {
-    if (nodes < 1 || nodes > MAX_SHARDS / LEADERS_PER_NODE) {
-      throw new IllegalArgumentException(
-          "nodes must be 1 to " + MAX_SHARDS / LEADERS_PER_NODE + ", was " + nodes);
-    }
+    Bounds.requireRange("nodes", nodes, 1, MAX_SHARDS / LEADERS_PER_NODE);
     return new ShardOptions(Integer.highestOneBit(nodes * LEADERS_PER_NODE), 3, Optional.empty());
   }
 

@@ -13,6 +13,7 @@ import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.consensus.store.state.Range;
 import io.quorate.consensus.store.state.Turn;
 import io.quorate.consensus.time.Spans;
+import io.quorate.core.argument.Bounds;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -66,10 +67,7 @@ public final class SharedSemaphore {
    */
   public static SharedSemaphore of(
       ConsistentStore<Long, String> store, int permits, String owner, Duration ttl) {
-    if (permits < 1 || permits > MAX_PERMITS) {
-      throw new IllegalArgumentException(
-          "permits must be 1 to " + MAX_PERMITS + ", was " + permits);
-    }
+    Bounds.requireRange("permits", permits, 1, MAX_PERMITS);
     long ttlMillis = Spans.countable(ttl).toMillis();
     if (ttlMillis < MIN_TTL_MILLIS) {
       throw new IllegalArgumentException(
@@ -90,9 +88,7 @@ public final class SharedSemaphore {
    *     patience}
    */
   public CompletableFuture<Optional<Kept>> acquire(int count, Duration patience) {
-    if (count < 1 || count > permits) {
-      throw new IllegalArgumentException("count must be 1 to " + permits + ", was " + count);
-    }
+    Bounds.requireRange("count", count, 1, permits);
     Duration countable = LockAcquisition.requirePatience(patience);
     long id = StoreService.of(access.environment()).newCallerId();
     Turn turn = new Turn(KeyFilter.ALL, permits, count, id, 0, !patience.isZero());

@@ -6,6 +6,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.argument.Bounds;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerCore;
@@ -107,9 +108,7 @@ final class TopicOperations implements Operable {
   /** The newest messages of each partition, or those from a sequence on. */
   private Report peek(TopicStatus topic, Report arguments) {
     long limit = arguments.number("limit");
-    if (limit < 1) {
-      throw new IllegalArgumentException("limit must be at least 1, was " + limit);
-    }
+    Bounds.requireAtLeast("limit", limit, 1);
     List<Report> messages = new ArrayList<>();
     long bytes = 0;
     for (int partition = 0; partition < topic.partitions().size(); partition++) {

@@ -1,5 +1,6 @@
 package io.quorate.core.pubsub;
 
+import io.quorate.core.argument.Bounds;
 import java.util.Objects;
 
 /**
@@ -32,10 +33,11 @@ public record TopicOptions(
     Objects.requireNonNull(retention, "retention");
     Objects.requireNonNull(overflow, "overflow");
     Objects.requireNonNull(redelivery, "redelivery");
-    require("partitions", partitions, 1, 1_024);
-    require("maxMessageBytes", maxMessageBytes, 1, (int) Math.min(1 << 30, retention.maxBytes()));
-    require("dedupWindow", dedupWindow, 1, 65_536);
-    require("maxProducers", maxProducers, 1, 1_000_000);
+    Bounds.requireRange("partitions", partitions, 1, 1_024);
+    Bounds.requireRange(
+        "maxMessageBytes", maxMessageBytes, 1, (int) Math.min(1 << 30, retention.maxBytes()));
+    Bounds.requireRange("dedupWindow", dedupWindow, 1, 65_536);
+    Bounds.requireRange("maxProducers", maxProducers, 1, 1_000_000);
   }
 
   /**
@@ -95,12 +97,5 @@ public record TopicOptions(
     return new TopicOptions(
         kind, partitions, retention, overflow, redelivery, maxMessageBytes, dedupWindow,
         maxProducers);
-  }
-
-  private static void require(String name, int value, int min, int max) {
-    if (value < min || value > max) {
-      throw new IllegalArgumentException(
-          name + " must be " + min + " to " + max + ", was " + value);
-    }
   }
 }

@@ -1,5 +1,7 @@
 package io.quorate.core.transport;
 
+import io.quorate.core.argument.Bounds;
+
 /**
  * Limits above which a transport refuses messages. In a heap of less than a gigabyte it takes less
  * than some of these numbers say.
@@ -29,13 +31,14 @@ public record TransportLimits(
   private static final int LEAST_WATER_BYTES = 256 << 10;
 
   public TransportLimits {
-    require("maxPayloadBytes", maxPayloadBytes, 1 << 10, 1 << 30);
-    require("highWaterBytes", highWaterBytes, 1, 1 << 30);
-    require("lowWaterBytes", lowWaterBytes, 1, highWaterBytes);
-    require("maxRequestsInFlight", maxRequestsInFlight, 1, 1 << 24);
-    require("maxRequestBytesInFlight", maxRequestBytesInFlight, maxPayloadBytes, 1 << 30);
-    require("maxConnections", maxConnections, 1, 1 << 20);
-    require("maxHandshakesPerAddress", maxHandshakesPerAddress, 1, maxConnections);
+    Bounds.requireRange("maxPayloadBytes", maxPayloadBytes, 1 << 10, 1 << 30);
+    Bounds.requireRange("highWaterBytes", highWaterBytes, 1, 1 << 30);
+    Bounds.requireRange("lowWaterBytes", lowWaterBytes, 1, highWaterBytes);
+    Bounds.requireRange("maxRequestsInFlight", maxRequestsInFlight, 1, 1 << 24);
+    Bounds.requireRange(
+        "maxRequestBytesInFlight", maxRequestBytesInFlight, maxPayloadBytes, 1 << 30);
+    Bounds.requireRange("maxConnections", maxConnections, 1, 1 << 20);
+    Bounds.requireRange("maxHandshakesPerAddress", maxHandshakesPerAddress, 1, maxConnections);
   }
 
   /**
@@ -118,12 +121,5 @@ public record TransportLimits(
         inFlight,
         maxConnections,
         maxHandshakesPerAddress);
-  }
-
-  private static void require(String name, int value, int min, int max) {
-    if (value < min || value > max) {
-      throw new IllegalArgumentException(
-          name + " must be " + min + " to " + max + ", was " + value);
-    }
   }
 }

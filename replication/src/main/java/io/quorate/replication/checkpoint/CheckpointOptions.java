@@ -3,6 +3,7 @@ package io.quorate.replication.checkpoint;
 import static io.quorate.replication.calls.Values.required;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.argument.Bounds;
 import io.quorate.core.storage.Storage;
 import io.quorate.replication.calls.StoreName;
 import java.time.Duration;
@@ -40,11 +41,11 @@ public record CheckpointOptions(
     peers = List.copyOf(required("peers", peers));
     required("copyTimeout", copyTimeout);
     StoreName.check(name);
-    require("keepLast", keepLast, 1, Integer.MAX_VALUE);
-    require("parallelism", parallelism, 1, 64);
-    require("maxSavesInFlight", maxSavesInFlight, 1, Integer.MAX_VALUE);
-    require("copies", copies, 1, peers.size() + 1);
-    require("chunkBytes", chunkBytes, 1 << 10, 8 << 20);
+    Bounds.requireRange("keepLast", keepLast, 1, Integer.MAX_VALUE);
+    Bounds.requireRange("parallelism", parallelism, 1, 64);
+    Bounds.requireRange("maxSavesInFlight", maxSavesInFlight, 1, Integer.MAX_VALUE);
+    Bounds.requireRange("copies", copies, 1, peers.size() + 1);
+    Bounds.requireRange("chunkBytes", chunkBytes, 1 << 10, 8 << 20);
     if (copyTimeout.isNegative() || copyTimeout.isZero()) {
       throw new IllegalArgumentException("copyTimeout must be more than 0, was " + copyTimeout);
     }
@@ -101,12 +102,5 @@ public record CheckpointOptions(
     return new CheckpointOptions(
         directory, keepLast, parallelism, maxSavesInFlight, peers, copies, chunkBytes, copyTimeout,
         name);
-  }
-
-  private static void require(String name, int value, int from, int to) {
-    if (value < from || value > to) {
-      throw new IllegalArgumentException(
-          name + " must be " + from + " to " + to + ", was " + value);
-    }
   }
 }

@@ -1,5 +1,7 @@
 package io.quorate.replication.data;
 
+import io.quorate.core.argument.Bounds;
+
 /**
  * The options for forming batches from examples.
  *
@@ -29,12 +31,12 @@ public record FileBatchOptions(
   private static final int MOST_EXAMPLES = 1 << 18;
 
   public FileBatchOptions {
-    require("batchSize", batchSize, 1);
-    require("shards", shards, 1);
-    require("window", window, 1);
-    require("maxWindows", maxWindows, 2);
-    require("maxBroken", maxBroken, 0);
-    require("maxBytes", maxBytes, 1);
+    Bounds.requireAtLeast("batchSize", batchSize, 1);
+    Bounds.requireAtLeast("shards", shards, 1);
+    Bounds.requireAtLeast("window", window, 1);
+    Bounds.requireAtLeast("maxWindows", maxWindows, 2);
+    Bounds.requireAtLeast("maxBroken", maxBroken, 0);
+    Bounds.requireAtLeast("maxBytes", maxBytes, 1);
   }
 
   /** Creates options with a quarter of the heap for examples. */
@@ -95,11 +97,5 @@ public record FileBatchOptions(
   public FileBatchOptions withWholeFiles() {
     return new FileBatchOptions(
         batchSize, shards, seed, window, maxWindows, maxBroken, true, maxBytes);
-  }
-
-  private static void require(String name, long value, long from) {
-    if (value < from) {
-      throw new IllegalArgumentException(name + " must be at least " + from + ", was " + value);
-    }
   }
 }

@@ -1,6 +1,7 @@
 package io.quorate.replication.data;
 
 import io.quorate.core.Environment;
+import io.quorate.core.argument.Bounds;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.storage.StorageFile;
@@ -74,9 +75,7 @@ public final class KeyedFiles {
       Function<? super E, String> key,
       String directory,
       int count) {
-    if (count < 1) {
-      throw new IllegalArgumentException("count must be at least 1, was " + count);
-    }
+    Bounds.requireAtLeast("count", count, 1);
     if (format instanceof IndexedFormat) {
       throw new IllegalArgumentException("format must consist of lines, was " + format);
     }

@@ -1,5 +1,6 @@
 package io.quorate.replication.parameters;
 
+import io.quorate.core.argument.Bounds;
 import java.time.Duration;
 import java.util.List;
 
@@ -30,10 +31,10 @@ public record ParameterOptions(
     Duration silence) {
   public ParameterOptions {
     tables = List.copyOf(tables);
-    require("tables", tables.size(), 1, 1_000);
-    require("copies", copies, 1, 8);
-    require("servers", servers, 1, 10_000);
-    require("slots", slots, 2, 1 << 16);
+    Bounds.requireRange("tables", tables.size(), 1, 1_000);
+    Bounds.requireRange("copies", copies, 1, 8);
+    Bounds.requireRange("servers", servers, 1, 10_000);
+    Bounds.requireRange("slots", slots, 2, 1 << 16);
     if (Integer.bitCount(slots) != 1) {
       throw new IllegalArgumentException("slots must be a power of two, was " + slots);
     }
@@ -77,12 +78,5 @@ public record ParameterOptions(
 
   public ParameterOptions withSilence(Duration silence) {
     return new ParameterOptions(tables, directory, memoryBytes, copies, servers, slots, silence);
-  }
-
-  private static void require(String name, int value, int from, int to) {
-    if (value < from || value > to) {
-      throw new IllegalArgumentException(
-          name + " must be " + from + " to " + to + ", was " + value);
-    }
   }
 }

@@ -1,6 +1,7 @@
 package io.quorate.replication.parameters;
 
 import io.quorate.core.Text;
+import io.quorate.core.argument.Bounds;
 import java.util.Objects;
 
 /**
@@ -27,17 +28,13 @@ public record ParameterTable(
       throw new IllegalArgumentException(
           "name of a table must be 1 to 40 of a-z A-Z 0-9 . _ -, was " + Text.quote(name));
     }
-    if (width < 1 || width > MAX_WIDTH) {
-      throw new IllegalArgumentException("width must be 1 to " + MAX_WIDTH + ", was " + width);
-    }
+    Bounds.requireRange("width", width, 1, MAX_WIDTH);
     Objects.requireNonNull(optimizer, "optimizer");
     if (!(initialScale >= 0) || Float.isInfinite(initialScale)) {
       throw new IllegalArgumentException(
           "initialScale must be at least 0 and finite, was " + initialScale);
     }
-    if (expiryAfter < 1) {
-      throw new IllegalArgumentException("expiryAfter must be at least 1, was " + expiryAfter);
-    }
+    Bounds.requireAtLeast("expiryAfter", expiryAfter, 1);
   }
 
   /**

@@ -1,5 +1,6 @@
 package io.quorate.replication.parameters;
 
+import io.quorate.core.argument.Bounds;
 import java.time.Duration;
 
 /**
@@ -12,9 +13,7 @@ import java.time.Duration;
  */
 public record ReaderOptions(long cacheBytes, Duration pollInterval) {
   public ReaderOptions {
-    if (cacheBytes < 0) {
-      throw new IllegalArgumentException("cacheBytes must be at least 0, was " + cacheBytes);
-    }
+    Bounds.requireAtLeast("cacheBytes", cacheBytes, 0);
     if (pollInterval.toMillis() < 10) {
       throw new IllegalArgumentException(
           "pollInterval must be at least 10 ms, was " + pollInterval);

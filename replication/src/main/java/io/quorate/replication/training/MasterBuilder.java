@@ -1,6 +1,7 @@
 package io.quorate.replication.training;
 
 import io.quorate.core.Environment;
+import io.quorate.core.argument.Bounds;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.training.node.MasterPlan;
 import java.util.Objects;
@@ -64,9 +65,7 @@ public final class MasterBuilder {
    * @throws IllegalArgumentException if the term is negative
    */
   public MasterBuilder term(long term) {
-    if (term < 0) {
-      throw new IllegalArgumentException("term must be at least 0, was " + term);
-    }
+    Bounds.requireAtLeast("term", term, 0);
     this.term = term;
     return this;
   }
@@ -78,9 +77,7 @@ public final class MasterBuilder {
    * @throws IllegalArgumentException if {@code steps} is less than 1
    */
   public MasterBuilder steps(long steps) {
-    if (steps < 1) {
-      throw new IllegalArgumentException("steps must be at least 1, was " + steps);
-    }
+    Bounds.requireAtLeast("steps", steps, 1);
     this.steps = steps;
     return this;
   }
@@ -109,9 +106,7 @@ public final class MasterBuilder {
    * @throws IllegalArgumentException if {@code steps} is less than 1
    */
   public MasterBuilder modelEvery(int steps) {
-    if (steps < 1) {
-      throw new IllegalArgumentException("modelEvery must be at least 1, was " + steps);
-    }
+    Bounds.requireAtLeast("modelEvery", steps, 1);
     this.modelEvery = steps;
     return this;
   }
@@ -135,9 +130,7 @@ public final class MasterBuilder {
    * @throws IllegalArgumentException if {@code bytes} is less than 1
    */
   public MasterBuilder bufferBytes(long bytes) {
-    if (bytes < 1) {
-      throw new IllegalArgumentException("bufferBytes must be at least 1, was " + bytes);
-    }
+    Bounds.requireAtLeast("bufferBytes", bytes, 1);
     this.bufferBytes = bytes;
     return this;
   }

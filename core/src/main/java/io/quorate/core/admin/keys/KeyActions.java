@@ -4,6 +4,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.argument.Bounds;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.codec.Codec;
 import java.nio.charset.StandardCharsets;
@@ -95,9 +96,7 @@ public abstract class KeyActions<K, V> implements Operable {
     private volatile boolean full;
 
     Page(byte[] prefix, long limit) {
-      if (limit < 1 || limit > MAX_ITEMS) {
-        throw new IllegalArgumentException("limit must be 1 to " + MAX_ITEMS + ", was " + limit);
-      }
+      Bounds.requireRange("limit", limit, 1, MAX_ITEMS);
       this.prefix = prefix;
       this.limit = limit;
     }

@@ -2,6 +2,7 @@ package io.quorate.core.transport.tcp;
 
 import io.netty.channel.SingleThreadEventLoop;
 import io.quorate.core.EventLoop;
+import io.quorate.core.argument.Bounds;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -121,9 +122,7 @@ public final class NettyLoop implements EventLoop {
 
   @Override
   public Timer schedule(long delayNanos, Runnable task) {
-    if (delayNanos < 0) {
-      throw new IllegalArgumentException("delayNanos must be at least 0, was " + delayNanos);
-    }
+    Bounds.requireAtLeast("delayNanos", delayNanos, 0);
     Future<?> scheduled = netty.schedule(() -> run(task), delayNanos, TimeUnit.NANOSECONDS);
     return () -> scheduled.cancel(false);
   }

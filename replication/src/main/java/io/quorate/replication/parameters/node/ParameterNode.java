@@ -8,6 +8,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
+import io.quorate.core.argument.Bounds;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Reply;
@@ -163,9 +164,7 @@ public final class ParameterNode {
   }
 
   private CheckpointStore lead(long term, CheckpointStore checkpoints, boolean trains) {
-    if (term < 0 || term > MAX_TERM) {
-      throw new IllegalArgumentException("term must be 0 to " + MAX_TERM + ", was " + term);
-    }
+    Bounds.requireRange("term", term, 0, MAX_TERM);
     agreed.ifPresent(its -> its.announce(loop, term, environment.self(), trains));
     LeaderCore core =
         new LeaderCore(

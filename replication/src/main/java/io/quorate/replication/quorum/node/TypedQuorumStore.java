@@ -8,6 +8,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.argument.Bounds;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.cluster.ClusterNode;
@@ -459,9 +460,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   @Override
   public CompletableFuture<PlacementState> change(
       long epoch, PlacementChange change, Consumer<MoveProgress> listener) {
-    if (epoch < 1) {
-      throw new IllegalArgumentException("epoch must be at least 1, was " + epoch);
-    }
+    Bounds.requireAtLeast("epoch", epoch, 1);
     required("change", change);
     required("listener", listener);
     requireRegister();

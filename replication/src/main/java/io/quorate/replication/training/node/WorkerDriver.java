@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.argument.Bounds;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
@@ -92,12 +93,8 @@ public final class WorkerDriver {
       Supplier<Lane<?>> lanes,
       Supplier<Optional<NodeId>> master,
       int parallelism) {
-    if (parameters < 1) {
-      throw new IllegalArgumentException("parameters must be at least 1, was " + parameters);
-    }
-    if (parallelism < 1 || parallelism > 256) {
-      throw new IllegalArgumentException("parallelism must be 1 to 256, was " + parallelism);
-    }
+    Bounds.requireAtLeast("parameters", parameters, 1);
+    Bounds.requireRange("parallelism", parallelism, 1, 256);
     List<Lane<?>> own = Stream.<Lane<?>>generate(lanes).limit(parallelism).toList();
     String data = dataOf(own.get(0).batches());
     WorkerDriver worker =

@@ -1,5 +1,6 @@
 package io.quorate.replication.training.optimizer;
 
+import io.quorate.core.argument.Bounds;
 import io.quorate.replication.training.RateSchedule;
 
 /** The built-in schedules. Based on StrictMath, so that the bits are the same on all machines. */
@@ -87,8 +88,6 @@ public final class Schedules {
   }
 
   private static void requireSteps(long steps) {
-    if (steps < 1) {
-      throw new IllegalArgumentException("steps must be at least 1, was " + steps);
-    }
+    Bounds.requireAtLeast("steps", steps, 1);
   }
 }

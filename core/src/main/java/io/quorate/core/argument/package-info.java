@@ -1,0 +1,2 @@
+/** Checks of the arguments that users pass. */
+package io.quorate.core.argument;
