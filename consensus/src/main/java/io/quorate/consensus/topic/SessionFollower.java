@@ -37,7 +37,7 @@ final class SessionFollower {
   enum Start {
     /** A member feeds the session. */
     FOLLOWING,
-    /** The members that answer run a release without feeds. */
+    /** The members that answer run release e35e56a9 or earlier, which has no feeds. */
     UNSUPPORTED
   }
 
@@ -124,6 +124,7 @@ final class SessionFollower {
           if (failure == null) {
             answered(member, answer, scope.nowNanos() - sentNanos);
           } else {
+            // Members of releases up to e35e56a9 lack the service.
             failed(member, Failures.cause(failure) instanceof NoServiceException);
           }
         });

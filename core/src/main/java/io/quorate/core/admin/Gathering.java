@@ -39,6 +39,7 @@ final class Gathering {
     }
   }
 
+  /** Nodes of releases up to e35e56a9 lack the service, and are reported as older. */
   private static Report missing(String node, Throwable cause) {
     return Report.of("node", node)
         .with("state", cause instanceof NoServiceException ? "older" : "silent")

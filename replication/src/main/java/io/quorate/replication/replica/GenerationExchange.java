@@ -40,7 +40,7 @@ final class GenerationExchange implements Handler, AutoCloseable {
   private final Endpoint endpoint;
   private final Requests requests;
 
-  /** Peers that know this directory as the latest, or that run a release without generations. */
+  /** Peers that know this directory as the latest, or that run release e35e56a9 or earlier. */
   private final Set<NodeId> settled = new TreeSet<>();
 
   /** The highest generation of this node that a peer has reported. */
@@ -97,6 +97,7 @@ final class GenerationExchange implements Handler, AutoCloseable {
             });
   }
 
+  /** Releases up to e35e56a9 have no generations. */
   private static boolean lacksService(Throwable failure) {
     return Failures.cause(failure) instanceof NoServiceException;
   }

@@ -23,8 +23,9 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * Compares the roots of all trees that two replicas share, in one request. Older nodes do not have
- * this service: they are asked about one tree after the other. Runs on the table's event loop.
+ * Compares the roots of all trees that two replicas share, in one request. Nodes of releases up to
+ * 8c4e70f lack this service: they are asked about one tree after the other. Runs on the table's
+ * event loop.
  */
 final class Roots implements Handler, AutoCloseable {
   private static final Duration MIN_TIMEOUT = Duration.ofSeconds(5);

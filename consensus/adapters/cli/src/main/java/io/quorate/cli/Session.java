@@ -121,6 +121,7 @@ final class Session implements AutoCloseable {
         }
         last = new RefusedException(contact + " has not opened any store or topic yet");
       } catch (NoServiceException e) {
+        // Releases up to e35e56a9 lack the service for operators.
         last = new RefusedException(contact + " runs an older release; name a newer node", e);
       } catch (OperationException e) {
         last = new RefusedException(contact + " does not answer: " + e.getMessage(), e);

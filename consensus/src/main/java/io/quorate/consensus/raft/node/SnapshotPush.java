@@ -13,7 +13,7 @@ import java.util.function.Consumer;
 
 /**
  * Pushes snapshots, one chunk at a time to each node, and reads the next chunk while one is being
- * sent. Only nodes of earlier releases need more than the first chunk, see {@link
+ * sent. Only nodes of releases up to e35e56a9 need more than the first chunk, see {@link
  * SnapshotDownload}. Owned by the group's loop.
  */
 final class SnapshotPush {

@@ -42,8 +42,8 @@ final class Hosts {
   }
 
   /**
-   * Sends a request; tries each member once while they refuse. If all do, and one runs an earlier
-   * release, fails with a {@link NoServiceException}.
+   * Sends a request; tries each member once while they refuse. If all do, and one runs release
+   * 8c4e70f or earlier, fails with a {@link NoServiceException}.
    */
   CompletableFuture<byte[]> request(byte[] payload, Duration timeout) {
     return request(new Call(payload, timeout, host -> {}));
@@ -74,9 +74,7 @@ final class Hosts {
     return new RaftStoppedException("the store's client is closed", null);
   }
 
-  /**
-   * {@code noService} is the refusal of a member with an earlier release; null if there was none.
-   */
+  /** {@code noService} is the refusal of a member of 8c4e70f or earlier; null if there was none. */
   private void request(
       Call call, int attempts, Throwable noService, CompletableFuture<byte[]> answer) {
     NodeId host = host();

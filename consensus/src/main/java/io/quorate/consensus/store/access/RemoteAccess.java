@@ -148,6 +148,7 @@ public final class RemoteAccess implements Access {
         .thenCompose(answer -> askLogId().exceptionallyCompose(RemoteAccess::unknownLogId));
   }
 
+  /** Members of releases up to 8c4e70f lack the service, and so cannot name their log. */
   private static CompletableFuture<Long> unknownLogId(Throwable error) {
     Throwable cause = Failures.cause(error);
     return cause instanceof NoServiceException

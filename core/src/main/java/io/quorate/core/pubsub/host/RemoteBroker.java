@@ -238,7 +238,7 @@ public final class RemoteBroker implements Broker {
         .handle(
             (answer, failure) -> {
               if (Failures.cause(failure) instanceof RefusedException && before.isEmpty()) {
-                // A host of an older release tells all topics at once, if they fit.
+                // Hosts of releases up to 8c4e70f list all topics at once, if they fit.
                 return allTopics(pattern);
               }
               if (failure != null) {

@@ -250,7 +250,8 @@ final class MasterLink {
         .handle(
             (answer, failure) -> {
               offered = answer instanceof TrainingMessage.Taken;
-              // An older master refuses the request. After a lost answer, the worker joins again.
+              // Masters up to e35e56a9 refuse the request. After a lost answer, the worker joins
+              // again.
               if (failure != null && !(Failures.cause(failure) instanceof RefusedException)) {
                 leave();
               }
