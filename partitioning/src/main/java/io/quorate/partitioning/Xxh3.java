@@ -68,11 +68,6 @@ final class Xxh3 {
     return mix4To8((int) value, (int) (value >>> 32), 8, seed);
   }
 
-  /** The hash of the sixteen bytes of two longs, low byte first. */
-  static long hash(long first, long second, long seed) {
-    return mix9To16(first, second, 16, seed);
-  }
-
   private static long hash(Object in, int at, long length, long seed, byte[] longSecret) {
     if (length <= 16) {
       return hashUpTo16(in, at, (int) length, seed);

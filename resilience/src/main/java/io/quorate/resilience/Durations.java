@@ -1,7 +1,5 @@
 package io.quorate.resilience;
 
-import java.time.Duration;
-
 /** Formats durations for people. */
 final class Durations {
   private Durations() {}
@@ -23,10 +21,6 @@ final class Durations {
       return number(nanos, 1_000_000_000) + " s";
     }
     return number(nanos, 60_000_000_000L) + " min";
-  }
-
-  static String text(Duration duration) {
-    return text(duration.toNanos());
   }
 
   /** At most three decimal places, without trailing zeros. */

@@ -47,10 +47,6 @@ final class Listeners {
     told.forEach(listener -> unavailable(listener, reason));
   }
 
-  void tell(List<BrokerEffect> effects) {
-    tell(effects, UnaryOperator.identity());
-  }
-
   /** Passes on, as {@code translation} has them, the effects for sessions of this node. */
   void tell(List<BrokerEffect> effects, UnaryOperator<BrokerEffect> translation) {
     if (effects.isEmpty() || bySession.isEmpty()) {

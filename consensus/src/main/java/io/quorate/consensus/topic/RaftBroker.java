@@ -201,10 +201,6 @@ final class RaftBroker implements Broker {
     return clock;
   }
 
-  boolean isClosed() {
-    return closed;
-  }
-
   /** Returns whether this broker is closed, or its replica has stopped. */
   boolean hasEnded() {
     return closed || node.failure().isPresent();

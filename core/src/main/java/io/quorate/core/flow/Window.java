@@ -82,6 +82,8 @@ public final class Window {
 
   private final PeakRate peak = new PeakRate();
   private final long maxBytes;
+
+  /** The most bytes of this transfer that should wait in the transport's queue. */
   private final long maxQueueBytes;
 
   /** {@code MIN_BYTES <= limitBytes <= maxBytes}. */
@@ -153,11 +155,6 @@ public final class Window {
   /** The largest limit. */
   public long maxBytes() {
     return maxBytes;
-  }
-
-  /** The most bytes of this transfer that should wait in the transport's queue. */
-  public long maxQueueBytes() {
-    return maxQueueBytes;
   }
 
   /** Returns whether another piece may be sent, whatever its size. */

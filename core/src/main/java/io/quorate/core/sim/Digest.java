@@ -8,10 +8,6 @@ final class Digest {
   private final CRC32C crc = new CRC32C();
   private long value = 0x51ed_270b_1f0c_a8d3L;
 
-  void add(long word) {
-    value = SplitMix.mix(value ^ word) + 0x9e3779b97f4a7c15L;
-  }
-
   void add(long a, long b, long c) {
     value = SplitMix.mix(value ^ a) + b * 0x9e3779b97f4a7c15L + Long.rotateLeft(c, 17);
   }

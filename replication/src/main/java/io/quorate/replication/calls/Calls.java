@@ -175,10 +175,6 @@ public final class Calls {
     pending.failAll(reason, cause);
   }
 
-  public boolean isClosed() {
-    return closed;
-  }
-
   /**
    * Refuses new operations. Completes once all running operations have ended, at the latest after a
    * second.
@@ -193,11 +189,6 @@ public final class Calls {
       }
     }
     return drained;
-  }
-
-  /** Operations in progress. */
-  public int count() {
-    return admission.count();
   }
 
   /** Completes {@code result} as {@code outcome} does. */

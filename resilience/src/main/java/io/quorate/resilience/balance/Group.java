@@ -79,10 +79,6 @@ final class Group<T> {
     return members;
   }
 
-  boolean isEmpty() {
-    return members.length == 0;
-  }
-
   /** The share of the replica with this target; null if it is not available. */
   Share<T> shareOf(T target) {
     return byTarget.get(target);

@@ -81,10 +81,6 @@ public final class Sessions<R> {
     agreedTimeoutMillis = timeoutMillis;
   }
 
-  int size() {
-    return sessions.size();
-  }
-
   void open(long id, long timeMillis) {
     Session session = new Session();
     session.lastMillis = timeMillis;

@@ -59,7 +59,10 @@ public final class StoreMachine
   private final AtomicLong removedBytes = new AtomicLong();
 
   private long index;
+
+  /** The identity of the log that {@link #index} belongs to, see {@link Applied#logId}. */
   private long logId;
+
   private long timeMillis;
   private Replica<StoreCommand, StoreResult> replica;
   private Optional<RunFolder> folder = Optional.empty();
@@ -95,11 +98,6 @@ public final class StoreMachine
   /** The index of the last command or expiry. */
   public long index() {
     return index;
-  }
-
-  /** The identity of the log that {@link #index} belongs to, see {@link Applied#logId}. */
-  public long logId() {
-    return logId;
   }
 
   /** The log time of the last entry; 0 before there is one. */

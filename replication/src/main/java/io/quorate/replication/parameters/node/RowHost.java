@@ -17,7 +17,6 @@ import io.quorate.replication.parameters.rows.RowServer;
 import io.quorate.replication.parameters.rows.SlotCopies;
 import java.io.ByteArrayOutputStream;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.TreeSet;
@@ -325,9 +324,5 @@ final class RowHost implements Exchange.Role {
     loop.blocking(thread, () -> null)
         .thenCompose(idle -> loop.blocking(disk, () -> null))
         .whenComplete((idle, ended) -> task.run());
-  }
-
-  Optional<Status> status() {
-    return Optional.of(status);
   }
 }

@@ -487,10 +487,6 @@ public final class RowServer {
     return missing;
   }
 
-  Plan plan() {
-    return plan;
-  }
-
   public long epoch() {
     return epoch;
   }
