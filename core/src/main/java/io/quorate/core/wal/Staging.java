@@ -1,10 +1,13 @@
 package io.quorate.core.wal;
 
 import io.quorate.core.codec.ByteWriter;
+import java.lang.ref.WeakReference;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.Objects;
+import java.util.function.Supplier;
 
 /**
  * Lays records out as they are appended: gives each its position, begins each batch with a MARKER
@@ -24,7 +27,7 @@ final class Staging {
   /** Sizes vary under load, and an array that was dropped would soon have to grow again. */
   private static final int MAX_SMALL_BATCHES = 32;
 
-  /** A larger array is dropped at once, since the log may stay idle. */
+  /** A larger array is left to the garbage collector at once, since the log may stay idle. */
   private static final int MAX_UNUSED_BYTES = 2 << 20;
 
   private static final byte[] NO_PAYLOAD = {};
@@ -45,7 +48,7 @@ final class Staging {
   private final int segmentBytes;
 
   private ByteWriter buffer = new ByteWriter(INITIAL_BYTES);
-  private ByteWriter spare = new ByteWriter(INITIAL_BYTES);
+  private Supplier<ByteWriter> spare = () -> null;
   private List<Part> parts = new ArrayList<>();
   private Segment segment;
 
@@ -143,15 +146,21 @@ final class Staging {
     int capacity = batch.bytes().array().length;
     boolean oversized = capacity > Math.max(KEPT_BYTES, 4L * used);
     smallBatches = oversized ? smallBatches + 1 : 0;
-    boolean drop = oversized && (capacity > MAX_UNUSED_BYTES || smallBatches > MAX_SMALL_BATCHES);
-    spare = drop ? new ByteWriter(INITIAL_BYTES) : batch.bytes();
-    spare.clear();
+    batch.bytes().clear();
+    if (smallBatches > MAX_SMALL_BATCHES) {
+      spare = () -> null;
+    } else if (oversized && capacity > MAX_UNUSED_BYTES) {
+      // Under load, it is needed again before it is collected.
+      spare = new WeakReference<>(batch.bytes())::get;
+    } else {
+      spare = batch::bytes;
+    }
   }
 
   private Batch take(boolean markerOnly) {
     parts.add(new Part(segment, partPosition, partFrom, buffer.size(), false));
     Batch batch = new Batch(buffer, parts, markerOnly);
-    buffer = spare;
+    buffer = Objects.requireNonNullElseGet(spare.get(), () -> new ByteWriter(INITIAL_BYTES));
     parts = new ArrayList<>();
     partFrom = 0;
     partPosition = end;

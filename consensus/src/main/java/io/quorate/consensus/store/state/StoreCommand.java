@@ -1,5 +1,7 @@
 package io.quorate.consensus.store.state;
 
+import static io.quorate.core.codec.ByteWriter.varintBytes;
+
 import io.quorate.consensus.replica.Awaited;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -49,9 +51,14 @@ public record StoreCommand(
               out.varint(condition.version());
             }
           }
+          long extras = (command.logId + 1) << 1 | (command.evenIfFull ? 1 : 0);
+          // With exactly enough room, a large value is copied once.
+          out.ensureRoom(
+              bytes(command.changes)
+                  + bytes(command.otherwise)
+                  + (extras == 0 ? 0 : varintBytes(extras)));
           writeChanges(out, command.changes);
           writeChanges(out, command.otherwise);
-          long extras = (command.logId + 1) << 1 | (command.evenIfFull ? 1 : 0);
           if (extras != 0) {
             out.varint(extras);
           }
@@ -255,6 +262,22 @@ public record StoreCommand(
     }
     Condition.Kind kind = CONDITIONS.get(number);
     return new Condition(in.block(), kind, kind == Condition.Kind.VERSION ? in.varint() : 0);
+  }
+
+  /** The number of bytes that {@link #writeChanges} writes. */
+  private static int bytes(List<Change> changes) {
+    int bytes = varintBytes(changes.size());
+    for (int i = 0; i < changes.size(); i++) {
+      Change change = changes.get(i);
+      bytes += 1 + blockBytes(change.key().length);
+      bytes += change.value() == null ? 0 : blockBytes(change.value().length);
+      bytes += change.ttlMillis() == 0 ? 0 : varintBytes(change.ttlMillis());
+    }
+    return bytes;
+  }
+
+  private static int blockBytes(int length) {
+    return varintBytes(length) + length;
   }
 
   private static void writeChanges(ByteWriter out, List<Change> changes) {
