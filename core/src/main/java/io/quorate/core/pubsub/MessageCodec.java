@@ -1,5 +1,7 @@
 package io.quorate.core.pubsub;
 
+import static io.quorate.core.codec.ByteWriter.varintBytes;
+
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.pubsub.broker.Fields;
@@ -21,6 +23,23 @@ final class MessageCodec implements Messages {
     message.headers().forEach((name, value) -> out.text(name).text(value));
     Fields.write(out, message.producer());
     out.block(message.rawPayload());
+  }
+
+  @Override
+  public int minBytes(Message message) {
+    int bytes = message.sizeBytes() + varintBytes(message.rawKey().length());
+    bytes += varintBytes(message.headers().size()) + 1 + varintBytes(message.rawPayload().length);
+    if (!message.headers().isEmpty()) {
+      for (var header : message.headers().entrySet()) {
+        bytes += varintBytes(header.getKey().length()) + varintBytes(header.getValue().length());
+      }
+    }
+    if (message.producer().isPresent()) {
+      ProducerSequence id = message.producer().get();
+      bytes += varintBytes(id.producer().length()) + id.producer().length();
+      bytes += varintBytes(id.sequence());
+    }
+    return bytes;
   }
 
   @Override

@@ -79,8 +79,9 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
 
   @Override
   public byte[] encode(BrokerCommand command) {
-    // A single payload comes last, so the writer grows to the exact size and needs no final copy.
-    ByteWriter out = new ByteWriter(command.messages().size() == 1 ? SMALL_BYTES : room(command));
+    // For these, the writer grows to the exact size and needs no final copy.
+    boolean exact = command instanceof BrokerCommand.Publish || command.messages().size() == 1;
+    ByteWriter out = new ByteWriter(exact ? SMALL_BYTES : room(command));
     write(out, command);
     return out.finish();
   }
@@ -100,6 +101,7 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
     if (command instanceof BrokerCommand.Publish publish) {
       Fields.write(out.int8(3).text(publish.topic()), publish.stamp());
       out.varint(publish.messages().size());
+      out.ensureRoom(publish.messages().stream().mapToInt(messages::minBytes).sum());
       publish.messages().forEach(message -> messages.write(out, message));
     } else if (command instanceof BrokerCommand.Schedule schedule) {
       Fields.write(out.int8(18).text(schedule.topic()), schedule.stamp());

@@ -19,4 +19,7 @@ public interface Messages extends Codec<Message> {
    * sequence and its delivery time.
    */
   Message asStored(Message message);
+
+  /** The size of {@code message} as it is written, if its texts are ASCII. Others take more. */
+  int minBytes(Message message);
 }
