@@ -16,7 +16,7 @@ public enum Check {
   HONESTY,
   /** Once the faults end, each command ends and each node becomes ready. No task throws. */
   PROGRESS,
-  /** Afterwards, disks, traffic and tasks are like those of a fresh cluster. */
+  /** Afterwards, disks, heaps, traffic and tasks are like those of a fresh cluster. */
   REST;
 
   /** The error for a violation of this promise. */

@@ -184,6 +184,7 @@ public final class ClusterLife<S> {
     if (!Rest.measure(site).isLike(fresh.computeIfAbsent(shape, any -> restOfFresh(0, shape)))) {
       Rest.require(site, restOfFresh(site.plan.seed(), shape));
     }
+    Rest.requireHeap(site);
   }
 
   private Rest restOfFresh(long seed, List<Integer> sizeAndVersion) {

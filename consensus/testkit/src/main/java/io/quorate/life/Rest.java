@@ -1,11 +1,15 @@
 package io.quorate.life;
 
+import io.quorate.core.MemoryBudget;
+
 /** The resources that an idle cluster uses. */
 record Rest(long bytesPerSecond, long tasksPerSecond, long largestDiskBytes) {
   private static final int SECONDS = 4;
 
   /** Compaction frees a log in segments, so a used disk may keep some. */
   private static final long DISK_ALLOWANCE = 192 << 20;
+
+  private static final long HEAP_ALLOWANCE = 1 << 20;
 
   static Rest measure(Site<?> site) {
     long bytes = site.simulation.network().sentBytes();
@@ -34,5 +38,33 @@ record Rest(long bytesPerSecond, long tasksPerSecond, long largestDiskBytes) {
       }
       site.run(20_000);
     }
+  }
+
+  /**
+   * Requires that the nodes need about as much of their {@link MemoryBudget} as new processes with
+   * the same data. Restarts all nodes to find out, unless they need little.
+   */
+  static void requireHeap(Site<?> site) {
+    long used = largestHeapBytes(site);
+    if (used > HEAP_ALLOWANCE) {
+      site.story.tell("all nodes restart, to compare their heaps");
+      site.members.forEach(Machine::beginStop);
+      site.members.forEach(Machine::stop);
+      site.found();
+      site.run(1_000L * SECONDS);
+      long restarted = largestHeapBytes(site);
+      if (used > 2 * restarted + HEAP_ALLOWANCE) {
+        throw Check.REST.violated(
+            "an idle node holds " + used + " bytes of heap, and " + restarted + " after a restart");
+      }
+    }
+  }
+
+  private static long largestHeapBytes(Site<?> site) {
+    return site.members.stream()
+        .filter(Machine::runs)
+        .mapToLong(member -> MemoryBudget.of(member.node.environment()).usedBytes())
+        .max()
+        .orElse(0);
   }
 }

@@ -3,6 +3,7 @@ package io.quorate.life;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.cluster.Cluster;
+import io.quorate.core.MemoryBudget;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.checkpoint.CheckpointInfo;
@@ -111,6 +112,31 @@ class ClusterLifeTest {
                 });
     assertThat(chatty.run(plan(2)).violated()).isEmpty();
     assertThat(chatty.run(plan(2, Step.RESTART_ALL)).violated()).contains(Check.REST);
+  }
+
+  @Test
+  void heap_that_a_restart_frees_is_noticed_and_stored_data_is_not() {
+    ClusterLife<Cluster> storing =
+        ClusterLife.of(
+            cluster -> cluster,
+            (cluster, random) ->
+                cluster
+                    .store("notes", Codec.LONG, Codec.BYTES)
+                    .put(random.nextLong(), new byte[300_000]),
+            cluster -> CompletableFuture.allOf());
+    ClusterLife<Cluster> leaking =
+        ClusterLife.of(
+            cluster -> cluster,
+            (cluster, random) -> {
+              MemoryBudget.of(cluster.environment()).account("leak").add(300_000);
+              return CompletableFuture.allOf();
+            },
+            cluster -> CompletableFuture.allOf());
+
+    ClusterLife.Outcome stored = storing.run(plan(1));
+    assertThat(stored.violated()).as("%s", stored.story()).isEmpty();
+    assertThat(stored.story()).anyMatch(line -> line.contains("to compare their heaps"));
+    assertThat(leaking.run(plan(1)).violated()).contains(Check.REST);
   }
 
   /** {@code -Dlife.first} is the first seed, and {@code -Dlife.seconds} the time for the search. */
