@@ -190,9 +190,4 @@ public final class Calls {
     }
     return drained;
   }
-
-  /** Completes {@code result} as {@code outcome} does. */
-  public static <T> void pipe(CompletableFuture<T> outcome, CompletableFuture<T> result) {
-    Futures.pipe(outcome, result);
-  }
 }

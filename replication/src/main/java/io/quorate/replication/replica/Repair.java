@@ -4,8 +4,8 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.transport.Endpoint;
-import io.quorate.replication.calls.Calls;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import java.util.Collection;
@@ -479,7 +479,7 @@ public final class Repair implements AutoCloseable {
               if (table.tagOf(key).compareTo(cell.tag()) < 0) {
                 repaired.increment();
               }
-              Calls.pipe(arrival.take(key, cell), taken);
+              Futures.pipe(arrival.take(key, cell), taken);
             });
     return taken;
   }

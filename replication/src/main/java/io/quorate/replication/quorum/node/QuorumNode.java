@@ -7,6 +7,7 @@ import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.ClosingStage;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.core.flow.Window;
@@ -585,7 +586,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
     submissions.close();
     CompletableFuture<Void> done = new CompletableFuture<>();
     Endings.of(environment).begun(done);
-    Calls.pipe(done, outcome);
+    Futures.pipe(done, outcome);
     Runnable begin =
         () -> {
           beginShutdown();
