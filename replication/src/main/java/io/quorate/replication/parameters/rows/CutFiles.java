@@ -442,13 +442,13 @@ final class CutFiles {
       return id;
     }
 
-    /** Returns whether the cut contains only the changes since the previous one. */
-    boolean isDelta() {
-      return before.isPresent();
-    }
-
-    /** Writes the current state of {@code slot}, with all rows if {@code whole}. */
-    void add(Slot slot, boolean whole) {
+    /** Writes the current state of {@code slot}: its changes if they suffice, or else all rows. */
+    void add(Slot slot) {
+      boolean whole =
+          before
+              .filter(slot.tables[0]::isNewest)
+              .filter(base -> slots(base).get(slot.number))
+              .isEmpty();
       write(
           () -> {
             out.writeByte(1);

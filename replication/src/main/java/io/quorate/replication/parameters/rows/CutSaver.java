@@ -26,7 +26,7 @@ final class CutSaver {
   private final Executor rows;
   private final Executor disk;
 
-  /** The cut at which the newest layers of all slots begin. */
+  /** The cut that was saved or restored last. A slot may have passed other cuts since. */
   private Optional<CutId> last = Optional.empty();
 
   private Optional<CutFiles.Writer> writer = Optional.empty();
@@ -60,9 +60,9 @@ final class CutSaver {
     if (slot.tables[0].has(id)) {
       return;
     }
-    if (forced.contains(id) || !files.slots(id).isEmpty()) {
-      // The slot has reached the step after the file was completed, and a second file of that name
-      // would replace the first. The next cut has all rows of the slot.
+    if (forced.contains(id) || unsaved.containsKey(id) || !files.slots(id).isEmpty()) {
+      // The file is complete or has failed, and a second one would lack the earlier slots. The next
+      // cut has all rows of this slot.
       slot.cut(id);
       return;
     }
@@ -72,22 +72,21 @@ final class CutSaver {
     }
     try {
       if (writer.isEmpty()) {
-        writer = Optional.of(files.write(id, before(), placement));
+        writer = Optional.of(files.write(id, before(slot), placement));
       }
-      boolean delta =
-          writer.get().isDelta()
-              && slot.tables[0].hasCut()
-              && files.slots(last.get()).get(slot.number);
-      writer.get().add(slot, !delta);
+      writer.get().add(slot);
     } catch (StorageException e) {
-      writer.ifPresent(now -> giveUp(now, e));
+      writer.ifPresentOrElse(now -> giveUp(now, e), () -> failed(id, e));
     }
     slot.cut(id);
   }
 
-  /** The cut to which the next one can refer; empty once the changes outweigh the rows. */
-  private Optional<CutId> before() {
-    return last.filter(files::isBase);
+  /**
+   * The cut to which a file that begins with {@code slot} can refer. Empty if the slot has passed
+   * another cut last, or if the changes outweigh the rows.
+   */
+  private Optional<CutId> before(Slot slot) {
+    return last.filter(slot.tables[0]::isNewest).filter(files::isBase);
   }
 
   /** The answer for a completed cut; empty if it is not complete. */
@@ -145,9 +144,12 @@ final class CutSaver {
   private void giveUp(CutFiles.Writer given, StorageException problem) {
     given.abandon();
     writer = writer.filter(now -> now != given);
-    last = last.filter(id -> !id.equals(given.id()));
+    failed(given.id(), problem);
+  }
+
+  private void failed(CutId id, StorageException problem) {
     unsaved.clear();
-    unsaved.put(given.id(), problem.getMessage());
+    unsaved.put(id, problem.getMessage());
     log.warn("rows not saved job={}", job.name, problem);
   }
 }

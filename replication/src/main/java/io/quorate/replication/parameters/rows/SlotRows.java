@@ -149,9 +149,9 @@ final class SlotRows {
     return -1;
   }
 
-  /** Returns whether there was a cut since the rows arrived here. */
-  boolean hasCut() {
-    return !layers.isEmpty();
+  /** Returns whether {@link #changed} has exactly the changes since {@code cut}. */
+  boolean isNewest(CutId cut) {
+    return !layers.isEmpty() && layers.get(layers.size() - 1).cut().equals(cut);
   }
 
   /** Keeps the present state of the rows as {@code id}. */

@@ -2,8 +2,10 @@ package io.quorate.replication.parameters.rows;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.storage.FaultyStorage;
 import io.quorate.core.storage.Storage;
 import io.quorate.replication.parameters.ParameterTable;
+import io.quorate.replication.parameters.core.Answer;
 import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.Job;
 import io.quorate.replication.training.TrainingOptions;
@@ -13,10 +15,12 @@ import org.junit.jupiter.api.Test;
 
 class CutSaverTest {
   private static final CutId CUT = new CutId(1, 10, 0);
+  private static final CutId SECOND = new CutId(1, 20, 0);
+  private static final CutId THIRD = new CutId(1, 30, 0);
 
   private final Job job =
       new Job(TrainingOptions.of("job", "m", 1, 1), List.of(ParameterTable.of("t", 1)), 2);
-  private final Storage storage = Storage.inMemory();
+  private final FaultyStorage storage = new FaultyStorage(Storage.inMemory());
 
   private Slot slot(int number) {
     Memory memory = new Memory(1 << 20);
@@ -40,5 +44,68 @@ class CutSaverTest {
 
     assertThat(files.slots(CUT).stream()).containsExactly(0);
     assertThat(files.newest().orElseThrow().before()).isEmpty();
+  }
+
+  @Test
+  void the_cut_after_a_failed_one_has_the_changes_of_both() {
+    CutSaver saver = saver();
+    Slot slot = slot(0);
+    changeAndSave(saver, slot, CUT);
+    storage.failFrom(1, FaultyStorage.Fault.NO_SPACE);
+    Answer failed = changeAndSave(saver, slot, SECOND);
+    storage.heal();
+
+    changeAndSave(saver, slot, THIRD);
+
+    assertThat(restoredKeys(THIRD, 0)).containsExactlyInAnyOrder(10, 20, 30);
+    assertThat(failed).isInstanceOf(Answer.Refused.class);
+  }
+
+  @Test
+  void a_slot_that_is_two_cuts_late_spoils_no_cut() {
+    CutSaver saver = saver();
+    Slot punctual = slot(0);
+    Slot late = slot(1);
+    changeAndSave(saver, punctual, SECOND);
+    changeAndSave(saver, late, CUT);
+    changeAndSave(saver, late, SECOND);
+
+    saver.add(punctual, THIRD, new byte[0]);
+    changeAndSave(saver, late, THIRD);
+
+    assertThat(restoredKeys(THIRD, 0)).containsExactly(20);
+    assertThat(restoredKeys(THIRD, 1)).containsExactlyInAnyOrder(10, 20, 30);
+    assertThat(restoredKeys(CUT, 1)).containsExactly(10);
+  }
+
+  @Test
+  void a_cut_refers_to_the_one_before_it() {
+    CutSaver saver = saver();
+    Slot slot = slot(0);
+    changeAndSave(saver, slot, CUT);
+
+    changeAndSave(saver, slot, SECOND);
+
+    assertThat(new CutFiles(storage, "cuts", job).newest().orElseThrow().before()).contains(CUT);
+    assertThat(restoredKeys(SECOND, 0)).containsExactlyInAnyOrder(10, 20);
+  }
+
+  private CutSaver saver() {
+    storage.createDirectories("cuts");
+    return new CutSaver(job, new CutFiles(storage, "cuts", job), Runnable::run, Runnable::run);
+  }
+
+  /** Adds a row whose key is the step of {@code cut}, and saves the cut. */
+  private static Answer changeAndSave(CutSaver saver, Slot slot, CutId cut) {
+    slot.tables[0].put(cut.step(), new float[1], 0, cut.step());
+    saver.add(slot, cut, new byte[0]);
+    return saver.finish(cut);
+  }
+
+  /** The keys of a slot after a restart. */
+  private long[] restoredKeys(CutId cut, int number) {
+    Slot slot = slot(number);
+    new CutFiles(storage, "cuts", job).restore(cut, found -> found == number ? slot : null);
+    return slot.tables[0].keys();
   }
 }
