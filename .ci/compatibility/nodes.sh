@@ -4,7 +4,7 @@ check_nodes() {
   local release name chosen=("${older[@]}" "$newest") tables=()
   for release in "${chosen[@]}"; do
     say "nodes: with $(short "$release")"
-    [ "$release" = "$oldest" ] || tables+=("$release")
+    [ "$release" = "$oldest" ] || tables+=("$(with_intact_cuts "$release")")
   done
 
   # In the simulator, a node draws its version at every start.
@@ -29,6 +29,16 @@ check_nodes() {
     's/varint(m.round());/varint(m.round()).int8(7);/; s/in.varint(), Entry.readAll(in)/in.varint() + 0 * in.uint8(), Entry.readAll(in)/')
   newer_commands=$(changed consensus StoreCommand 's/int VERSION = 1;/int VERSION = 2;/')
   each control_nodes "${chosen[@]}"
+}
+
+# A node of 8c4e70f overwrites a saved cut if a slot arrives late, even in a cluster of its own release. Any change of
+# timing can make a seed hit that fault, so this copy has the correction of e35e56a. Messages and formats are unchanged.
+with_intact_cuts() { # with_intact_cuts RELEASE: prints the folder of a version
+  local source=replication/src/main/java/io/quorate/replication/parameters/rows/CutSaver.java
+  [ "$(short "$1")" = 8c4e70f ] || { echo "$1"; return; }
+  git show "8c4e70f:$source" >"$work/CutSaver.java"
+  edited "$1" replication "$work/CutSaver.java" \
+    's/if (writer.isPresent() && /if (finished(id).isPresent()) { slot.cut(id); return; } &/'
 }
 
 gets_identity() { # gets_identity cluster|separate: the way in which the nodes open their stores
