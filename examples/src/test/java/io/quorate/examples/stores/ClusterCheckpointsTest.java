@@ -3,6 +3,7 @@ package io.quorate.examples.stores;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
@@ -139,6 +140,21 @@ class ClusterCheckpointsTest {
       fleet.run(5);
       assertThat(holders)
           .allMatch(name -> fleet.await(fleet.on(name).pinnedBy("validation")).isEmpty());
+    }
+  }
+
+  @Test
+  void a_pin_that_no_peer_has_taken_is_not_acknowledged() {
+    try (var fleet = fleet(11, "a b c").ready()) {
+      CheckpointInfo info = save(fleet, "a", 1);
+      fleet.node("b").kill();
+      fleet.node("c").kill();
+
+      Throwable failure = fleet.await(fleet.on("a").pin(info.id()).handle((done, why) -> why));
+
+      assertThat(failure)
+          .isInstanceOf(IndeterminateException.class)
+          .hasMessageContaining("fewer than 2 nodes");
     }
   }
 

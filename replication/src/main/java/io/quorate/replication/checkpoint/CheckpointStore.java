@@ -199,7 +199,11 @@ public interface CheckpointStore extends Lifecycle {
   /** The checkpoints on this node whose manifests are good, newest first; shards are not verified. */
   CompletableFuture<List<CheckpointInfo>> list();
 
-  /** Keeps {@code id} from being collected, durably; in a cluster, on each holder that answers. */
+  /**
+   * Keeps {@code id} from being collected, durably. In a cluster, fails with {@link
+   * io.quorate.core.IndeterminateException} if fewer nodes have taken the pin than a save needs;
+   * this node then has the pin.
+   */
   CompletableFuture<Void> pin(CheckpointId id);
 
   /** Lets {@code id} be collected again. */

@@ -163,11 +163,13 @@ final class Copies implements AutoCloseable {
   /**
    * Sends {@code message} to the other nodes of the cluster. Completes once enough copies have
    * carried it out, or no further node can. Fixed peers pin and collect on their own.
+   *
+   * @return whether enough copies have carried it out
    */
-  CompletableFuture<Void> share(CheckpointMessage message) {
+  CompletableFuture<Boolean> share(CheckpointMessage message) {
     List<NodeId> open = new ArrayList<>(keepers.followsList() ? keepers.peers() : List.of());
     List<NodeId> done = new ArrayList<>(List.of(self));
-    CompletableFuture<Void> enough = new CompletableFuture<>();
+    CompletableFuture<Boolean> enough = new CompletableFuture<>();
     for (NodeId peer : List.copyOf(open)) {
       loop.then(
           peers.tell(peer, message),
@@ -177,11 +179,11 @@ final class Copies implements AutoCloseable {
               done.add(peer);
             }
             if (open.isEmpty() || done.size() >= keepers.copies()) {
-              enough.complete(null);
+              enough.complete(done.size() >= keepers.copies());
             }
           });
     }
-    return open.isEmpty() ? CompletableFuture.completedFuture(null) : enough;
+    return open.isEmpty() ? CompletableFuture.completedFuture(true) : enough;
   }
 
   /** Makes the ids of {@code restored} free on the peers, see {@link Namesakes}. */

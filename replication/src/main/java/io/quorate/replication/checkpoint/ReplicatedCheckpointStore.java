@@ -492,8 +492,25 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
           return scope
               .blocking(directory, change)
               .thenCompose(
-                  message -> message.map(copies::share).orElseGet(CompletableFuture::allOf));
+                  message -> message.map(this::sharePin).orElseGet(CompletableFuture::allOf));
         });
+  }
+
+  /** A pin must be as durable as a save. A peer that misses its removal only keeps a copy longer. */
+  private CompletableFuture<Void> sharePin(CheckpointMessage change) {
+    return copies
+        .share(change)
+        .thenAccept(
+            enough -> {
+              if (!enough && change instanceof CheckpointMessage.Pin pin) {
+                throw new IndeterminateException(
+                    "checkpoint "
+                        + pin.id()
+                        + " is pinned on this node, but on fewer than "
+                        + copies.keepers().copies()
+                        + " nodes: pin it again later");
+              }
+            });
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.quorate.replication.training.node;
 
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
@@ -114,6 +115,20 @@ final class BestCheckpoint {
             scope);
   }
 
+  /** A pin that too few peers have taken is no reason to prefer a worse checkpoint. */
+  private CompletableFuture<Void> pin(CheckpointInfo info) {
+    return store
+        .pin(info.id(), holder)
+        .exceptionallyCompose(
+            problem -> {
+              if (!(Failures.cause(problem) instanceof IndeterminateException)) {
+                return CompletableFuture.failedFuture(problem);
+              }
+              log.warn("pin not confirmed job={} reason={}", job, Failures.reason(problem));
+              return done();
+            });
+  }
+
   private CompletableFuture<Void> unpin(CheckpointInfo info) {
     boolean needed =
         Stream.concat(best.stream(), waiting.stream()).anyMatch(own -> own.id().equals(info.id()));
@@ -126,8 +141,7 @@ final class BestCheckpoint {
       return done();
     }
     Candidate first = candidates.next();
-    return store
-        .pin(first.info().id(), holder)
+    return pin(first.info())
         .thenRunAsync(() -> adopt(first), scope)
         .exceptionallyComposeAsync(
             problem -> {
@@ -147,7 +161,7 @@ final class BestCheckpoint {
   void offer(CheckpointInfo info) {
     Optional<CheckpointInfo> skipped = waiting;
     waiting = Optional.of(info);
-    scope.then(store.pin(info.id(), holder), (done, problem) -> report(problem));
+    scope.then(pin(info), (done, problem) -> report(problem));
     if (skipped.isPresent()) {
       scope.then(unpin(skipped.get()), (done, problem) -> report(problem));
       return;
