@@ -78,7 +78,11 @@ public final class Operation<R> extends InFlight.Operation implements Completion
 
   @Override
   public void ended(OperationException cause) {
-    end(null, cause);
+    if (uncertain && !cause.mayHaveTakenEffect()) {
+      fail(new IndeterminateException("an earlier attempt was not answered", cause));
+    } else {
+      fail(cause);
+    }
   }
 
   @Override

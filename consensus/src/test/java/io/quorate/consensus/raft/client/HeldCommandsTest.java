@@ -8,6 +8,7 @@ import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.IndeterminateException;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
@@ -91,5 +92,22 @@ class HeldCommandsTest {
     simulation.run(Duration.ofMillis(10));
 
     assertThat(sequences).startsWith(1L, 2L, 3L, 1L, 2L, 3L);
+  }
+
+  @Test
+  void a_final_refusal_after_an_unanswered_attempt_leaves_the_outcome_open() {
+    EventLoop loop = environment.eventLoop("raft");
+    CommandRetries<byte[], Long> commands =
+        new CommandRetries<>(new Leader(), loop, Codec.BYTES, true, RaftOptions.defaults());
+    List<Throwable> failures = new ArrayList<>();
+    commands.submit(new byte[1], false, (result, failure) -> failures.add(failure));
+    simulation.run(Duration.ofMillis(10));
+
+    loop.execute(() -> underWay.get(0).failed(new IndeterminateException("no answer")));
+    loop.execute(commands::retry);
+    loop.execute(() -> underWay.get(1).ended(new RefusedException("no right")));
+    simulation.run(Duration.ofMillis(10));
+
+    assertThat(failures).singleElement().isInstanceOf(IndeterminateException.class);
   }
 }
