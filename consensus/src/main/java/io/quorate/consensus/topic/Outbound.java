@@ -1,6 +1,7 @@
 package io.quorate.consensus.topic;
 
 import io.quorate.consensus.raft.client.CommandWindow;
+import io.quorate.consensus.replica.FinalRefusalException;
 import io.quorate.core.Clock;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
@@ -138,7 +139,7 @@ final class Outbound {
   private final Deque<Batch> underWay = new ArrayDeque<>();
 
   private final CommandWindow window;
-  private long nextNumber = 1;
+  private long lastNumber;
   private Runnable whenEmpty;
 
   /**
@@ -290,7 +291,7 @@ final class Outbound {
         break;
       }
       long after = underWay.isEmpty() ? 0 : underWay.peekLast().number;
-      Batch batch = new Batch(nextNumber++, take(roomBytes));
+      Batch batch = next(take(roomBytes));
       underWay.addLast(batch);
       send(batch, after);
     }
@@ -369,7 +370,16 @@ final class Outbound {
       drain();
       return;
     }
-    if (result == null && mayRepeat(batch, error)) {
+    boolean isFinal = Failures.cause(error) instanceof FinalRefusalException;
+    if (isFinal && batch.content.size() > 1) {
+      batch.waiting = true;
+      if (batch == underWay.peekFirst()) {
+        halve(batch);
+      }
+      drain();
+      return;
+    }
+    if (result == null && !isFinal && mayRepeat(batch, error)) {
       batch.waiting = true;
       overtakeMessages();
       scope.finishAfter(REPEAT_NANOS, this::drain);
@@ -384,7 +394,7 @@ final class Outbound {
     } else {
       OperationException failure = failure(result, error);
       batch.content.forEach(pending -> pending.fail(failure));
-      if (failure instanceof RefusedException refused) {
+      if (!isFinal && failure instanceof RefusedException refused) {
         // Another attempt would end long after the callers' time.
         underWay.removeIf(later -> later.waiting && refuseLate(later, refused));
       }
@@ -453,8 +463,24 @@ final class Outbound {
     queued.stream().filter(each -> !first.contains(each)).forEach(queue::addLast);
   }
 
+  /** Takes one number for each command, so that the batch can be {@linkplain #halve halved}. */
+  private Batch next(List<Pending> content) {
+    lastNumber += content.size();
+    return new Batch(lastNumber, content);
+  }
+
+  /** Divides the first batch, to find the command that the group will always refuse. */
+  private void halve(Batch batch) {
+    List<Pending> front = batch.content.subList(0, batch.content.size() / 2);
+    int behind = batch.content.size() - front.size();
+    Batch half = new Batch(batch.number - behind, new ArrayList<>(front));
+    front.clear();
+    half.waiting = true;
+    underWay.addFirst(half);
+  }
+
   private Batch waiting(List<Pending> content) {
-    Batch batch = new Batch(nextNumber++, content);
+    Batch batch = next(content);
     batch.waiting = true;
     return batch;
   }

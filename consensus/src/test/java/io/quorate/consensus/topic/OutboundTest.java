@@ -2,6 +2,7 @@ package io.quorate.consensus.topic;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.consensus.replica.FinalRefusalException;
 import io.quorate.core.Environment;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.NodeId;
@@ -15,6 +16,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -108,6 +110,28 @@ class OutboundTest {
     assertThat(sent.peek().batch.commands()).hasSize(2);
     deliver(sent.poll());
     assertThat(applied).containsExactly(1, 2, 3);
+  }
+
+  @Test
+  void forbidden_commands_fail_at_once_and_the_others_keep_their_order() {
+    outbound = outbound(TopicsOptions.defaults().withBatches(100, 4));
+    List<CompletableFuture<List<Outcome>>> results =
+        IntStream.range(0, 12).mapToObj(this::submit).toList();
+    simulation.run(SOON);
+
+    for (int round = 0; round < 100 && !sent.isEmpty(); round++) {
+      Sent next = sent.poll();
+      if (next.batch.commands().stream().anyMatch(part -> part.array()[1] % 6 == 2)) {
+        next.result.completeExceptionally(new FinalRefusalException("no right"));
+        simulation.run(SOON);
+      } else {
+        deliver(next);
+      }
+    }
+
+    assertThat(applied).containsExactly(0, 1, 3, 4, 5, 6, 7, 9, 10, 11);
+    assertThat(failure(results.get(2))).hasMessage("no right");
+    assertThat(failure(results.get(8))).hasMessage("no right");
   }
 
   @Test

@@ -23,10 +23,12 @@ import io.quorate.core.pubsub.TopicOptions;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.LongFunction;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -103,6 +105,41 @@ class GrantsTest {
       assertRefused(
           bus.subscribe("wages", SubscribeOptions.defaults(), message -> {}), "read topic/wages");
       assertRefused(stock.put("mug", 0L), "write store/stock");
+    }
+  }
+
+  @Test
+  void refused_calls_do_not_fail_the_granted_calls_that_travel_with_them() throws IOException {
+    String rules = "members n1\nclient web write store/carts topic/clicks*";
+    try (Guarded node = new Guarded(directory, rules)) {
+      node.cluster.ready().join();
+      Environment peer = node.peer("web");
+      Coordination web = Coordination.remote(peer, NODES);
+      ConsistentStore<Long, Long> carts = web.store("carts", Codec.LONG, Codec.LONG);
+      ConsistentStore<Long, Long> wages = web.store("wages", Codec.LONG, Codec.LONG);
+      MessageBus bus = ReplicatedTopics.remote(peer, "quorate-topics", NODES);
+      TopicOptions durable = TopicOptions.of(TopicKind.DURABLE);
+
+      assertAlternate(i -> carts.put(i, i), i -> wages.put(i, i), "write store/wages");
+      assertAlternate(
+          i -> bus.create("clicks" + i, durable),
+          i -> bus.create("wages" + i, durable),
+          "write topic/wages");
+    }
+  }
+
+  private static void assertAlternate(
+      LongFunction<CompletableFuture<?>> granted,
+      LongFunction<CompletableFuture<?>> refused,
+      String need) {
+    List<CompletableFuture<?>> calls = new ArrayList<>();
+    for (long i = 0; i < 20; i++) {
+      calls.add(granted.apply(i));
+      calls.add(refused.apply(i));
+    }
+    for (int i = 0; i < calls.size(); i += 2) {
+      assertThat(calls.get(i)).succeedsWithin(LONG);
+      assertRefused(calls.get(i + 1), need);
     }
   }
 

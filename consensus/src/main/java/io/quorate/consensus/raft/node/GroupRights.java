@@ -1,5 +1,6 @@
 package io.quorate.consensus.raft.node;
 
+import io.quorate.consensus.raft.apply.Completion;
 import io.quorate.consensus.raft.apply.Group;
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.consensus.raft.client.Forwarding;
@@ -25,7 +26,7 @@ final class GroupRights {
   private GroupRights() {}
 
   /**
-   * Answers {@code request} with a refusal if its sender lacks a right.
+   * Answers {@code request} and returns true if its sender lacks a right.
    *
    * @param kind as in {@link ClientService}
    * @param in the rest of the request, which is not consumed
@@ -38,19 +39,46 @@ final class GroupRights {
       return false;
     }
     ByteReader copy = new ByteReader(in.array(), in.position(), in.remaining());
-    List<Proposal> batch = kind == ClientService.COMMANDS ? Forwarding.readBatch(copy) : List.of();
-    Optional<String> refusal = rights.refusal(peer, needsOf(group, peer, kind, batch, copy));
-    // Other members would refuse too, so the refusal is final.
-    if (refusal.isPresent() && kind == ClientService.COMMANDS) {
-      new Forwarding.Answer<>(request, group.results(), batch.size())
-          .completions()
-          .forEach(each -> each.ended(new RefusedException(refusal.get())));
-    } else if (refusal.isPresent() && kind == ClientService.QUESTION) {
+    if (kind == ClientService.COMMANDS) {
+      return refuseCommands(driver, request, Forwarding.readBatch(copy));
+    }
+    Optional<String> refusal = rights.refusal(peer, needsOf(group, kind, copy));
+    if (refusal.isPresent() && kind == ClientService.QUESTION) {
+      // Other members would refuse too, so the refusal is final.
       request.respond(Questions.noAnswer(refusal.get()));
     } else {
       refusal.ifPresent(request::refuse);
     }
     return refusal.isPresent();
+  }
+
+  /** A batch has the commands of unrelated callers, so its granted commands are carried out. */
+  private static <R> boolean refuseCommands(
+      RaftDriver<?, R> driver, Request request, List<Proposal> batch) {
+    Rights rights = driver.state().node().rights();
+    Group<?, R> group = driver.state().group();
+    NodeId peer = request.from();
+    List<Optional<String>> refusals =
+        batch.stream().map(each -> rights.refusal(peer, needsOf(group, peer, each))).toList();
+    if (refusals.stream().allMatch(Optional::isEmpty)) {
+      return false;
+    }
+    List<Completion<R>> completions =
+        new Forwarding.Answer<>(request, group.results(), batch.size()).completions();
+    List<Proposal> granted = new ArrayList<>();
+    List<Completion<R>> waiting = new ArrayList<>();
+    for (int i = 0; i < batch.size(); i++) {
+      if (refusals.get(i).isPresent()) {
+        completions.get(i).ended(new RefusedException(refusals.get(i).get()));
+      } else {
+        granted.add(batch.get(i));
+        waiting.add(completions.get(i));
+      }
+    }
+    if (!granted.isEmpty()) {
+      driver.relay().passOn(request, granted, waiting);
+    }
+    return true;
   }
 
   /** Without grants, only changes of the nodes by a peer outside the group need a look. */
@@ -63,30 +91,27 @@ final class GroupRights {
     return !changesNodes || driver.board().status().configuration().members().contains(peer);
   }
 
-  private static List<Need> needsOf(
-      Group<?, ?> group, NodeId peer, int kind, List<Proposal> batch, ByteReader in) {
-    String whole = "group/" + group.name();
-    OwnMachine<?, ?> own = group.machine() instanceof OwnMachine<?, ?> machine ? machine : null;
-    List<Need> needs = new ArrayList<>();
-    switch (kind) {
-      case ClientService.COMMANDS -> {
-        for (Proposal proposal : batch) {
-          if (proposal.kind() == Entry.COMMAND) {
-            needs.addAll(
-                own == null ? List.of(Need.toWrite(whole)) : own.toApply(peer, proposal.payload()));
-          }
-        }
-      }
+  private static List<Need> needsOf(Group<?, ?> group, NodeId peer, Proposal proposal) {
+    if (proposal.kind() != Entry.COMMAND) {
+      return List.of();
+    }
+    return group.machine() instanceof OwnMachine<?, ?> own
+        ? own.toApply(peer, proposal.payload())
+        : List.of(Need.toWrite("group/" + group.name()));
+  }
+
+  private static List<Need> needsOf(Group<?, ?> group, int kind, ByteReader in) {
+    return switch (kind) {
       case ClientService.QUESTION -> {
         Questions.readMode(in);
-        needs.addAll(
-            own == null ? List.of(Need.toRead(whole)) : own.toAnswer(in.bytes(in.remaining())));
+        yield group.machine() instanceof OwnMachine<?, ?> own
+            ? own.toAnswer(in.bytes(in.remaining()))
+            : List.of(Need.toRead("group/" + group.name()));
       }
       case ClientService.MEMBERS ->
-          MemberRequest.read(in).change().ifPresent(any -> needs.add(Need.toWrite(Need.NODES)));
-      case ClientService.HOSTS, ClientService.SUCCESSOR -> {}
-      default -> needs.add(Need.toWrite(Need.ALL));
-    }
-    return needs;
+          MemberRequest.read(in).change().stream().map(any -> Need.toWrite(Need.NODES)).toList();
+      case ClientService.HOSTS, ClientService.SUCCESSOR -> List.of();
+      default -> List.of(Need.toWrite(Need.ALL));
+    };
   }
 }

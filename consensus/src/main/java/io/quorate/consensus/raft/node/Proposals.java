@@ -137,7 +137,7 @@ final class Proposals<C, R> {
     refused(cause.getMessage());
   }
 
-  private void refuse(List<? extends Completion<R>> completions, String reason) {
+  void refuse(List<? extends Completion<R>> completions, String reason) {
     RefusedException refused = new RefusedException(reason);
     completions.forEach(completion -> completion.failed(refused));
   }

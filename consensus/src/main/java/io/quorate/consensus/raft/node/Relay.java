@@ -87,9 +87,14 @@ final class Relay<C, R> {
     }
     List<Proposal> batch = Forwarding.readBatch(in);
     in.expectEnd();
+    accept(batch, new Forwarding.Answer<>(request, group.results(), batch.size()).completions());
+  }
+
+  private void accept(List<Proposal> batch, List<Completion<R>> completions) {
     for (Proposal proposal : batch) {
       if (proposal.payload().length > options.maxCommandBytes()) {
-        request.refuse(
+        proposals.refuse(
+            completions,
             "command of "
                 + proposal.payload().length
                 + " bytes, but the leader's maxCommandBytes is "
@@ -99,11 +104,9 @@ final class Relay<C, R> {
     }
     String unable = proposals.obstacle();
     if (!unable.isEmpty()) {
-      request.refuse(unable);
+      proposals.refuse(completions, unable);
       return;
     }
-    List<Completion<R>> completions =
-        new Forwarding.Answer<>(request, group.results(), batch.size()).completions();
     if (group.isOwn()) {
       Forwarding.admit(batch, completions, group, proposals::propose);
     } else {
@@ -129,11 +132,26 @@ final class Relay<C, R> {
       ByteWriter wire = new ByteWriter(in.remaining() + Long.BYTES);
       wire.int64(group.id());
       wire.bytes(in.bytes(in.remaining()));
-      Duration left = Duration.ofNanos(Math.max(1, request.remainingNanos()));
       node.endpoint()
-          .request(leader.get(), wire.toByteArray(), left)
+          .request(leader.get(), wire.toByteArray(), timeLeft(request))
           .whenComplete((answer, error) -> pass(request, answer, error));
     }
+  }
+
+  /** Forwards a part of the commands in {@code request} to the leader. */
+  void passOn(Request request, List<Proposal> part, List<Completion<R>> completions) {
+    Optional<NodeId> leader = state.leaderWhileRunning();
+    if (leader.isEmpty()) {
+      proposals.refuse(completions, diagnosis.whyNoLeader());
+    } else if (leader.get().equals(state.self())) {
+      accept(part, completions);
+    } else {
+      send(leader.get(), part, completions, timeLeft(request));
+    }
+  }
+
+  private static Duration timeLeft(Request request) {
+    return Duration.ofNanos(Math.max(1, request.remainingNanos()));
   }
 
   private static void pass(Request request, byte[] answer, Throwable error) {
