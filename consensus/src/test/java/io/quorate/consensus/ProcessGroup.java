@@ -3,6 +3,7 @@ package io.quorate.consensus;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
+import io.quorate.core.process.Jvm;
 import io.quorate.core.transport.Address;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -92,15 +93,11 @@ public final class ProcessGroup implements AutoCloseable {
 
     /** Starts it, for the first time or again; its first answer is still to be read. */
     public void launch() {
-      List<String> command = new ArrayList<>();
-      command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-      command.addAll(jvm);
-      command.addAll(List.of("-cp", System.getProperty("java.class.path")));
-      command.addAll(List.of(main.getName(), id, directory.resolve(id).toString()));
-      command.addAll(members);
+      ProcessBuilder builder =
+          Jvm.of().withOptions(jvm).process(main, id, directory.resolve(id).toString());
+      builder.command().addAll(members);
       try {
-        process =
-            new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.DISCARD).start();
+        process = builder.redirectError(ProcessBuilder.Redirect.DISCARD).start();
       } catch (IOException e) {
         throw new UncheckedIOException(e);
       }

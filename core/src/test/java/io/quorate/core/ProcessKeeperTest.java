@@ -2,8 +2,8 @@ package io.quorate.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.process.Jvm;
 import java.io.IOException;
-import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 
 class ProcessKeeperTest {
@@ -54,14 +54,6 @@ class ProcessKeeperTest {
   }
 
   private static Process start(String argument) throws IOException {
-    return new ProcessBuilder(
-            Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-            "-XX:TieredStopAtLevel=1",
-            "-cp",
-            System.getProperty("java.class.path"),
-            Program.class.getName(),
-            argument)
-        .redirectErrorStream(true)
-        .start();
+    return Jvm.quick().process(Program.class, argument).redirectErrorStream(true).start();
   }
 }

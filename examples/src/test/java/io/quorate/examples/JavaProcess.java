@@ -2,11 +2,11 @@ package io.quorate.examples;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.process.Jvm;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 
 /** Runs short programs in processes of their own, which must end by themselves. */
@@ -22,14 +22,12 @@ public final class JavaProcess {
   public static List<String> run(
       Path directory, List<String> options, Class<?> program, String... arguments)
       throws IOException, InterruptedException {
-    List<String> command = new ArrayList<>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(options);
-    command.addAll(List.of("-Xmx1g", "-Djava.io.tmpdir=" + directory));
-    command.addAll(List.of("-cp", System.getProperty("java.class.path"), program.getName()));
-    command.addAll(List.of(arguments));
+    Jvm jvm =
+        Jvm.of()
+            .withOptions(options)
+            .withOptions(List.of("-Xmx1g", "-Djava.io.tmpdir=" + directory));
     Path errors = directory.resolve("errors");
-    Process process = new ProcessBuilder(command).redirectError(errors.toFile()).start();
+    Process process = jvm.process(program, arguments).redirectError(errors.toFile()).start();
     try {
       byte[] output = process.getInputStream().readAllBytes();
       assertThat(process.waitFor()).as(() -> read(errors)).isZero();

@@ -1,10 +1,10 @@
 package io.quorate.core.membership;
 
+import io.quorate.core.process.Jvm;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -89,23 +89,13 @@ final class ProcessCluster implements AutoCloseable {
 
   private void start(int size, Class<?> main, String mode, String... prefix) throws Exception {
     for (int i = 0; i < size; i++) {
-      List<String> command = new ArrayList<>(List.of(prefix));
-      command.addAll(
-          List.of(
-              Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-              "-Xmx64m",
-              "-XX:+UseSerialGC",
-              "-XX:TieredStopAtLevel=1",
-              "-cp",
-              System.getProperty("java.class.path"),
-              main.getName(),
-              "n" + i,
-              i == 0 ? "0" : "" + nodes.get(0).port,
-              mode));
+      String seed = i == 0 ? "0" : "" + nodes.get(0).port;
+      ProcessBuilder builder = Jvm.quick("-Xmx64m").process(main, "n" + i, seed, mode);
+      builder.command().addAll(0, List.of(prefix));
       Node node =
           new Node(
               i,
-              new ProcessBuilder(command)
+              builder
                   .redirectError(ProcessBuilder.Redirect.INHERIT)
                   .start());
       nodes.add(node);

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
+import io.quorate.core.process.Jvm;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
@@ -89,16 +90,8 @@ class PeerProcessTest {
 
     private Pod(String id, String listen, String peers, Path hosts) throws IOException {
       process =
-          new ProcessBuilder(
-                  Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                  "-XX:TieredStopAtLevel=1",
-                  "-Djdk.net.hosts.file=" + hosts,
-                  "-cp",
-                  System.getProperty("java.class.path"),
-                  PeerProcessTest.class.getName(),
-                  id,
-                  listen,
-                  peers)
+          Jvm.quick("-Djdk.net.hosts.file=" + hosts)
+              .process(PeerProcessTest.class, id, listen, peers)
               .redirectError(ProcessBuilder.Redirect.INHERIT)
               .start();
       started.add(process);

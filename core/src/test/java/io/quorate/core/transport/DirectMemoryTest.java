@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
+import io.quorate.core.process.Jvm;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,13 +22,8 @@ class DirectMemoryTest {
   @Test
   void item_25_without_memory_for_buffers_a_node_sheds_load_and_recovers() throws Exception {
     Process child =
-        new ProcessBuilder(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-Dio.netty.maxDirectMemory=8388608",
-                "-Xmx256m",
-                "-cp",
-                System.getProperty("java.class.path"),
-                Scarce.class.getName())
+        Jvm.of("-Dio.netty.maxDirectMemory=8388608", "-Xmx256m")
+            .process(Scarce.class)
             .redirectErrorStream(true)
             .start();
 

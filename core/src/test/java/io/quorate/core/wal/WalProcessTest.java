@@ -3,6 +3,7 @@ package io.quorate.core.wal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.core.process.Jvm;
 import io.quorate.core.storage.StorageException;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -122,12 +123,8 @@ class WalProcessTest {
   }
 
   private Process start() throws IOException {
-    return new ProcessBuilder(
-            Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-            "-cp",
-            System.getProperty("java.class.path"),
-            RealWal.class.getName(),
-            directory.toString())
+    return Jvm.of()
+        .process(RealWal.class, directory.toString())
         .redirectError(ProcessBuilder.Redirect.INHERIT)
         .start();
   }

@@ -3,6 +3,7 @@ package io.quorate.examples.distance;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
+import io.quorate.core.process.Jvm;
 import io.quorate.core.transport.Address;
 import io.quorate.examples.cli.TemporaryDirectory;
 import java.io.BufferedReader;
@@ -76,9 +77,8 @@ final class ProcessWorld implements World {
 
   @Override
   public void start(NodeId node) {
-    List<String> command =
-        List.of(
-            Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+    Jvm jvm =
+        Jvm.of(
             // Growing the heap and collecting concurrently would take the cores from the transfer.
             "-Xms2g",
             "-Xmx2g",
@@ -89,17 +89,16 @@ final class ProcessWorld implements World {
             "-XX:TieredStopAtLevel=" + (subject == Subject.GRADIENTS ? 4 : 1),
             "-XX:+IgnoreUnrecognizedVMOptions",
             "-XX:+UseTransparentHugePages",
-            "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
-            "-cp",
-            System.getProperty("java.class.path"),
-            ProcessWorld.class.getName(),
+            "-Dorg.slf4j.simpleLogger.defaultLogLevel=error");
+    ProcessBuilder builder =
+        jvm.process(
+            ProcessWorld.class,
             node.value(),
             layout.zones().get(node),
             directory.resolve(node.value()).toString(),
             subject.name());
     try {
-      Process process =
-          new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
+      Process process = builder.redirectError(ProcessBuilder.Redirect.INHERIT).start();
       BufferedReader out = process.inputReader();
       int port = Integer.parseInt(out.readLine());
       children.put(node, new Child(process, new PrintWriter(process.outputWriter(), true), port));

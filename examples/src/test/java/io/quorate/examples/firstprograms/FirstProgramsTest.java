@@ -2,6 +2,7 @@ package io.quorate.examples.firstprograms;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.process.Jvm;
 import io.quorate.examples.JavaProcess;
 import io.quorate.examples.Run;
 import java.io.IOException;
@@ -157,14 +158,8 @@ class FirstProgramsTest {
 
   private List<String> runIn128Megabytes(Class<?> program, String argument) throws Exception {
     Process process =
-        new ProcessBuilder(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-Xmx128m",
-                "-Djava.io.tmpdir=" + directory,
-                "-cp",
-                System.getProperty("java.class.path"),
-                program.getName(),
-                argument)
+        Jvm.of("-Xmx128m", "-Djava.io.tmpdir=" + directory)
+            .process(program, argument)
             .redirectOutput(directory.resolve("output").toFile())
             .redirectError(directory.resolve("errors").toFile())
             .start();

@@ -3,7 +3,7 @@ package io.quorate.examples.firstprograms;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.quorate.examples.JavaProcess;
+import io.quorate.core.process.Jvm;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -24,14 +24,9 @@ final class ProgramHost {
 
   /** Starts the process, whose temporary files are in {@code directory}. */
   ProgramHost(Path directory) throws IOException {
-    List<String> command = new ArrayList<>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(JavaProcess.QUICK);
-    command.addAll(List.of("-Xmx1g", "-Djava.io.tmpdir=" + directory));
-    command.addAll(List.of("-cp", System.getProperty("java.class.path")));
-    command.add(ProgramHost.class.getName());
+    Jvm jvm = Jvm.quick("-Xmx1g", "-Djava.io.tmpdir=" + directory);
     this.errors = directory.resolve("errors");
-    this.process = new ProcessBuilder(command).redirectError(errors.toFile()).start();
+    this.process = jvm.process(ProgramHost.class).redirectError(errors.toFile()).start();
     this.output = process.inputReader(UTF_8);
   }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import io.quorate.core.process.Jvm;
 import io.quorate.examples.Main;
 import io.quorate.examples.Ports;
 import java.io.IOException;
@@ -157,15 +158,12 @@ final class NodeCluster implements AutoCloseable {
 
   /** Runs the program with these arguments, its output in files called {@code name}. */
   Process launch(String name, String... arguments) throws IOException {
-    List<String> command = new ArrayList<>(List.of(
-        Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-Xmx256m",
-        "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
-        // As the manifest of the jar says.
-        "--enable-native-access=ALL-UNNAMED", "-cp",
-        System.getProperty("java.class.path"), Main.class.getName(), "node"));
-    command.addAll(Arrays.asList(arguments));
+    // Native access is as in the manifest of the jar.
+    ProcessBuilder builder =
+        Jvm.quick("-Xmx256m", "--enable-native-access=ALL-UNNAMED").process(Main.class, "node");
+    builder.command().addAll(List.of(arguments));
     Process process =
-        new ProcessBuilder(command)
+        builder
             .redirectOutput(directory.resolve(name + ".out").toFile())
             .redirectError(directory.resolve(name + ".err").toFile())
             .start();

@@ -3,6 +3,7 @@ package io.quorate.examples.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.quorate.core.process.Jvm;
 import io.quorate.examples.Main;
 import io.quorate.examples.Ports;
 import java.io.BufferedReader;
@@ -55,13 +56,9 @@ class SmallContainerTest {
 
   /** Uses the heap size that Java selects in such a container. */
   private Process start(int peerPort, int httpPort) throws IOException {
-    return new ProcessBuilder(
-            Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-            "-XX:MaxRAM=256m",
-            "-XX:ActiveProcessorCount=1",
-            "-cp",
-            System.getProperty("java.class.path"),
-            Main.class.getName(),
+    return Jvm.of("-XX:MaxRAM=256m", "-XX:ActiveProcessorCount=1")
+        .process(
+            Main.class,
             "node",
             "--id",
             "n1",

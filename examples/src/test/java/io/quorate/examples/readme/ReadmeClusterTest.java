@@ -2,6 +2,7 @@ package io.quorate.examples.readme;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.process.Jvm;
 import io.quorate.examples.Main;
 import io.quorate.examples.Ports;
 import java.io.IOException;
@@ -74,14 +75,10 @@ class ReadmeClusterTest {
             .replace("--http 127.0.0.1:8101", "--http 127.0.0.1:810" + number)
             .replace("--dir n1", "--dir n" + number);
     List<String> tokens = CommandLineTokens.of(ours(its));
-    List<String> command =
-        new ArrayList<>(
-            List.of(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-Xmx256m",
-                "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", System.getProperty("java.class.path"), Main.class.getName()));
-    command.addAll(tokens.subList(tokens.indexOf("-jar") + 2, tokens.size()));
+    ProcessBuilder builder = Jvm.quick("-Xmx256m").process(Main.class);
+    builder.command().addAll(tokens.subList(tokens.indexOf("-jar") + 2, tokens.size()));
     processes.add(
-        new ProcessBuilder(command)
+        builder
             .directory(directory.toFile())
             .redirectOutput(directory.resolve(number + ".out").toFile())
             .redirectError(directory.resolve(number + ".err").toFile())

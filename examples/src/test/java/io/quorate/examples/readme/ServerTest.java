@@ -2,12 +2,9 @@ package io.quorate.examples.readme;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.quorate.examples.JavaProcess;
+import io.quorate.core.process.Jvm;
 import io.quorate.examples.readme.Readme.Block;
-import java.io.File;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -34,14 +31,12 @@ class ServerTest {
 
   /** Returns the first line that the server prints. */
   private String startAndStop() throws Exception {
-    List<String> command = new ArrayList<>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(JavaProcess.QUICK);
-    command.add("-cp");
-    command.add(directory + File.pathSeparator + System.getProperty("java.class.path"));
-    command.addAll(List.of("Server", "127.0.0.1:0", directory.resolve("data").toString()));
     Process server =
-        new ProcessBuilder(command).redirectError(directory.resolve("errors").toFile()).start();
+        Jvm.quick()
+            .withClasses(directory)
+            .process("Server", "127.0.0.1:0", directory.resolve("data").toString())
+            .redirectError(directory.resolve("errors").toFile())
+            .start();
     try {
       String line = server.inputReader().readLine();
       server.toHandle().destroy();

@@ -2,16 +2,14 @@ package io.quorate.examples.readme;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.process.Jvm;
 import io.quorate.examples.JavaProcess;
 import io.quorate.examples.Ports;
 import io.quorate.examples.readme.Readme.Block;
 import java.io.ByteArrayOutputStream;
-import java.io.File;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -44,17 +42,13 @@ class UseItTest {
   @Tag("slow")
   void it_logs_a_few_lines_and_no_warning() throws Exception {
     assertThat(new Snippet(inPrivate(program())).compile(directory)).isEmpty();
-    List<String> command = new ArrayList<>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(JavaProcess.QUICK);
-    command.add("-Dorg.slf4j.simpleLogger.defaultLogLevel=info");
-    // A busy machine may block an event loop.
-    command.add("-Dorg.slf4j.simpleLogger.log.io.quorate.core.runtime=off");
-    command.addAll(
-        List.of("-cp", directory + File.pathSeparator + System.getProperty("java.class.path")));
-    command.add("Hello");
+    Jvm jvm =
+        Jvm.quick(
+            "-Dorg.slf4j.simpleLogger.defaultLogLevel=info",
+            // A busy machine may block an event loop.
+            "-Dorg.slf4j.simpleLogger.log.io.quorate.core.runtime=off");
 
-    Process hello = new ProcessBuilder(command).redirectErrorStream(true).start();
+    Process hello = jvm.withClasses(directory).process("Hello").redirectErrorStream(true).start();
 
     assertThat(hello.inputReader().lines().toList())
         .anyMatch(line -> line.contains("INFO"))

@@ -2,7 +2,7 @@ package io.quorate.examples.soak;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.quorate.examples.JavaProcess;
+import io.quorate.core.process.Jvm;
 import io.quorate.examples.Ports;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -129,15 +129,16 @@ class SoakTest {
   }
 
   private void start(int node) throws IOException {
-    List<String> command = new ArrayList<>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(JavaProcess.QUICK);
-    command.addAll(List.of("-Xmx128m", "-XX:+ExitOnOutOfMemoryError"));
-    command.addAll(List.of("-cp", System.getProperty("java.class.path"), SoakNode.class.getName()));
-    command.addAll(List.of("" + node, mounted.get(node).toString(), "" + log.nextStep(name(node))));
-    command.addAll(addresses);
+    ProcessBuilder builder =
+        Jvm.quick("-Xmx128m", "-XX:+ExitOnOutOfMemoryError")
+            .process(
+                SoakNode.class,
+                "" + node,
+                mounted.get(node).toString(),
+                "" + log.nextStep(name(node)));
+    builder.command().addAll(addresses);
     ProcessBuilder.Redirect errors = ProcessBuilder.Redirect.appendTo(errors(node).toFile());
-    processes[node] = new ProcessBuilder(command).redirectError(errors).start();
+    processes[node] = builder.redirectError(errors).start();
     BufferedReader output = processes[node].inputReader(StandardCharsets.UTF_8);
     new Thread(() -> output.lines().forEach(line -> log.accept(name(node), line))).start();
   }

@@ -3,6 +3,7 @@ package io.quorate.replication.processes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.process.Jvm;
 import io.quorate.core.transport.Address;
 import io.quorate.replication.Tag;
 import io.quorate.replication.quorum.Consistency;
@@ -93,16 +94,9 @@ class KilledProcessTest {
     List<String> peers = new ArrayList<>();
     members.forEach((node, address) -> peers.add(node + "=" + address));
     Process process =
-        new ProcessBuilder(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-Xmx256m",
-                "-XX:TieredStopAtLevel=1",
-                "-cp",
-                System.getProperty("java.class.path"),
-                StoreProcess.class.getName(),
-                id,
-                directory.resolve(id).toString(),
-                String.join(",", peers))
+        Jvm.quick("-Xmx256m")
+            .process(
+                StoreProcess.class, id, directory.resolve(id).toString(), String.join(",", peers))
             .redirectError(ProcessBuilder.Redirect.DISCARD)
             .start();
     processes.add(process);

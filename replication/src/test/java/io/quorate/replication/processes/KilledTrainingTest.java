@@ -2,6 +2,7 @@ package io.quorate.replication.processes;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.core.process.Jvm;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -56,18 +57,8 @@ class KilledTrainingTest {
     }
 
     private Process start(String id, String argument) throws IOException {
-      return new ProcessBuilder(
-              Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-              "-Xmx128m",
-              "-XX:TieredStopAtLevel=1",
-              "-XX:+UseSerialGC",
-              "-cp",
-              System.getProperty("java.class.path"),
-              TrainingProcess.class.getName(),
-              id,
-              place.resolve(id).toString(),
-              address,
-              argument)
+      return Jvm.quick("-Xmx128m")
+          .process(TrainingProcess.class, id, place.resolve(id).toString(), address, argument)
           .redirectError(ProcessBuilder.Redirect.DISCARD)
           .start();
     }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.quorate.core.Environment;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
+import io.quorate.core.process.Jvm;
 import io.quorate.core.transport.Address;
 import io.quorate.replication.checkpoint.CheckpointOptions;
 import io.quorate.replication.checkpoint.CheckpointStore;
@@ -66,16 +67,11 @@ class MasterHeapTest {
   void the_heap_of_a_master_does_not_grow_with_shards_stragglers_or_validation(
       @TempDir Path directory) throws Exception {
     Process master =
-        new ProcessBuilder(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+        Jvm.of(
                 "-Xmx" + 40L * PARAMETERS / 1_024 + "k",
                 "-XX:+UseG1GC",
-                "-XX:+ExitOnOutOfMemoryError",
-                "-cp",
-                System.getProperty("java.class.path"),
-                MasterHeapTest.class.getName(),
-                directory.toString(),
-                Integer.toString(PARAMETERS))
+                "-XX:+ExitOnOutOfMemoryError")
+            .process(MasterHeapTest.class, directory.toString(), Integer.toString(PARAMETERS))
             .redirectError(ProcessBuilder.Redirect.INHERIT)
             .start();
     CompletableFuture<Void> copied = new CompletableFuture<>();

@@ -1,0 +1,2 @@
+/** Starts the processes of tests. */
+package io.quorate.core.process;
