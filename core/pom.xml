@@ -82,7 +82,7 @@
     <profile>
       <id>netty-4.1</id>
       <properties>
-        <old.netty.version>4.1.138.Final</old.netty.version>
+        <old.netty.version>4.1.142.Final</old.netty.version>
       </properties>
       <build>
         <plugins>

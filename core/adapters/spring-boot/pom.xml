@@ -19,7 +19,7 @@
     <javadoc.strict>false</javadoc.strict>
     <!-- Compiled against the older; the application brings whichever it has. -->
     <boot3.version>3.5.16</boot3.version>
-    <boot4.version>4.2.0</boot4.version>
+    <boot4.version>4.2.1</boot4.version>
     <micrometer.version>1.15.0</micrometer.version>
   </properties>
 
