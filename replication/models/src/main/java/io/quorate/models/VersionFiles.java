@@ -33,6 +33,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.function.UnaryOperator;
+import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
@@ -59,6 +60,7 @@ final class VersionFiles {
   private final Executor uploads;
   private final CheckpointStore checkpoints;
   private final Catalog catalog;
+  private final RandomGenerator random;
 
   /** The time since which each checkpoint of this node has been missing from the catalog. */
   private final Map<CheckpointId, Long> unnamedNanos = new TreeMap<>();
@@ -78,14 +80,16 @@ final class VersionFiles {
     this.disk = environment.blockingExecutor(WORK);
     this.checkpoints = checkpoints;
     this.catalog = catalog;
+    this.random = environment.random("publications");
     deleteSoon(WORK);
   }
 
   /** Stores the files on several nodes, and then adds the version to the catalog. */
   CompletableFuture<Void> publish(
       String name, String version, Map<String, ShardSource> files, int keep) {
-    // A job of its own, since the store may delete all but the newest checkpoint of a job.
-    Map<String, String> metadata = new TreeMap<>(Map.of("job", name + "/" + version));
+    // The store keeps only the newest checkpoints of a job, and this publication may be refused.
+    String job = name + "/" + version + "/" + Long.toHexString(random.nextLong());
+    Map<String, String> metadata = new TreeMap<>(Map.of("job", job));
     Map<String, ShardSource> shards = new TreeMap<>();
     new TreeMap<>(files)
         .forEach(
@@ -133,12 +137,13 @@ final class VersionFiles {
     String folder = WORK + "/incoming/" + stagings++;
     return deleteAll(folder)
         .thenCompose(empty -> staging.into(folder))
-        .thenCompose(
+        .thenComposeAsync(
             names -> {
               Map<String, ShardSource> files = new TreeMap<>();
               names.forEach(file -> files.put(file, out -> copy(folder + "/" + file, out)));
               return publish(name, version, files, keep);
-            })
+            },
+            scope)
         .whenComplete((done, failure) -> deleteSoon(folder));
   }
 
@@ -185,7 +190,7 @@ final class VersionFiles {
         .thenApply(
             info -> {
               String job = info.metadata().get("job");
-              if (!(name + "/" + version).equals(job)) {
+              if (!(job + "/").startsWith(name + "/" + version + "/")) {
                 throw new RefusedException("checkpoint " + id + " has the files of " + job);
               }
               return info;

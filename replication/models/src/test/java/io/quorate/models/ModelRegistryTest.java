@@ -63,6 +63,27 @@ class ModelRegistryTest {
   }
 
   @Test
+  void refused_publications_do_not_displace_the_files_of_their_version() {
+    try (Replicas all = Replicas.of("a", "b", "c")) {
+      all.publish("one");
+      for (int attempt = 0; attempt < 3; attempt++) {
+        assertThat(all.failureOf(all.first().publish(MODEL, "one", content("other", 100))))
+            .hasMessageContaining("other content");
+      }
+      for (String name : all.running()) {
+        all.node(name).wipe();
+        all.node(name).restart();
+        all.await(all.cluster(name).ready());
+        all.run(60);
+      }
+
+      all.await(all.first().release(MODEL, "one"));
+
+      assertThat(all.predict("a")).isEqualTo("one");
+    }
+  }
+
+  @Test
   void bad_versions_are_rolled_back_and_fail_no_call() {
     try (Replicas all = Replicas.of("a", "b", "c")) {
       all.release("one");
