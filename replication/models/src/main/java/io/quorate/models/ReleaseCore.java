@@ -94,6 +94,11 @@ final class ReleaseCore {
       calls = main.calls() + candidate.calls();
       calledNanos = nowNanos;
     }
+    // A few calls prove nothing, but no other version would answer once this one is the main one.
+    if (!step.stays() && candidate.failsMostly() && !main.failsMostly()) {
+      String failures = failuresOf(main, candidate);
+      return isOverdue ? new RollBack(failures) : new Wait(failures);
+    }
     long shortestNanos = step.options().stepTime().toNanos();
     boolean hasEvidence =
         candidate.calls() >= step.neededCalls()
@@ -107,15 +112,7 @@ final class ReleaseCore {
   private Optional<String> objection(Tally main, Tally candidate) {
     if (Comparison.evidence(candidate.failures(), candidate.calls(), main.failures(), main.calls())
         >= Comparison.DECISIVE) {
-      return Optional.of(
-          candidate.failures()
-              + " of "
-              + candidate.calls()
-              + " calls failed, against "
-              + main.failures()
-              + " of "
-              + main.calls()
-              + " of the main version");
+      return Optional.of(failuresOf(main, candidate));
     }
     if (Math.min(main.answers(), candidate.answers()) >= MIN_TIMED_ANSWERS
         && candidate.paddedNanos() > step.options().maxSlowdown() * main.paddedNanos()) {
@@ -132,6 +129,17 @@ final class ReleaseCore {
         .map(
             each ->
                 "its calls failed more often than those of the main version on " + each.getKey());
+  }
+
+  private static String failuresOf(Tally main, Tally candidate) {
+    return candidate.failures()
+        + " of "
+        + candidate.calls()
+        + " calls failed, against "
+        + main.failures()
+        + " of "
+        + main.calls()
+        + " of the main version";
   }
 
   private Tally sum(String field) {

@@ -31,6 +31,10 @@ record Tally(long answers, long failures, long logLatency) {
     return answers + failures;
   }
 
+  boolean failsMostly() {
+    return failures > answers;
+  }
+
   /** The geometric mean of the latencies plus 5 ms. */
   double paddedNanos() {
     return Math.exp(logLatency / 1_000.0 / answers);

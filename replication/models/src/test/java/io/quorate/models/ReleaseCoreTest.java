@@ -64,6 +64,18 @@ class ReleaseCoreTest {
   }
 
   @Test
+  void a_rarely_called_version_that_fails_most_calls_gets_no_further_users() {
+    SortedMap<NodeId, Report> reports = replicas(1, i -> calls(30, 0, 0, 2));
+    for (int second = 0; second < 600; second += 5) {
+      assertThat(core.decide(CANARY, reports, second * SECOND))
+          .isInstanceOf(ReleaseCore.Wait.class);
+    }
+    assertThat(core.decide(CANARY, reports, 600 * SECOND))
+        .isEqualTo(
+            new ReleaseCore.RollBack("2 of 2 calls failed, against 0 of 30 of the main version"));
+  }
+
+  @Test
   void users_wait_for_a_replica_that_is_loading_but_not_for_ever() {
     SortedMap<NodeId, Report> reports =
         replicas(3, i -> Report.of("loaded", i == 0 ? List.of() : List.of("2")));
