@@ -9,6 +9,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.sim.SimDisk;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointOptions;
 import io.quorate.replication.checkpoint.CheckpointStore;
@@ -269,6 +270,22 @@ class ClusterCheckpointsTest {
       fleet.await(operations.restore(new ByteArrayInputStream(backup.toByteArray())));
       fleet.node("a").wipe();
       assertThat(fleet.await(fleet.on("b").latest())).contains(info);
+    }
+  }
+
+  @Test
+  void a_backup_has_a_checkpoint_that_is_damaged_only_on_the_node_that_writes_it() {
+    try (var fleet = withFixedPeers(12)) {
+      save(fleet, "a", 7);
+      SimDisk disk = fleet.node("a").disk();
+      disk.flipBit(
+          disk.paths().stream().filter(path -> path.contains("/shard-")).findAny().orElseThrow(),
+          9);
+
+      long saved =
+          fleet.await(operationsOn(fleet, "a").backup(new ByteArrayOutputStream(), Report.EMPTY));
+
+      assertThat(saved).isEqualTo(1);
     }
   }
 

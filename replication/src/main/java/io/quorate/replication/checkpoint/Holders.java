@@ -87,6 +87,13 @@ record Holders(
     listed.ids.forEach(id -> byId.computeIfAbsent(id, first -> new ArrayList<>()).add(node));
   }
 
+  /** Leaves out the copy of {@code id} on {@code node}, unless there is no other. */
+  void discount(NodeId node, CheckpointId id) {
+    if (of(id).size() > 1) {
+      of(id).remove(node);
+    }
+  }
+
   List<NodeId> of(CheckpointId id) {
     return byId.getOrDefault(id, List.of());
   }

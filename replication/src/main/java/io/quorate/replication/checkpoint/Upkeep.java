@@ -103,13 +103,26 @@ final class Upkeep {
         || holders.includes(self);
   }
 
-  /** Fetches the newest and the pinned checkpoints, and fails if some may be unknown. */
+  /** Fetches or repairs the newest and the pinned checkpoints, and fails if some may be unknown. */
   CompletableFuture<Void> fetchAll() {
     return round(
         holders -> {
           spread.requireWitnesses(holders.answered());
-          return fetchCurrent(holders, holders.byId().keySet());
+          return peers
+              .onDisk(this::damaged)
+              .thenCompose(
+                  damaged -> {
+                    damaged.forEach(id -> holders.discount(self, id));
+                    return fetchCurrent(holders, holders.byId().keySet());
+                  });
         });
+  }
+
+  /** Reads all checkpoints of this node. Blocks. */
+  private List<CheckpointId> damaged() {
+    return files.committed().stream()
+        .filter(id -> files.judge(id).state() == Verdict.State.DAMAGED)
+        .toList();
   }
 
   private CompletableFuture<Void> round(Function<Holders, CompletableFuture<Void>> work) {
