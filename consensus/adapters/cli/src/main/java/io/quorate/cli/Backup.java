@@ -77,8 +77,9 @@ final class Backup extends Operation {
   }
 
   /**
-   * Notes the positions of the topics' groups first, then saves the stores, and the messages last.
-   * So a restore repeats work, but loses none.
+   * Notes the positions of the topics' groups first, then saves the stores, and last the
+   * checkpoints and messages to which the stores may refer. So a restore repeats work, but loses
+   * none.
    */
   private void write(OutputStream target) throws IOException {
     Survey survey = session().survey();
@@ -101,8 +102,10 @@ final class Backup extends Operation {
           save(survey, parts, archive);
         }
       }
-      for (List<Part> parts : survey.components(part -> !part.kind().equals("topics"))) {
-        save(survey, parts, archive);
+      for (Layer layer : List.of(Layer.STORES, Layer.CHECKPOINTS)) {
+        for (List<Part> parts : survey.components(layer::includes)) {
+          save(survey, parts, archive);
+        }
       }
       for (Map.Entry<Part, Report> each : topics.entrySet()) {
         save(each.getKey(), each.getValue(), archive);

@@ -15,7 +15,6 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Predicate;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -86,7 +85,7 @@ final class Restore extends Operation.Planned {
             + " of "
             + Instant.ofEpochMilli(header.millis()).truncatedTo(ChronoUnit.SECONDS)
             + ". Its keys overwrite present ones, and other keys stay."
-            + (targets.haveTopics()
+            + (targets.have(Layer.TOPICS)
                 ? " Topics get the messages that they lack, and groups repeat the work since then."
                 : ""))) {
       write(source, targets);
@@ -139,12 +138,12 @@ final class Restore extends Operation.Planned {
     }
   }
 
-  /** Topics come last, so that restored keys never overwrite the results of repeated work. */
   private void write(Path source, RestoreTargets targets) throws IOException {
     try {
-      write(source, targets, part -> !part.kind().equals("topics"));
-      if (targets.haveTopics()) {
-        write(source, targets, part -> part.kind().equals("topics"));
+      for (Layer layer : Layer.values()) {
+        if (targets.have(layer)) {
+          write(source, targets, layer);
+        }
       }
     } catch (OperationException | IOException | IllegalArgumentException e) {
       if (reached.isEmpty()) {
@@ -156,12 +155,12 @@ final class Restore extends Operation.Planned {
     }
   }
 
-  private void write(Path source, RestoreTargets targets, Predicate<Part> due) throws IOException {
+  private void write(Path source, RestoreTargets targets, Layer layer) throws IOException {
     Tally progress = new Tally(out, session(), "restoring");
     try (InputStream in = new BufferedInputStream(Files.newInputStream(source))) {
       Archive.Reader archive = new Archive.Reader(in);
       for (var title = archive.nextSection(); title.isPresent(); title = archive.nextSection()) {
-        Optional<Part> part = targets.of(title.get()).filter(due);
+        Optional<Part> part = targets.of(title.get()).filter(layer::includes);
         if (part.isEmpty()) {
           skip(archive);
           continue;

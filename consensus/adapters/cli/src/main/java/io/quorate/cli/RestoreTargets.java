@@ -106,8 +106,8 @@ final class RestoreTargets {
     return List.copyOf(parts.keySet());
   }
 
-  boolean haveTopics() {
-    return parts.values().stream().anyMatch(part -> part.kind().equals("topics"));
+  boolean have(Layer layer) {
+    return parts.values().stream().anyMatch(layer::includes);
   }
 
   /** The component for the section {@code title}; empty if the section is not restored. */

@@ -8,8 +8,10 @@ import io.quorate.models.ModelRegistry;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.serving.Model;
 import java.io.ByteArrayOutputStream;
+import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -126,6 +128,36 @@ class ModelCommandsTest {
       publish(cluster, "3", "three").text();
       cluster.await(registries.get("n3").rollback("ranker", "2"));
       assertThat(predict(cluster, "n3", "model.bin")).isEqualTo("one");
+    }
+  }
+
+  @Test
+  void a_release_during_a_backup_leaves_no_version_without_its_files() throws IOException {
+    Path file = directory.resolve("backup");
+    try (Simulated cluster = new Simulated(3, 3, this::open)) {
+      publish(cluster, "1", "w".repeat(300_000)).text();
+      cluster.quorate("release ranker 1 --execute").text();
+      ByteArrayOutputStream archive = new ByteArrayOutputStream();
+      OutputStream releasing =
+          new FilterOutputStream(archive) {
+            @Override
+            public void write(int next) throws IOException {
+              super.write(next);
+              if (archive.size() == 100_000) {
+                publish(cluster, "2", "two").text();
+                cluster.quorate("release ranker 2 --at-once --execute").text();
+              }
+            }
+          };
+      cluster.quorate("backup -", InputStream.nullInputStream(), releasing).text();
+      assertThat(predict(cluster, "n1", "model.bin")).isEqualTo("two");
+      Files.write(file, archive.toByteArray());
+    }
+    try (Simulated cluster = new Simulated(4, 3, this::open)) {
+      cluster.quorate("restore " + file + " --from-cluster quorate --execute").text();
+      cluster.run(5);
+
+      assertThat(cluster.quorate("doctor").text()).contains("No problems");
     }
   }
 }
