@@ -33,7 +33,8 @@ module io.quorate.core {
       io.quorate.consensus,
       io.quorate.replication;
   exports io.quorate.core.identity to
-      io.quorate.consensus;
+      io.quorate.consensus,
+      io.quorate.replication;
   exports io.quorate.core.rights to
       io.quorate.cli,
       io.quorate.consensus;

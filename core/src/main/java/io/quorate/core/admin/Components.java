@@ -10,6 +10,7 @@ import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.identity.ClusterId;
 import io.quorate.core.identity.Identity;
+import io.quorate.core.identity.MissedHandOvers;
 import io.quorate.core.rights.Rights;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -129,6 +130,7 @@ final class Components {
         .with("clusterName", identity.settings().name())
         .with("cluster", identity.id().filter(ClusterId::isAgreed).map(ClusterId::text))
         .with("foreign", foreign)
+        .with("missedHandOvers", MissedHandOvers.of(environment).nodes())
         .with("grants", Rights.of(environment).needGrants())
         .with("local", environment.transport().isLocal())
         .with("release", RELEASE)

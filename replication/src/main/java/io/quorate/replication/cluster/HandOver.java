@@ -14,6 +14,7 @@ import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.identity.MissedHandOvers;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
@@ -63,6 +64,7 @@ public final class HandOver implements Handler, AutoCloseable {
   private final Scope scope;
   private final Endpoint endpoint;
   private final Requests requests;
+  private final MissedHandOvers missed;
   private final Function<List<NodeId>, CompletableFuture<?>> work;
 
   /** The nodes that have joined or left, and have not finished a hand-over for this node since. */
@@ -90,6 +92,7 @@ public final class HandOver implements Handler, AutoCloseable {
     this.service = service;
     this.scope = new Scope(loop, environment.clock(), "the hand-over");
     this.work = work;
+    this.missed = MissedHandOvers.of(environment);
     this.lastChange = environment.random(service).nextLong();
     this.endpoint = environment.transport().open(service, loop, this);
     this.requests = new Requests(endpoint, environment.clock(), Duration.ofSeconds(1));
@@ -108,6 +111,7 @@ public final class HandOver implements Handler, AutoCloseable {
           .forEach(changed::add);
     }
     members = List.copyOf(nodes);
+    missed.remove(service, members);
   }
 
   /**
@@ -169,7 +173,10 @@ public final class HandOver implements Handler, AutoCloseable {
       in.expectVersion(VERSION, "hand-over");
       switch (in.uint8()) {
         case WORKING -> scope.later(POLL_NANOS, this::run);
-        case FINISHED -> done.complete(null);
+        case FINISHED -> {
+          missed.remove(service, List.of(node));
+          done.complete(null);
+        }
         default ->
             throw new RefusedException(
                 "node "
@@ -206,6 +213,7 @@ public final class HandOver implements Handler, AutoCloseable {
 
     private void leaveOut(Throwable failure) {
       if (leaves) {
+        missed.add(service, node);
         log.warn(
             "removed node does not answer, so it hands no further data over node={} service={}"
                 + " reason={}",

@@ -38,6 +38,9 @@ final class MemberCommands {
         description = "The time to wait for the change. Default: 30m.")
     private Duration patience = Duration.ofMinutes(30);
 
+    /** True if the plan has said that the node which leaves cannot hand over its data. */
+    private boolean isLossPlanned;
+
     Change(Context context) {
       super(context);
     }
@@ -106,6 +109,7 @@ final class MemberCommands {
                 .map(parts -> parts.get(0).title())
                 .toList();
         if (group.isEmpty() && !weak.isEmpty() && !survey.isOlder(node)) {
+          isLossPlanned = true;
           out.say(
               node
                   + " cannot hand over "
@@ -130,13 +134,24 @@ final class MemberCommands {
       }
     }
 
-    /** A component that does not follow the list still has data on the node. */
+    /** The node still has data if it fell silent, or if a component does not follow the list. */
     private int checkGone(String node) {
       Survey survey;
       try {
         survey = session().survey();
       } catch (RefusedException e) {
         return done(" Run quorate status before you stop " + node + ".");
+      }
+      if (!isLossPlanned
+          && survey.up().stream().anyMatch(each -> each.texts("missedHandOvers").contains(node))) {
+        out.say(
+            "The list has changed, but "
+                + node
+                + " did not answer the request for its data. Writes that have reached no other node"
+                + " are lost, unless you keep its disk, add "
+                + node
+                + " again and remove it.");
+        return Main.NO;
       }
       List<String> users =
           survey.components(part -> !List.of("list", "cluster").contains(part.kind())).stream()

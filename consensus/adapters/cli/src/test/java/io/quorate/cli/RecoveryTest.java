@@ -2,14 +2,21 @@ package io.quorate.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.election.DistributedLock;
 import io.quorate.consensus.raft.Configuration;
 import io.quorate.core.NodeId;
+import io.quorate.core.codec.Codec;
+import io.quorate.replication.eventual.EventualStore;
 import io.quorate.replication.quorum.Consistency;
 import io.quorate.replication.quorum.QuorumStore;
 import io.quorate.replication.quorum.WriteOptions;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Recovers simulated clusters that have lost disks or nodes. */
@@ -78,6 +85,36 @@ class RecoveryTest {
       cluster.quorate("remove n6 --patience=2m --execute").text();
       assertThat(cluster.quorate("doctor").text()).contains("No problems on 5 nodes");
       assertThat(cluster.await(profiles.count())).isEqualTo(50);
+    }
+  }
+
+  @Test
+  void remove_names_a_node_that_falls_silent_before_its_hand_over() {
+    Map<String, EventualStore<String, Long>> clicks = new TreeMap<>();
+    Consumer<Cluster> opening =
+        node ->
+            clicks.put(
+                node.environment().self().value(),
+                EventualStore.open(node, "clicks", Codec.STRING, Codec.LONG));
+    try (Simulated cluster = new Simulated(5, 4, opening)) {
+      List<NodeId> others = Stream.of("n1", "n2", "n3").map(NodeId::of).toList();
+      cluster.simulation.at(
+          Duration.ofMillis(200),
+          () -> {
+            cluster.simulation.network().partition(List.of(NodeId.of("n4")), others);
+            clicks.get("n4").put("ada", 1L);
+          });
+
+      assertThat(cluster.quorate("remove n4 --execute").text(Main.NO))
+          .contains("n4 did not answer", "add n4 again");
+
+      cluster.simulation.network().heal();
+      cluster.run(30);
+      cluster.quorate("add n4 --execute").text();
+      assertThat(cluster.quorate("remove n4 --execute").text()).contains("Done.");
+      cluster.node(4).wipe();
+      cluster.await(clicks.get("n1").repair());
+      assertThat(cluster.await(clicks.get("n1").count())).isEqualTo(1);
     }
   }
 }
