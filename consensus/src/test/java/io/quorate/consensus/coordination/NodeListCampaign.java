@@ -99,6 +99,8 @@ final class NodeListCampaign implements AutoCloseable {
 
     IDS.forEach(id -> await(list.add(id, PATIENCE)));
     await(list.remove(IDS.get(4), PATIENCE));
+    check();
+
     NodeId dead = service(IDS.get(0)).events().node().status().configuration().voters().first();
     simulation.node(dead).crash();
     await(list.replace(dead, IDS.get(4), PATIENCE));
