@@ -220,7 +220,8 @@ class MutantsTest {
             "eventual.EventualMembersTest#"
                 + "who_was_down_or_starts_with_the_members_of_before_hears_of_the_new_ones"),
         new Bug("a backup ends with its first page", "scan/Scan",
-            "if (page.nextLeaf() < MerkleTree.LEAVES) {", "if (false) {", QUORUM),
+            "if (page.nextLeaf() < MerkleTree.LEAVES) {", "if (false) {",
+            "quorum.WholeStoreTest#a_visit_holds_the_values_of_few_keys_at_a_time"),
         new Bug("hints for who has left are thrown away", "quorum/node/Hints",
             "      owners.forEach(owner -> hintLog.keep(owner, key, cell));\n", "", CHANGE
                 + "p18_a_hint_for_a_node_that_has_left_goes_to_those_that_came"));
