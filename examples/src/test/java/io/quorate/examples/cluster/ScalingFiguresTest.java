@@ -55,7 +55,7 @@ class ScalingFiguresTest {
   private static final double COST_MICROS = 10;
   private static final int CALL_MILLIS = 10;
 
-  private final int keys = Integer.getInteger("figures.keys", 600);
+  private final int keys = Integer.getInteger("figures.keys", 6_000);
   private final Simulation sim =
       Simulation.of(SimulationOptions.seeded(5).withMaxEvents(1_000_000_000));
   private final PlacementRegister register = PlacementRegister.inProcess();
@@ -124,6 +124,8 @@ class ScalingFiguresTest {
     PlacementState after =
         sim.await(
             store(0).change(PlacementChange.add(ids.get(count - 1))), Duration.ofSeconds(120));
+    // Former replicas now compare the moved keys once more, which is no cost of later operations.
+    sim.run(Duration.ofSeconds(5));
     long moved = 0;
     for (int key = 0; key < keys; key++) {
       byte[] bytes = key(key).getBytes(StandardCharsets.UTF_8);
