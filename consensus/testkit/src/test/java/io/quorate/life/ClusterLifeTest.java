@@ -35,6 +35,12 @@ class ClusterLifeTest {
     assertThat(lives.check(1, 3)).isNotEmpty();
   }
 
+  /** In this life, one replica of the new store shares no keys with the dead node. */
+  @Test
+  void a_dead_node_is_removed_from_a_store_that_was_added_after_its_death() {
+    assertThat(lives.run(134_137_157_542_992L).violated()).isEmpty();
+  }
+
   @Test
   void a_life_replays_from_its_plan() {
     Plan plan = plan(3, Step.PARTITION, Step.BACKUP, Step.REPLACE);

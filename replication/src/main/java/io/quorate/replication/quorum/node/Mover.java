@@ -142,7 +142,7 @@ final class Mover implements Handler, AutoCloseable {
     return new MoveMessage.Report(
         table.topology().epoch(),
         repair.hasReceived(),
-        repair.isCaughtUp(),
+        repair.isServing(),
         writable,
         Text.excerpt(problem, MAX_PROBLEM),
         repair.progress().stream().map(Mover::range).toList());
@@ -248,7 +248,7 @@ final class Mover implements Handler, AutoCloseable {
   CompletableFuture<Boolean> hasNeverServed(List<NodeId> nodes) {
     CompletableFuture<Boolean> all =
         CompletableFuture.completedFuture(
-            nodes.contains(self) && !table.isUsed() && !repair.isCaughtUp());
+            nodes.contains(self) && !table.isUsed() && !repair.isServing());
     for (NodeId node : all.join() ? nodes : List.<NodeId>of()) {
       all =
           all.thenCombineAsync(
