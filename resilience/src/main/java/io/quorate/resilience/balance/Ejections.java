@@ -3,8 +3,8 @@ package io.quorate.resilience.balance;
 import io.quorate.resilience.balance.LoadBalancer.Listener;
 import java.util.Collection;
 import java.util.List;
-import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /**
  * Ejects the members whose calls fail, and readmits them after a pause and a probation. Guarded by
@@ -18,8 +18,9 @@ final class Ejections<T> {
 
   private final SlowStart slowStart;
   private final Notices<Listener<T>> notices;
-  private final BooleanSupplier isAnyAvailable;
+  private final Supplier<Fleet<T>> fleet;
   private final Overload overload = new Overload();
+  private final CommonOutage outage = new CommonOutage();
 
   /** Calls to members that have left, modulo 2^40 as all counts of calls. */
   private long pastCalls;
@@ -29,12 +30,12 @@ final class Ejections<T> {
       Collection<Member<T>> members,
       SlowStart slowStart,
       Notices<Listener<T>> notices,
-      BooleanSupplier isAnyAvailable) {
+      Supplier<Fleet<T>> fleet) {
     this.options = options;
     this.members = members;
     this.slowStart = slowStart;
     this.notices = notices;
-    this.isAnyAvailable = isAnyAvailable;
+    this.fleet = fleet;
   }
 
   /** Keeps the calls of a removed member in the count that ends pauses. */
@@ -96,6 +97,8 @@ final class Ejections<T> {
 
   /** Ejects a member that fails, unless all requests do or too many are ejected already. */
   void ejectIfFailing(Member<T> member, long nowNanos) {
+    // A short outage may fall between two sweeps.
+    outage.update(fleet.get().preferred(), members, calls());
     if (Outliers.isFailing(member, members, options.consecutiveFailures())) {
       ejectOrTryOthers(member, false, 0, nowNanos);
     }
@@ -137,7 +140,7 @@ final class Ejections<T> {
     long ejected = members.stream().filter(m -> m.ejected).count();
     // An unhealthy member is called only in panic mode: its ejection costs no capacity.
     boolean isConfirmed =
-        !member.healthy && isAnyAvailable.getAsBoolean() && options.maxEjectedShare() > 0;
+        !member.healthy && fleet.get().available > 0 && options.maxEjectedShare() > 0;
     if (!isConfirmed && ejected + 1 > options.maxEjectedShare() * members.size()) {
       return;
     }
@@ -169,6 +172,7 @@ final class Ejections<T> {
   /** Ends the pauses and ramps that are over; returns whether the fleet has changed. */
   boolean sweep(long nowNanos) {
     long calls = calls();
+    outage.update(fleet.get().preferred(), members, calls);
     boolean changed = false;
     boolean isOverloaded = overload.update(members, nowNanos);
     for (Member<T> member : members) {
@@ -182,7 +186,7 @@ final class Ejections<T> {
         member.pause.endAfterManyCalls(calls, nowNanos);
         changed |= offerTrial(member, nowNanos);
       }
-      if (member.spared && (member.ejected || hasAnswered(member))) {
+      if (member.spared && (member.ejected || member.hasAnswered())) {
         member.spared = false;
         if (!member.ejected) {
           // Replicas that failed together often recover together.
@@ -198,10 +202,6 @@ final class Ejections<T> {
     }
     changed |= judge(nowNanos);
     return changed;
-  }
-
-  private static boolean hasAnswered(Member<?> member) {
-    return !member.onProbation && member.consecutiveFailures.get() == 0;
   }
 
   /** Lets one call try an ejected member when that is due; returns whether it is from now on. */

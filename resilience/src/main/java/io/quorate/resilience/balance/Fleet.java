@@ -94,6 +94,11 @@ final class Fleet<T> {
     }
   }
 
+  /** The replicas of the local zone, or all if no zone is preferred now. */
+  Group<T> preferred() {
+    return zones.get(0);
+  }
+
   /** Panic doubts checks and ejections, but not both at once while any member is available. */
   private boolean isPicked(Entry<T> entry) {
     boolean isDead = !entry.member.healthy && entry.member.ejected;

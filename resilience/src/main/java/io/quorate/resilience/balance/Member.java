@@ -270,6 +270,16 @@ final class Member<T> {
     } while (latency.word() != seen);
   }
 
+  void resetLatency() {
+    latency.reset();
+    costsAnew();
+  }
+
+  /** Returns whether the last call with an outcome has succeeded, or there was none. */
+  boolean hasAnswered() {
+    return !onProbation && consecutiveFailures.get() == 0;
+  }
+
   void weigh(double weight) {
     scale = (float) (1 / weight);
     costsAnew();

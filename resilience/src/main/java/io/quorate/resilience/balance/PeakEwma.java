@@ -102,6 +102,15 @@ final class PeakEwma {
     WORD.compareAndSet(this, 0L, pack(Math.max(1, nanos), tick));
   }
 
+  /** Discards the average, so that the next sample replaces it. */
+  void reset() {
+    long seen = word;
+    if (seen != 0) {
+      // A sample that is lost here is as old as the rest of the average.
+      word = pack(1, (int) seen);
+    }
+  }
+
   /** Moves the time of the average back by {@code ticks}, because the clock has. */
   void stepBack(int ticks) {
     long seen;

@@ -76,8 +76,7 @@ final class Roster<T> {
     this.release = release;
     this.fleet = new Fleet<>(List.of(), localZone, options, decay);
     this.slowStart = new SlowStart(options.slowStart().toNanos());
-    this.ejections =
-        new Ejections<>(ejection, members.values(), slowStart, notices, () -> fleet.available > 0);
+    this.ejections = new Ejections<>(ejection, members.values(), slowStart, notices, () -> fleet);
   }
 
   /** The fleet for picks. After many changes at once it may lack those of the last sweep. */
