@@ -33,6 +33,8 @@ public final class Election {
   private int declined;
   /** The last leader that this node knows of; null if there is none. */
   private NodeId lastLeader;
+  /** The time at which this node last became a pre-candidate. */
+  private long askingSinceNanos;
 
   Election(NodeState state, ElectionTimer timer) {
     this.state = state;
@@ -45,8 +47,23 @@ public final class Election {
     boolean granted =
         request.term() > state.term
             && !leaderIsFresh
+            && !precedes(from, request)
             && state.log.isUpToDate(request.lastTerm(), request.lastIndex());
     state.out.sendAfterState(from, new PreVoteReply(state.term, request.term(), granted));
+  }
+
+  /**
+   * Breaks the tie between two pre-candidates with equal logs by their names. Between regions their
+   * requests cross, so both would campaign and split the votes. The precedence lasts for one
+   * time-out, since this node may be unable to win.
+   */
+  private boolean precedes(NodeId rival, PreVote request) {
+    return state.role == Role.PRE_CANDIDATE
+        && state.nowNanos - askingSinceNanos < state.options.electionTimeoutNanos()
+        && !state.log.configuration().isNew()
+        && request.lastTerm() == state.log.lastTerm()
+        && request.lastIndex() == state.log.lastIndex()
+        && state.self.compareTo(rival) < 0;
   }
 
   void vote(NodeId from, Vote request) {
@@ -83,6 +100,9 @@ public final class Election {
 
   /** Asks whether this node could win. */
   void preCampaign() {
+    if (state.role != Role.PRE_CANDIDATE) {
+      askingSinceNanos = state.nowNanos;
+    }
     state.role = Role.PRE_CANDIDATE;
     state.leader = null;
     ballot = new Ballot();

@@ -132,10 +132,24 @@ class ElectionTest {
   void item_05_no_pre_vote_is_granted_to_one_whose_log_is_behind() {
     OneCore one = new OneCore(recovered(3, null, THREE, entry(1, "x"), entry(3, "y")));
 
-    one.pass(105).receive(B, new PreVote(4, 9, 2));
+    one.pass(305).receive(B, new PreVote(4, 9, 2));
     assertThat(one.sent(PreVoteReply.class)).containsExactly(new PreVoteReply(3, 4, false));
     one.receive(B, new PreVote(4, 2, 3));
     assertThat(one.sent(PreVoteReply.class)).containsExactly(new PreVoteReply(3, 4, true));
+  }
+
+  @Test
+  void a_pre_candidate_precedes_a_later_name_with_an_equal_log_for_one_time_out() {
+    OneCore one = new OneCore(B, recovered(3, null, THREE, entry(3, "x")), 1).awaitPreVote();
+
+    assertThat(grants(one, C, new PreVote(4, 1, 3))).as("a later name").isFalse();
+    assertThat(grants(one, A, new PreVote(4, 1, 3))).as("an earlier name").isTrue();
+    assertThat(grants(one, C, new PreVote(4, 2, 3))).as("a longer log").isTrue();
+    assertThat(grants(one.pass(105), C, new PreVote(4, 1, 3))).as("after a time-out").isTrue();
+  }
+
+  private static boolean grants(OneCore one, NodeId rival, PreVote request) {
+    return one.receive(rival, request).sent(PreVoteReply.class).get(0).granted();
   }
 
   @Test
