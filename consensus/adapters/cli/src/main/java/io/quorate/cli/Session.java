@@ -11,13 +11,15 @@ import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.rights.Rights;
 import io.quorate.core.transport.Address;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CopyOnWriteArraySet;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /** A connection to a cluster, through the first of some nodes that answers. Its methods block. */
 final class Session implements AutoCloseable {
@@ -31,9 +33,10 @@ final class Session implements AutoCloseable {
   private final Consumer<CompletableFuture<?>> waiter;
 
   /** The nodes at the given addresses; these addresses count, whatever the nodes advertise. */
-  private final List<String> contacts = new ArrayList<>();
+  private final Set<String> contacts = new CopyOnWriteArraySet<>();
 
   private final Map<String, String> advertised = new TreeMap<>();
+  private List<String> lastUp = List.of();
 
   Session(
       Environment environment,
@@ -45,7 +48,11 @@ final class Session implements AutoCloseable {
     this.cluster = cluster;
     this.silence = silence;
     this.waiter = waiter;
-    contacts.forEach(node -> this.contacts.add(node.value()));
+    addContacts(contacts);
+  }
+
+  private void addContacts(List<NodeId> nodes) {
+    nodes.forEach(node -> contacts.add(node.value()));
   }
 
   static Session open(
@@ -79,7 +86,9 @@ final class Session implements AutoCloseable {
               + addresses
               + (reasons.isEmpty() ? ". Check the address" : ": " + reasons));
     }
-    return new Session(environment, cluster, found, silence, waiter);
+    Session session = new Session(environment, cluster, found, silence, waiter);
+    visits.forEach(visit -> visit.thenAccept(session::addContacts));
+    return session;
   }
 
   /** A session that reaches no node, for work on files. */
@@ -110,10 +119,10 @@ final class Session implements AutoCloseable {
     return new Survey(await(send(node, "gather", arguments, silence.multipliedBy(8))), node);
   }
 
-  /** The reports of all nodes. */
+  /** The reports of all nodes. If no contact answers, asks the nodes of the last survey. */
   Survey survey() {
     RuntimeException last = null;
-    for (String contact : contacts) {
+    for (String contact : Stream.concat(contacts.stream(), lastUp.stream()).distinct().toList()) {
       try {
         Survey survey = surveyFrom(contact);
         if (!survey.isEmpty()) {
@@ -144,6 +153,7 @@ final class Session implements AutoCloseable {
         environment.transport().setPeer(NodeId.of(name), Address.parse(address));
       }
     }
+    lastUp = survey.up().stream().map(node -> node.text("node")).toList();
     return survey;
   }
 

@@ -15,6 +15,7 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -94,6 +95,20 @@ class ModelCommandsTest {
           .contains("main version is 1");
       assertThat(cluster.quorate("doctor").text()).contains("No problems");
       assertThat(predict(cluster, "n2", "model.bin")).isEqualTo("one");
+    }
+  }
+
+  @Test
+  void a_release_is_followed_to_its_end_when_the_contacted_node_dies() throws IOException {
+    try (Simulated cluster = new Simulated(1, 3, this::open)) {
+      publish(cluster, "1", "one").text();
+      cluster.quorate("release ranker 1 --execute").text();
+      publish(cluster, "2", "two").text();
+      cluster.simulation.at(Duration.ofSeconds(15), cluster.node(1)::kill);
+
+      assertThat(cluster.quorate("release ranker 2 --execute").text()).contains("Done.");
+
+      assertThat(cluster.node(1).isRunning()).isFalse();
     }
   }
 
