@@ -27,6 +27,10 @@ final class ReleaseCore {
   /** The last report of each replica, so that the evidence of a replica that dies still counts. */
   private final SortedMap<NodeId, Report> evidence = new TreeMap<>();
 
+  // The calls that replicas counted before they restarted.
+  private Tally formerMain = Tally.NONE;
+  private Tally formerCandidate = Tally.NONE;
+
   /** The release in its present step; null before the first report. */
   private Release step;
 
@@ -50,13 +54,23 @@ final class ReleaseCore {
     current.forEach(
         (node, report) -> {
           if (report.has("candidateCalls")) {
-            evidence.put(node, report);
+            record(node, report);
           }
         });
     boolean isOverdue = nowNanos - stepNanos >= release.options().patience().toNanos();
     return release.loading()
         ? whileLoading(current, replicas.size(), isOverdue)
         : whileServing(nowNanos, isOverdue);
+  }
+
+  private void record(NodeId node, Report report) {
+    Report last = evidence.put(node, report);
+    if (last != null
+        && (mainOf(report).calls() < mainOf(last).calls()
+            || candidateOf(report).calls() < candidateOf(last).calls())) {
+      formerMain = formerMain.plus(mainOf(last));
+      formerCandidate = formerCandidate.plus(candidateOf(last));
+    }
   }
 
   private Decision whileLoading(
@@ -84,8 +98,12 @@ final class ReleaseCore {
   }
 
   private Decision whileServing(long nowNanos, boolean isOverdue) {
-    Tally main = sum("mainCalls");
-    Tally candidate = sum("candidateCalls");
+    Tally main =
+        evidence.values().stream().map(ReleaseCore::mainOf).reduce(formerMain, Tally::plus);
+    Tally candidate =
+        evidence.values().stream()
+            .map(ReleaseCore::candidateOf)
+            .reduce(formerCandidate, Tally::plus);
     Optional<String> objection = objection(main, candidate);
     if (objection.isPresent()) {
       return new RollBack(objection.get());
@@ -142,9 +160,11 @@ final class ReleaseCore {
         + " of the main version";
   }
 
-  private Tally sum(String field) {
-    return evidence.values().stream()
-        .map(report -> Tally.of(report.report(field)))
-        .reduce(Tally.NONE, Tally::plus);
+  private static Tally mainOf(Report report) {
+    return Tally.of(report.report("mainCalls"));
+  }
+
+  private static Tally candidateOf(Report report) {
+    return Tally.of(report.report("candidateCalls"));
   }
 }

@@ -83,4 +83,16 @@ class ReleaseCoreTest {
         .isEqualTo(new ReleaseCore.Wait("loaded on 2 of 3 replicas"));
     assertThat(core.decide(LOADING, reports, 600 * SECOND)).isInstanceOf(ReleaseCore.Advance.class);
   }
+
+  @Test
+  void the_calls_before_the_restart_of_a_replica_still_count() {
+    assertThat(core.decide(CANARY, replicas(1, i -> calls(1_900, 0, 97, 3)), 0))
+        .isInstanceOf(ReleaseCore.Wait.class);
+    core.decide(CANARY, replicas(1, i -> calls(0, 0, 0, 0)), SECOND);
+
+    assertThat(core.decide(CANARY, replicas(1, i -> calls(1_900, 0, 97, 3)), 2 * SECOND))
+        .isEqualTo(
+            new ReleaseCore.RollBack(
+                "6 of 200 calls failed, against 0 of 3800 of the main version"));
+  }
 }
