@@ -92,6 +92,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
     this.catalog = new Catalog(cluster.store(NAME, Codec.STRING, Codec.BYTES));
     NodeTimer timer = new NodeTimer(environment, scope);
     this.files = new VersionFiles(environment, scope, timer, checkpoints, catalog);
+    LoadMarks marks = new LoadMarks(environment, scope);
     Loadable<I, O> loadable = new Loadable<>(loader);
     this.server = ModelServer.open(loadable, options.serving(), scope::nowNanos, timer);
     registrations.add(environment.metrics().include(server.measuredAs(KIND)::samples));
@@ -99,7 +100,8 @@ public final class ModelRegistry<I, O> implements Lifecycle {
     this.replica =
         new Replica(
             onChange ->
-                new ServedModel.Host(environment, scope, timer, files, server, loadable, onChange),
+                new ServedModel.Host(
+                    environment, scope, timer, files, marks, server, loadable, onChange),
             catalog,
             options.served());
     scope.execute(replica::begin);
@@ -358,9 +360,9 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   }
 
   /**
-   * Completes when this node has a version of each released model that it serves. After a restart
-   * it needs no other node, and the versions may be out of date; {@link Cluster#ready} also waits
-   * for the present state.
+   * Completes when this node has a version of each released model that it serves, and has tried to
+   * load the candidates that have users. After a restart it needs no other node, and the versions
+   * may be out of date; {@link Cluster#ready} also waits for the present state.
    */
   @Override
   public CompletableFuture<Void> ready() {

@@ -17,6 +17,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -43,6 +44,7 @@ final class ServedModel {
       Scope scope,
       NodeTimer timer,
       VersionFiles files,
+      LoadMarks marks,
       ModelServer<?, ?> server,
       Loadable<?, ?> loadable,
       Runnable onChange) {}
@@ -73,6 +75,9 @@ final class ServedModel {
   private Optional<String> serving = Optional.empty();
   private Optional<Trial> trial = Optional.empty();
 
+  /** True once the node has served, and has tried to load each version that had users then. */
+  private boolean hasStarted;
+
   ServedModel(Host host, String name, boolean isServed) {
     this.host = host;
     this.name = name;
@@ -92,6 +97,8 @@ final class ServedModel {
     }
     entry = next;
     choose();
+    hasStarted |=
+        serving.isPresent() && missing().stream().allMatch(version -> failuresOf(version) > 0);
     Set<String> wanted = wanted();
     for (String version : wanted) {
       Slot slot = slots.computeIfAbsent(version, first -> new Slot());
@@ -158,12 +165,16 @@ final class ServedModel {
             ? fetched
             : fetched
                 .thenCompose(info -> host.files().open(name, version, info))
-                .thenCompose(
-                    files -> {
-                      host.loadable().add(files);
-                      return host.server().load(name, version);
-                    });
+                .thenComposeAsync(this::load, host.scope());
     host.scope().then(done, (value, failure) -> loaded(version, id, slot, failure));
+  }
+
+  private CompletableFuture<Void> load(ModelFiles files) {
+    host.loadable().add(files);
+    Supplier<CompletableFuture<Void>> load = () -> host.server().load(name, files.version());
+    return entry.candidate().equals(Optional.of(files.version()))
+        ? host.marks().around(name, entry.releases(), load)
+        : load.get();
   }
 
   private void loaded(String version, CheckpointId id, Slot slot, Throwable failure) {
@@ -209,7 +220,7 @@ final class ServedModel {
 
   /** Returns whether this node has a version for the model's users, or needs none. */
   boolean isReady() {
-    return !isServed || entry.main().isEmpty() || serving.isPresent();
+    return !isServed || entry.main().isEmpty() || hasStarted && serving.isPresent();
   }
 
   /** Returns whether this node serves the main version, or has failed to load it. */

@@ -55,7 +55,7 @@ class ModelRegistryTest {
           .hasMessageContaining("no version two");
       int before = all.shards("a").size();
       all.run(61);
-      assertThat(all.shards("a")).hasSize(before - 1);
+      assertThat(all.shards("a")).hasSize(before - 2);
       all.publish("two");
       all.await(all.on("c").release(MODEL, "two", AT_ONCE));
       assertThat(all.predict("c")).isEqualTo("two");
@@ -157,6 +157,55 @@ class ModelRegistryTest {
         all.run(1);
       }
       assertThat(all.status("a").main()).contains("two");
+    }
+  }
+
+  @Test
+  void a_restarted_replica_is_ready_once_the_users_of_a_split_get_their_version() {
+    try (Replicas all = Replicas.of("a", "b", "c")) {
+      all.release("one");
+      all.publish("vast");
+      all.await(all.first().split(MODEL, "vast", 100));
+
+      for (int restart = 0; restart < 3; restart++) {
+        all.run(1);
+        all.node("c").kill();
+        all.node("c").restart();
+        all.await(all.on("c").ready());
+
+        assertThat(all.predict("c")).isEqualTo("vast");
+      }
+    }
+  }
+
+  @Test
+  void a_version_whose_load_ends_the_process_is_rolled_back() {
+    try (Replicas all = Replicas.of("a", "b", "c")) {
+      all.release("one");
+      all.publish("fatal");
+
+      all.first().release(MODEL, "fatal");
+      all.run(40);
+
+      assertThat(all.running()).hasSize(3);
+      assertThat(all.status("a").candidate()).isEmpty();
+      assertThat(all.predict("a")).isEqualTo("one");
+      all.publish("two");
+      all.await(all.first().release(MODEL, "two", AT_ONCE));
+      assertThat(all.node("a").disk().paths()).noneMatch(path -> path.contains("loading/ranker/"));
+    }
+  }
+
+  @Test
+  void the_files_of_a_refused_publication_are_deleted_within_a_minute() {
+    try (Replicas all = Replicas.of("a", "b", "c")) {
+      all.release("one");
+      List<String> before = all.shards("a");
+      all.failureOf(all.first().publish(MODEL, "one", content("other", 100)));
+
+      all.run(61);
+
+      assertThat(all.running()).allSatisfy(name -> assertThat(all.shards(name)).isEqualTo(before));
     }
   }
 

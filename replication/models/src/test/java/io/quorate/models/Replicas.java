@@ -98,6 +98,14 @@ final class Replicas implements AutoCloseable {
     try (InputStream in = files.open(files.names().get(0))) {
       word = new String(in.readNBytes(16), StandardCharsets.ISO_8859_1).split(" ")[0];
     }
+    if (word.equals("fatal")) {
+      // As a native library that runs out of memory, under a supervisor.
+      sim.at(Duration.ofMillis(1), node(node)::kill);
+      sim.at(Duration.ofSeconds(1), node(node)::restart);
+    }
+    if (word.equals("fatal") || word.equals("vast")) {
+      sim.takeTime(Duration.ofSeconds(3));
+    }
     if (word.equals("broken") || unable.contains(node)) {
       throw new IOException("not a model");
     }
