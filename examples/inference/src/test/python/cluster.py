@@ -114,6 +114,7 @@ class Node:
             except Exception as failure:
                 if self.is_running:
                     failures.append(f"{self.name}: {failure!r}")
+        client.close()
 
     def kill(self):
         self.is_running = False

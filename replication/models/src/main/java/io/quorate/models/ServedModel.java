@@ -183,7 +183,8 @@ final class ServedModel {
     }
     slot.isBusy = false;
     if (failure != null) {
-      slot.problem = Text.excerpt(Failures.reason(failure), 300);
+      slot.problem =
+          Text.excerpt(host.files().withoutFolder(Failures.reason(failure), name, version), 300);
       slot.retryNanos =
           host.scope().nowNanos() + (SECOND_NANOS << Math.min(slot.failures, MAX_DOUBLINGS));
       if (slot.failures++ == 0) {

@@ -212,6 +212,14 @@ final class VersionFiles {
     deleteSoon(folderOf(name, version));
   }
 
+  /** Removes the folder of {@link #open} from a loader's message, to leave room for the cause. */
+  String withoutFolder(String message, String name, String version) {
+    return storage
+        .locate(folderOf(name, version))
+        .map(folder -> message.replace(folder + folder.getFileSystem().getSeparator(), ""))
+        .orElse(message);
+  }
+
   private static String folderOf(String name, String version) {
     return WORK + "/open/" + name + "/" + version;
   }

@@ -1,6 +1,7 @@
 package io.quorate.models;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
@@ -64,6 +65,25 @@ class RealFilesTest {
           .isEqualTo("single");
       assertThat(models.answer("folder", "", "variables/data", Deadline.none()).join())
           .isEqualTo(new ModelRegistry.Answer<>("1", "weights"));
+    }
+  }
+
+  @Test
+  void the_reason_for_a_rollback_names_the_file_without_the_folder_of_the_node()
+      throws IOException {
+    Path file = Files.writeString(directory.resolve("ranker.onnx"), "half");
+    try (Cluster cluster = start()) {
+      ModelRegistry<String, String> models =
+          ModelRegistry.open(
+              cluster,
+              files -> {
+                throw new IOException("cannot load " + files.path() + ": it is truncated");
+              });
+      cluster.ready().join();
+      models.publish("ranker", "1", file).join();
+
+      assertThatThrownBy(models.release("ranker", "1")::join)
+          .hasMessageContaining("cannot load ranker.onnx: it is truncated");
     }
   }
 }
