@@ -101,7 +101,15 @@ public final class ModelRegistry<I, O> implements Lifecycle {
         new Replica(
             onChange ->
                 new ServedModel.Host(
-                    environment, scope, timer, files, marks, server, loadable, onChange),
+                    environment,
+                    scope,
+                    timer,
+                    files,
+                    marks,
+                    server,
+                    options.serving().maxBytes(),
+                    loadable,
+                    onChange),
             catalog,
             options.served());
     scope.execute(replica::begin);

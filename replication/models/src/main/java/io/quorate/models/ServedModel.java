@@ -1,6 +1,7 @@
 package io.quorate.models;
 
 import io.quorate.core.Environment;
+import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
@@ -46,6 +47,7 @@ final class ServedModel {
       VersionFiles files,
       LoadMarks marks,
       ModelServer<?, ?> server,
+      long memoryBytes,
       Loadable<?, ?> loadable,
       Runnable onChange) {}
 
@@ -172,9 +174,33 @@ final class ServedModel {
   private CompletableFuture<Void> load(ModelFiles files) {
     host.loadable().add(files);
     Supplier<CompletableFuture<Void>> load = () -> host.server().load(name, files.version());
-    return entry.candidate().equals(Optional.of(files.version()))
-        ? host.marks().around(name, entry.releases(), load)
-        : load.get();
+    Optional<Release> release =
+        entry.release().filter(now -> now.version().equals(files.version()));
+    if (release.isEmpty()) {
+      return load.get();
+    }
+    if (!release.get().options().steps().isEmpty()) {
+      requireRoomBesideMain(files.bytes());
+    }
+    return host.marks().around(name, release.get().id(), load);
+  }
+
+  /** Two versions that share the users would otherwise displace each other, while calls wait. */
+  private void requireRoomBesideMain(long bytes) {
+    for (ModelServer.Loaded other : host.server().loaded()) {
+      if (other.name().equals(name)
+          && entry.isMain(other.version())
+          && other.bytes() + bytes > host.memoryBytes()) {
+        throw new RefusedException(
+            "it needs "
+                + (other.bytes() + bytes)
+                + " bytes together with version "
+                + other.version()
+                + ", but the limit is "
+                + host.memoryBytes()
+                + "; give the models more memory");
+      }
+    }
   }
 
   private void loaded(String version, CheckpointId id, Slot slot, Throwable failure) {

@@ -10,6 +10,7 @@ import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.checkpoint.SaveProgress;
 import io.quorate.replication.checkpoint.ShardSource;
+import io.quorate.resilience.serving.ServingOptions;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -193,6 +194,21 @@ class ModelRegistryTest {
       all.publish("two");
       all.await(all.first().release(MODEL, "two", AT_ONCE));
       assertThat(all.node("a").disk().paths()).noneMatch(path -> path.contains("loading/ranker/"));
+    }
+  }
+
+  @Test
+  void a_version_that_does_not_fit_beside_the_main_one_gets_no_share_of_the_users() {
+    RegistryOptions options = RegistryOptions.defaults().withServing(ServingOptions.memory(150));
+    try (Replicas all = new Replicas(1, List.of("a"), options)) {
+      all.release("one");
+      all.publish("two");
+
+      assertThat(all.failureOf(all.first().release(MODEL, "two")))
+          .hasMessageContaining("200 bytes together with version one, but the limit is 150");
+
+      all.await(all.first().release(MODEL, "two", AT_ONCE));
+      assertThat(all.predict("a")).isEqualTo("two");
     }
   }
 
