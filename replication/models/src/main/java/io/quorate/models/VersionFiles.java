@@ -304,13 +304,11 @@ final class VersionFiles {
         .thenComposeAsync(
             content -> {
               long sinceNanos = unnamedNanos.computeIfAbsent(info.id(), first -> scope.nowNanos());
-              boolean wasRefused =
-                  content.filter(named -> !named.digest().equals(digestOf(info))).isPresent();
               boolean isOver =
                   content
                       .filter(named -> named.files().equals(info.id()))
                       .map(Catalog.Content::dropped)
-                      .orElse(wasRefused || scope.nowNanos() - sinceNanos > UNNAMED_NANOS);
+                      .orElse(scope.nowNanos() - sinceNanos > UNNAMED_NANOS);
               return isOver ? checkpoints.delete(info.id()) : CompletableFuture.allOf();
             },
             scope);

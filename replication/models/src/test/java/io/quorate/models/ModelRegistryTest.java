@@ -56,7 +56,7 @@ class ModelRegistryTest {
           .hasMessageContaining("no version two");
       int before = all.shards("a").size();
       all.run(61);
-      assertThat(all.shards("a")).hasSize(before - 2);
+      assertThat(all.shards("a")).hasSize(before - 1);
       all.publish("two");
       all.await(all.on("c").release(MODEL, "two", AT_ONCE));
       assertThat(all.predict("c")).isEqualTo("two");
@@ -209,19 +209,6 @@ class ModelRegistryTest {
 
       all.await(all.first().release(MODEL, "two", AT_ONCE));
       assertThat(all.predict("a")).isEqualTo("two");
-    }
-  }
-
-  @Test
-  void the_files_of_a_refused_publication_are_deleted_within_a_minute() {
-    try (Replicas all = Replicas.of("a", "b", "c")) {
-      all.release("one");
-      List<String> before = all.shards("a");
-      all.failureOf(all.first().publish(MODEL, "one", content("other", 100)));
-
-      all.run(61);
-
-      assertThat(all.running()).allSatisfy(name -> assertThat(all.shards(name)).isEqualTo(before));
     }
   }
 
