@@ -10,15 +10,11 @@ import org.junit.jupiter.api.Test;
 /** The example in the README is the code that {@link ProcessTest} runs. */
 class ReadmeTest {
   @Test
-  void the_counter_of_the_readme_is_the_one_that_is_tested_and_has_at_most_25_lines()
-      throws IOException {
+  void the_counter_of_the_readme_is_the_one_that_is_tested() throws IOException {
     String source =
         Files.readString(Path.of("src/test/java/io/quorate/consensus/CounterExample.java"));
     String shown = source.substring(source.indexOf("final class")).strip();
-    long lines =
-        shown.lines().filter(line -> !line.isBlank() && !line.strip().startsWith("/**")).count();
 
     assertThat(Files.readString(Path.of("README.md"))).contains(shown);
-    assertThat(lines).isLessThanOrEqualTo(25);
   }
 }

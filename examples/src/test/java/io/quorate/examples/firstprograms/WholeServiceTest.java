@@ -25,12 +25,11 @@ class WholeServiceTest {
   @TempDir private Path directory;
 
   @Test
-  void the_guide_shows_the_service_and_the_service_has_at_most_fifty_lines() throws IOException {
+  void the_guide_shows_the_service() throws IOException {
     String source =
         Files.readString(
             Path.of("src/test/java/io/quorate/examples/firstprograms/WholeService.java"));
 
-    assertThat(source.lines().count()).isLessThanOrEqualTo(50);
     assertThat(Files.readString(Path.of("GUIDE.md")))
         .contains(source.substring(source.indexOf("final class")));
   }

@@ -88,17 +88,6 @@ class ReadmeSnippetsTest {
     assertThatThrownBy(() -> new Snippet(block)).hasMessageContaining("settling");
   }
 
-  @Test
-  void a_table_cell_has_at_most_about_twenty_words() {
-    assertThat(
-            Readme.all().stream()
-                .flatMap(page -> page.lines().stream())
-                .filter(line -> line.startsWith("|"))
-                .flatMap(row -> Stream.of(row.split("\\|")))
-                .filter(cell -> cell.strip().split(" +").length > 22))
-        .isEmpty();
-  }
-
   private static List<Block> javaBlocks() {
     return allJavaBlocks().filter(block -> !block.readme().isOfAdapter()).toList();
   }

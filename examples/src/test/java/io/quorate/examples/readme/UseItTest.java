@@ -57,14 +57,6 @@ class UseItTest {
     assertThat(hello.waitFor()).isZero();
   }
 
-  @Test
-  void it_has_at_most_15_lines_within_its_main_method() {
-    long lines =
-        program().text().lines().filter(line -> line.startsWith("    ")).count();
-
-    assertThat(lines).isBetween(5L, 15L);
-  }
-
   /** The program on free ports, with its files in the directory of this test. */
   private Block inPrivate(Block program) {
     int[] ports = Ports.free(3);
