@@ -3,11 +3,10 @@ package io.quorate.examples.readme;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.math.BigDecimal;
-import java.math.RoundingMode;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.regex.MatchResult;
+import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
@@ -22,84 +21,83 @@ class ReadmeFiguresTest {
   void every_figure_equals_its_source() {
     assertThat(rows()).isNotEmpty();
     for (List<String> row : rows()) {
-      assertThat(numbers(row.get(RESULT))).as(row.get(0)).isEqualTo(measured(row));
+      assertThat(numbers(row.get(RESULT))).as(row.get(0)).isEqualTo(measured(row, line -> line));
     }
   }
 
   @Test
-  void a_change_of_any_figure_is_found() {
+  void a_change_of_any_figure_in_its_source_table_is_found() {
     for (List<String> row : rows()) {
-      String result = row.get(RESULT);
-      List<MatchResult> figures = NUMBER.matcher(result).results().toList();
+      List<BigDecimal> figures = numbers(row.get(RESULT));
       assertThat(figures).as(row.get(0)).isNotEmpty();
-      for (MatchResult figure : figures) {
-        String changed = new StringBuilder(result).insert(figure.start(), '1').toString();
+      for (BigDecimal figure : figures) {
+        List<BigDecimal> changed =
+            measured(row, line -> line.replace("| " + figure + " |", "| 1" + figure + " |"));
 
-        assertThat(numbers(changed)).as(changed).isNotEqualTo(measured(row));
+        assertThat(changed)
+            .as(row.get(0))
+            .contains(new BigDecimal("1" + figure))
+            .isNotEqualTo(figures);
       }
     }
   }
 
+  @Test
+  void a_range_that_includes_one_is_called_a_tie() {
+    assertThat(rows())
+        .map(row -> row.get(RESULT))
+        .filteredOn(result -> result.contains(" to "))
+        .isNotEmpty()
+        .allSatisfy(
+            result -> {
+              List<BigDecimal> figures = numbers(result);
+              assertThat(result.startsWith("tie"))
+                  .isEqualTo(
+                      figures.get(1).doubleValue() <= 1 && figures.get(2).doubleValue() >= 1);
+            });
+  }
+
   /** The rows of the performance table, without its header. */
   private static List<List<String>> rows() {
-    return Section.of("README.md", "performance").rows().stream().map(Row::cells).toList();
+    return Section.of("README.md", "performance", line -> line).rows().stream()
+        .map(Row::cells)
+        .toList();
   }
 
   /** The figures that a row must show, in their order. */
-  private static List<BigDecimal> measured(List<String> row) {
+  private static List<BigDecimal> measured(List<String> row, UnaryOperator<String> edit) {
     Matcher link = LINK.matcher(row.get(0));
     assertThat(link.matches()).as("'%s' links to a section", row.get(0)).isTrue();
-    Section source = Section.of(link.group(2), link.group(3));
+    Section source = Section.of(link.group(2), link.group(3), edit);
     return switch (link.group(1)) {
-      case "call through a closed circuit breaker" -> breaker(source);
-      case "linearizable quorum store, fsynced, 50 % reads, 256 in flight" -> quorum(source);
-      case "Raft writes of 100 B, fsynced, 64 in flight" -> puts(source, "64");
-      case "the same, one at a time" -> puts(source, "1");
-      case "linearizable reads, 256 in flight" -> reads(source);
-      case "rows of a parameter table, fetched and updated, one copy" -> parameters(source);
-      case "durable topic, 4,096 messages of 100 B, 1 KiB or 16 KiB in flight" -> topics(source);
-      case "longest wait for a quorum store with a frozen replica" -> longestWaits(source);
+      case "separate processes: quorum store, fsynced, YCSB A" ->
+          range(source.with("hazelcast, ops/s").row("YCSB A, 1000 B"));
+      case "separate, new processes: Raft writes of 100 B, fsynced" ->
+          range(source.row("young: puts, 100 B"));
+      case "one warm JVM: quorum store, fsynced, 50 % reads, 256 in flight" ->
+          range(source.row("50 % reads, 100 B", "256"));
+      case "one warm JVM: Raft writes of 100 B, fsynced, 64 in flight" ->
+          range(source.row("puts, 100 B", "64"));
+      case "the same, one at a time" -> range(source.row("puts, 100 B", "1"));
+      case "one warm JVM: linearizable reads, 256 in flight" ->
+          range(source.row("linearizable reads, 100 B", "256"));
+      case "durable topic, messages of 100 B, tuned" ->
+          range(source.row("messages, 100 B", "4096"));
+      case "closed circuit breaker that times each call, best of eight iterations" ->
+          figures(
+              source.row("closed breaker, failure rate and slow calls"), "Quorate", "resilience4j");
+      case "longest wait for a quorum store after a replica is killed, one run" ->
+          figures(source.row("a member is killed"), "Quorate, ms", "Hazelcast, ms");
       default -> throw new AssertionError("add the source cells of '" + link.group(1) + "' here");
     };
   }
 
-  private static List<BigDecimal> breaker(Section source) {
-    Row row = source.row("closed breaker, failure rate");
-    return List.of(row.figure("Quorate"), row.figure("resilience4j"));
+  private static List<BigDecimal> range(Row row) {
+    return figures(row, "ratio", "lowest", "highest");
   }
 
-  private static List<BigDecimal> quorum(Section source) {
-    return List.of(source.row("50 % reads, 100 B", "256").figure("ratio"));
-  }
-
-  private static List<BigDecimal> puts(Section source, String inFlight) {
-    return List.of(source.row("puts, 100 B", inFlight).figure("ratio"));
-  }
-
-  private static List<BigDecimal> reads(Section source) {
-    Row best = source.row("linearizable reads, 100 B", "256");
-    assertThat(best.cell("best peer")).startsWith("microraft");
-    Row other = source.row("sofa-jraft", "linearizable reads, 100 B", "256");
-    return List.of(other.figure("ratio"), best.figure("ratio"));
-  }
-
-  private static List<BigDecimal> parameters(Section source) {
-    BigDecimal own = source.row("`ParameterStore`, one copy").figure("rows/s");
-    BigDecimal peer = source.row("Hazelcast `IMap`, no backup").figure("rows/s");
-    return List.of(own.divide(peer, 1, RoundingMode.HALF_UP));
-  }
-
-  private static List<BigDecimal> topics(Section source) {
-    List<BigDecimal> ratios = new ArrayList<>();
-    for (String size : List.of("100 B", "1 KiB", "16 KiB")) {
-      ratios.add(source.row("messages, " + size, "4096").figure("ratio"));
-    }
-    return ratios;
-  }
-
-  private static List<BigDecimal> longestWaits(Section source) {
-    Row row = source.row("a member is frozen");
-    return List.of(row.figure("Quorate, ms"), row.figure("Hazelcast, ms"));
+  private static List<BigDecimal> figures(Row row, String... columns) {
+    return Arrays.stream(columns).map(row::figure).toList();
   }
 
   private static List<BigDecimal> numbers(String text) {
@@ -130,7 +128,7 @@ class ReadmeFiguresTest {
 
   /** The rows of all tables between a heading and the next heading. */
   private record Section(List<Row> rows) {
-    static Section of(String path, String anchor) {
+    static Section of(String path, String anchor, UnaryOperator<String> edit) {
       List<Row> rows = new ArrayList<>();
       List<String> columns = List.of();
       boolean inside = false;
@@ -142,7 +140,7 @@ class ReadmeFiguresTest {
         } else if (columns.isEmpty()) {
           columns = cells(line);
         } else if (!line.matches("[|: -]+")) {
-          rows.add(new Row(columns, cells(line)));
+          rows.add(new Row(columns, cells(edit.apply(line))));
         }
       }
       return new Section(rows);
@@ -150,6 +148,11 @@ class ReadmeFiguresTest {
 
     private static List<String> cells(String line) {
       return Arrays.stream(line.substring(1).split("\\|")).map(String::strip).toList();
+    }
+
+    /** The rows of the tables that have this column. */
+    Section with(String column) {
+      return new Section(rows.stream().filter(row -> row.columns().contains(column)).toList());
     }
 
     /** The only row that begins with these cells. */
