@@ -7,4 +7,10 @@ package io.quorate.consensus.replica;
 public interface Awaited {
   /** The additional time to wait for the result if the command may be in the log; 0 for none. */
   long extraNanos();
+
+  /**
+   * Returns whether the command renews or releases a lease. It then passes the commands that wait
+   * at its sender, and is never refused for overload.
+   */
+  boolean isUrgent();
 }

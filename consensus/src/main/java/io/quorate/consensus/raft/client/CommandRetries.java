@@ -80,6 +80,10 @@ public final class CommandRetries<C, R> {
   private volatile boolean shortened;
 
   private final Deque<Operation<R>> ready = new ArrayDeque<>();
+
+  /** Commands that are sent before {@link #ready}, even if there is no room. */
+  private final List<Operation<R>> urgent = new ArrayList<>();
+
   private final CommandWindow window;
   private final Wakeup roomFreed;
 
@@ -194,8 +198,9 @@ public final class CommandRetries<C, R> {
     Operation<R> operation = new Operation<>(this, bytes, deadlineNanos, answer);
     if (command instanceof Awaited awaited) {
       operation.extraNanos = awaited.extraNanos();
+      operation.urgent = awaited.isUrgent();
     }
-    String refusal = takeRoom(operation, frees || operations.isClosed());
+    String refusal = takeRoom(operation, frees || operation.urgent || operations.isClosed());
     if (refusal.isEmpty()) {
       operations.submit(operation);
     } else {
@@ -209,7 +214,9 @@ public final class CommandRetries<C, R> {
     int length = operation.command.length;
     long maxBytes = options.maxQueuedBytes();
     String refusal = "";
-    if (!operations.admit(operation, length + OVERHEAD_BYTES, maxBytes + OVERHEAD_BYTES)) {
+    // Each lease has one renewal under way, which bounds the urgent commands.
+    long allowedBytes = operation.urgent ? Long.MAX_VALUE : maxBytes + OVERHEAD_BYTES;
+    if (!operations.admit(operation, length + OVERHEAD_BYTES, allowedBytes)) {
       refusal = "more than " + maxBytes + " bytes are waiting";
     } else if (frees) {
       memory.add(length + MEMORY_BYTES);
@@ -271,7 +278,7 @@ public final class CommandRetries<C, R> {
       if (operation.underWay) {
         operation.underWay = false;
         operation.uncertain = true;
-        ready.add(operation);
+        enqueue(operation);
       }
     }
     unsorted = true;
@@ -318,6 +325,7 @@ public final class CommandRetries<C, R> {
   public void close(OperationException cause) {
     operations.close(cause.getMessage(), cause);
     ready.clear();
+    urgent.clear();
   }
 
   public void ended(Operation<R> operation, boolean successful) {
@@ -371,7 +379,7 @@ public final class CommandRetries<C, R> {
       operation.sequence = nextSequence++;
       operations.add(operation);
     }
-    ready.add(operation);
+    enqueue(operation);
     unsorted = true;
   }
 
@@ -391,8 +399,12 @@ public final class CommandRetries<C, R> {
 
   private void begin(List<Operation<R>> arrived) {
     arrived.forEach(operation -> operation.sequence = nextSequence++);
-    ready.addAll(arrived);
+    arrived.forEach(this::enqueue);
     proceed();
+  }
+
+  private void enqueue(Operation<R> operation) {
+    (operation.urgent ? urgent : ready).add(operation);
   }
 
   private void drain() {
@@ -402,7 +414,7 @@ public final class CommandRetries<C, R> {
 
   private void proceed() {
     held = false;
-    if (!ready.isEmpty() && !isPaused(routes.nowNanos())) {
+    if (!(ready.isEmpty() && urgent.isEmpty()) && !isPaused(routes.nowNanos())) {
       routes.leader().ifPresent(this::sendReady);
     }
     if (operations.oldest() != null) {
@@ -427,7 +439,9 @@ public final class CommandRetries<C, R> {
     held = true;
     long roomBytes = window.roomBytes(nowNanos);
     // A command that is refused at once returns to the queue, and must not be sent again now.
-    List<Operation<R>> sending = new ArrayList<>(ready.size());
+    List<Operation<R>> sending = new ArrayList<>(urgent);
+    sending.removeIf(Operation::isDone);
+    urgent.clear();
     for (Operation<R> next = ready.peek(); next != null; next = ready.peek()) {
       if (next.isDone()) {
         ready.remove();

@@ -21,6 +21,9 @@ public final class Operation<R> extends InFlight.Operation implements Completion
   /** The time by which the deadline may still be extended, see {@link Awaited}. */
   long extraNanos;
 
+  /** See {@link Awaited#isUrgent}. */
+  boolean urgent;
+
   public long session;
   public long sequence;
 

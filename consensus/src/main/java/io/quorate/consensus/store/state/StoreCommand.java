@@ -234,6 +234,12 @@ public record StoreCommand(
     return ttlMillis == 0 ? 0 : TimeUnit.MILLISECONDS.toNanos(ttlMillis + OUTAGE_MILLIS);
   }
 
+  /** Only the library names a log, so the order of an application's own writes is kept. */
+  @Override
+  public boolean isUrgent() {
+    return logId != ANY_LOG && !evenIfFull && frees();
+  }
+
   private boolean renews(Change change) {
     return change.ttlMillis() != 0
         && conditions.stream()

@@ -6,6 +6,9 @@ import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.apply.Completion;
 import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.Proposal;
+import io.quorate.consensus.store.state.Change;
+import io.quorate.consensus.store.state.Condition;
+import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
@@ -92,6 +95,39 @@ class HeldCommandsTest {
     simulation.run(Duration.ofMillis(10));
 
     assertThat(sequences).startsWith(1L, 2L, 3L, 1L, 2L, 3L);
+  }
+
+  @Test
+  void a_renewal_passes_a_full_queue() {
+    CommandRetries<StoreCommand, Long> commands =
+        new CommandRetries<>(
+            new Leader(),
+            environment.eventLoop("raft"),
+            StoreCommand.CODEC,
+            true,
+            RaftOptions.defaults());
+    byte[] key = {1};
+    List<Throwable> refusals = new ArrayList<>();
+    for (int bytes = 1 << 20; bytes > 0; bytes /= 2) {
+      StoreCommand put =
+          new StoreCommand(List.of(), List.of(new Change(key, new byte[bytes], 0)), List.of());
+      for (refusals.clear(); refusals.isEmpty(); ) {
+        commands.submit(put, false, (result, failure) -> refusals.add(failure));
+      }
+    }
+    simulation.run(Duration.ofMillis(10));
+    assertThat(sequences).containsExactly(1L);
+
+    List<Condition> held = List.of(new Condition(key, Condition.Kind.VERSION, 7));
+    List<Long> results = new ArrayList<>();
+    commands.submit(
+        new StoreCommand(held, List.of(new Change(key, key, 1_000)), List.of(), 0),
+        false,
+        (result, failure) -> results.add(result));
+    simulation.run(Duration.ofMillis(10));
+    underWay.get(1).applied(8, 8L);
+
+    assertThat(results).containsExactly(8L);
   }
 
   @Test
