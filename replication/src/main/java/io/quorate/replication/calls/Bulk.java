@@ -1,5 +1,8 @@
 package io.quorate.replication.calls;
 
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.OperationException;
+import io.quorate.core.callback.Failures;
 import java.util.Iterator;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -23,6 +26,12 @@ public final class Bulk<T> {
 
   private volatile Throwable failure;
 
+  /** True if the operations change the store. Set before the first one starts. */
+  private boolean writes;
+
+  /** True once an operation has succeeded, or has ended with an unknown outcome. */
+  private volatile boolean tookEffect;
+
   private Bulk(
       Iterator<? extends T> all,
       IntPredicate hasRoom,
@@ -37,6 +46,21 @@ public final class Bulk<T> {
     return done;
   }
 
+  private CompletableFuture<Void> runWrites() {
+    writes = true;
+    return run();
+  }
+
+  private Throwable overallFailure() {
+    if (!writes || !tookEffect || !OperationException.hadNoEffect(failure)) {
+      return failure;
+    }
+    Throwable cause = Failures.cause(failure);
+    return new IndeterminateException(
+        "some entries may have been written, and another was refused: " + cause.getMessage(),
+        cause);
+  }
+
   private void more() {
     if (asked.getAndIncrement() != 0) {
       return;
@@ -48,7 +72,7 @@ public final class Bulk<T> {
         begin(rest.next()).whenComplete(this::ended);
       }
       if (inFlight.get() == 0 && failure != null) {
-        done.completeExceptionally(failure);
+        done.completeExceptionally(overallFailure());
       } else if (inFlight.get() == 0 && !rest.hasNext()) {
         done.complete(null);
       }
@@ -66,6 +90,9 @@ public final class Bulk<T> {
   }
 
   private void ended(Object value, Throwable problem) {
+    if (problem == null || !OperationException.hadNoEffect(problem)) {
+      tookEffect = true;
+    }
     if (problem != null && failure == null) {
       failure = problem;
     }
@@ -82,6 +109,21 @@ public final class Bulk<T> {
   public static <T> CompletableFuture<Void> each(
       Iterable<? extends T> all, Function<T, CompletableFuture<?>> operation) {
     return new Bulk<T>(all.iterator(), count -> count < AT_ONCE, operation).run();
+  }
+
+  /**
+   * As {@link #each(Iterable, Function)}, for writes. If any write may have taken effect, a refusal
+   * of another one is reported as an {@link IndeterminateException}.
+   */
+  public static <T> CompletableFuture<Void> write(
+      Iterable<? extends T> all, Function<T, CompletableFuture<?>> operation) {
+    return new Bulk<T>(all.iterator(), count -> count < AT_ONCE, operation).runWrites();
+  }
+
+  /** As {@link #write(Iterable, Function)}, for writes that {@code pace} counts. */
+  public static <T> CompletableFuture<Void> write(
+      Iterator<? extends T> all, BulkWindow pace, Function<T, CompletableFuture<?>> operation) {
+    return new Bulk<T>(all, count -> count == 0 || pace.hasRoom(count), operation).runWrites();
   }
 
   /** As {@link #each(Iterable, Function)}, for operations that {@code pace} counts. */

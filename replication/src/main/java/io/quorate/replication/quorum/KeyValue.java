@@ -71,7 +71,7 @@ public interface KeyValue<K, V> extends AutoCloseable {
    * @param entries is copied, but its keys and values must not change until the future completes
    */
   default CompletableFuture<Void> putAll(Map<? extends K, ? extends V> entries) {
-    return Bulk.each(copyOf(entries), entry -> put(entry.getKey(), entry.getValue()));
+    return Bulk.write(copyOf(entries), entry -> put(entry.getKey(), entry.getValue()));
   }
 
   /**
@@ -81,7 +81,7 @@ public interface KeyValue<K, V> extends AutoCloseable {
   default CompletableFuture<Void> putAll(
       Map<? extends K, ? extends V> entries, WriteOptions options) {
     required("options", options);
-    return Bulk.each(copyOf(entries), entry -> put(entry.getKey(), entry.getValue(), options));
+    return Bulk.write(copyOf(entries), entry -> put(entry.getKey(), entry.getValue(), options));
   }
 
   private List<Map.Entry<K, V>> copyOf(Map<? extends K, ? extends V> entries) {

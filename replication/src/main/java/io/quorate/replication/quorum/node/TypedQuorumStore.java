@@ -273,7 +273,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     required("entries", entries)
         .forEach((key, value) -> copy.add(new SimpleImmutableEntry<>(key, value)));
     BulkWindow pace = new BulkWindow(environment, this.options.limits().maxOperations());
-    return Bulk.each(
+    return Bulk.write(
         copy.iterator(),
         pace,
         (Map.Entry<K, V> entry) -> {
