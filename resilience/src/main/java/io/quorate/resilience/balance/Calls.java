@@ -206,6 +206,10 @@ final class Calls<T> {
     if (!soaks.isEmpty()) {
       soaks.forEach(soak -> soak.add(member.target, verdict, nowNanos));
     }
+    if (member.needsReview()) {
+      // Not left to the next sweep: a replica that rejects at once takes many calls until then.
+      roster.reviewProof(member);
+    }
     boolean success = verdict == Verdict.ANSWERED;
     if (!success && !verdict.isAgainstTarget()) {
       return;

@@ -96,6 +96,9 @@ final class Member<T> {
   boolean spared;
   /** True if most recent calls were {@link #fruitless}: its latency and load then mean little. */
   boolean isMostlyFruitless;
+
+/** True if calls were fruitless, and none has given it a latency: it would look the fastest. */
+volatile boolean isUnproven;
   boolean ramping;
   long rampFromNanos;
   long rampNanos;
@@ -178,7 +181,19 @@ final class Member<T> {
     return lastFailures + failuresSinceJudged();
   }
 
-  /** Updates {@link #isMostlyFruitless} after enough calls; returns whether it has changed. */
+  /** Returns whether {@link #isUnproven} is out of date. */
+boolean needsReview() {
+return isUnproven != (!latency.isKnown() && fruitless.get() > 0);
+}
+
+/** Updates {@link #isUnproven}; returns whether it has changed. */
+boolean reviewProof() {
+boolean changed = needsReview();
+isUnproven ^= changed;
+return changed;
+}
+
+/** Updates {@link #isMostlyFruitless} after enough calls; returns whether it has changed. */
   boolean reviewFruitless() {
     long fruitlessNow = fruitless.get();
     long usefulNow = answered() - ignored.get();

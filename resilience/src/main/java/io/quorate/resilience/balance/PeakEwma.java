@@ -120,7 +120,12 @@ final class PeakEwma {
         && !WORD.compareAndSet(this, seen, pack(nanosOf(seen), (int) seen - ticks)));
   }
 
-  /** The average as last recorded; 0 if nothing is known. */
+  /** Returns whether a latency was ever recorded or assumed. */
+boolean isKnown() {
+return word != 0;
+}
+
+/** The average as last recorded; 0 if nothing is known. */
   float nanos() {
     return nanosOf(word);
   }

@@ -379,7 +379,12 @@ final class Roster<T> {
     change(nowNanos -> ejections.decideProbation(member, success, startNanos, endNanos, nowNanos));
   }
 
-  /** As {@link Ejections#ejectIfFailing}. */
+  /** As {@link Member#reviewProof}. */
+void reviewProof(Member<T> member) {
+change(nowNanos -> member.reviewProof());
+}
+
+/** As {@link Ejections#ejectIfFailing}. */
   void ejectIfFailing(Member<T> member) {
     change(nowNanos -> ejections.ejectIfFailing(member, nowNanos));
   }

@@ -14,6 +14,9 @@ final class SlowStart {
    */
   private static final double OWN_SHARE_ONLY = Math.nextDown(1.0);
 
+  /** The ramp of a replica that has rejected calls and answered none. */
+  private static final double UNPROVEN = 0.25;
+
   private final long slowStartNanos;
   private volatile boolean everUsed;
 
@@ -39,7 +42,7 @@ final class SlowStart {
   /** The share of its weight that {@code member} has now. */
   double ramp(Member<?> member, long nowNanos) {
     if (!member.ramping) {
-      return member.isMostlyFruitless ? OWN_SHARE_ONLY : 1;
+      return member.isUnproven ? UNPROVEN : member.isMostlyFruitless ? OWN_SHARE_ONLY : 1;
     }
     double progress = (double) (nowNanos - member.rampFromNanos) / member.rampNanos;
     return Math.max(FIRST_RAMP, Math.min(1, progress));

@@ -748,6 +748,21 @@ class DailyOperationTest {
   }
 
   @Test
+  void a_replica_that_rejects_at_once_gets_at_most_its_share_of_the_first_calls() {
+    LoadBalancer<String> balancer = balancer().build(replicas("r", 3));
+    int rejected = 0;
+    for (int i = 0; i < 50; i++) {
+      long token = balancer.pick(0, Tried.none(), time.getAsLong());
+      boolean rejects = balancer.target(token).equals("r1");
+      time.runFor(rejects ? MILLI : 40 * MILLI);
+      balancer.done(token, rejects ? Outcome.IGNORED : Outcome.SUCCESS, time.getAsLong());
+      rejected += rejects ? 1 : 0;
+    }
+
+    assertThat(rejected).isBetween(1, 16);
+  }
+
+  @Test
   void a_subset_widens_while_its_replicas_are_dead_or_drained() throws Exception {
     LoadBalancer<String> balancer = balancer().subset(new Subset(0, 3, 3)).build(replicas("r", 9));
 
