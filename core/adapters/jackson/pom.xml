@@ -16,7 +16,8 @@
   <description>A codec that stores records as JSON</description>
 
   <properties>
-    <jackson.version>3.3.1</jackson.version>
+    <!-- The line with long-term support. Later ones need newer annotations than Spring Boot 3.5 allows. -->
+    <jackson.version>3.1.8</jackson.version>
   </properties>
 
   <dependencies>

@@ -7,6 +7,7 @@ import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
 import java.lang.reflect.Type;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.function.Consumer;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.StreamReadConstraints;
@@ -21,6 +22,7 @@ import tools.jackson.databind.ObjectWriter;
 import tools.jackson.databind.SerializationFeature;
 import tools.jackson.databind.cfg.DateTimeFeature;
 import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.module.SimpleModule;
 
 /**
  * Writes values as JSON in UTF-8, and reads all remaining bytes as one value. Thread-safe.
@@ -28,16 +30,22 @@ import tools.jackson.databind.json.JsonMapper;
  * <p>Fields, map entries and the elements of sets are sorted, and absent fields are omitted, so
  * that equal values have equal bytes. The order of a linked map or set is therefore lost. Unknown
  * fields are ignored, and missing fields get their type's default.
+ *
+ * <p>Each value is read back when it is written. A value that would change is refused with an
+ * {@link IllegalArgumentException} that names the type and the field.
  */
 public final class JsonCodec<T> implements Codec<T> {
   private final String typeName;
+  private final BeanFields beans = new BeanFields();
+  private final JsonMapper mapper;
   private final ObjectReader reader;
   private final ObjectWriter writer;
 
   private JsonCodec(Type type, Consumer<JsonMapper.Builder> settings) {
     JsonMapper.Builder builder = builder();
     settings.accept(builder);
-    JsonMapper mapper = builder.build();
+    builder.addModule(new SimpleModule("quorate-bean-fields").setSerializerModifier(beans));
+    this.mapper = builder.addHandler(new UnknownFields.Collector()).build();
     JavaType resolved = mapper.constructType(type);
     this.typeName = type.getTypeName();
     this.reader = mapper.readerFor(resolved);
@@ -108,10 +116,36 @@ public final class JsonCodec<T> implements Codec<T> {
   @Override
   public byte[] encode(T value) {
     try {
-      return writer.writeValueAsBytes(Objects.requireNonNull(value, "value"));
+      byte[] json = writer.writeValueAsBytes(Objects.requireNonNull(value, "value"));
+      requireSame(value, json);
+      return json;
     } catch (JacksonException e) {
       throw new IllegalArgumentException(
           "cannot write " + typeName + " as JSON: " + e.getMessage(), e);
+    }
+  }
+
+  private void requireSame(T value, byte[] json) {
+    T copy;
+    try {
+      copy = reader.readValue(json);
+    } catch (JacksonException e) {
+      throw new IllegalArgumentException(
+          "cannot write "
+              + typeName
+              + " as JSON, since it could not be read again. A class needs a constructor that"
+              + " Jackson can call, and an interface needs @JsonTypeInfo: "
+              + e.getMessage(),
+          e);
+    }
+    Optional<String> difference = new RoundTrip(beans, mapper).difference(value, copy);
+    if (difference.isPresent()) {
+      throw new IllegalArgumentException(
+          "cannot write as JSON: "
+              + typeName
+              + difference.get()
+              + ". Use a record, @JsonProperty or @JsonTypeInfo, or exclude the field with"
+              + " transient or @JsonIgnore");
     }
   }
 
@@ -119,7 +153,10 @@ public final class JsonCodec<T> implements Codec<T> {
   public T read(ByteReader in) {
     T value;
     try {
-      value = reader.readValue(in.bytes(in.remaining()));
+      byte[] json = in.bytes(in.remaining());
+      UnknownFields unknown = new UnknownFields(reader.getValueType().getRawClass());
+      value = reader.withAttribute(UnknownFields.class, unknown).readValue(json);
+      unknown.requireAKnownField(mapper, json);
     } catch (JacksonException e) {
       MalformedException malformed =
           new MalformedException("cannot read " + typeName + " from JSON: " + e.getMessage());

@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.annotation.JsonIgnore;
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
@@ -114,6 +116,65 @@ class JsonCodecTest {
 
     assertThat(pets.encode(new LinkedHashSet<>(List.of(new Cat("x"), new Dog("x")))))
         .isEqualTo(pets.encode(new LinkedHashSet<>(List.of(new Dog("x"), new Cat("x")))));
+  }
+
+  static final class Hidden {
+    private String value;
+
+    String value() {
+      return value;
+    }
+  }
+
+  static final class Bean {
+    public int[] counts = {};
+    transient int cached;
+    @JsonIgnore public int ignored;
+  }
+
+  sealed interface Shape {}
+
+  record Circle(int radius) implements Shape {}
+
+  record Drawing(Shape shape, List<Hidden> notes, Object any) {}
+
+  @JsonIgnoreProperties(ignoreUnknown = true)
+  record Lenient(String city) {}
+
+  @Test
+  void a_value_that_would_change_is_refused_with_its_type_and_field() {
+    Hidden hidden = new Hidden();
+    hidden.value = "secret";
+    Codec<Drawing> drawings = JsonCodec.of(Drawing.class);
+    assertThatThrownBy(() -> JsonCodec.of(Hidden.class).encode(hidden))
+        .isInstanceOf(IllegalArgumentException.class)
+        .hasMessageContaining("Hidden.value would be read as null")
+        .hasMessageNotContaining(hidden.value());
+    assertThatThrownBy(() -> drawings.encode(new Drawing(null, List.of(hidden), null)))
+        .hasMessageContaining("Drawing.notes[].value");
+    assertThatThrownBy(() -> drawings.encode(new Drawing(new Circle(1), null, null)))
+        .hasMessageContainingAll("Drawing[\"shape\"]", "@JsonTypeInfo");
+    assertThatThrownBy(() -> drawings.encode(new Drawing(null, null, Instant.EPOCH)))
+        .hasMessageContaining("Drawing.any is a java.time.Instant");
+  }
+
+  @Test
+  void a_class_needs_no_equals_and_may_exclude_fields() {
+    Bean bean = new Bean();
+    bean.counts = new int[] {1};
+    bean.cached = 2;
+    bean.ignored = 3;
+    assertThat(JsonCodec.of(Bean.class).encode(bean)).asString(UTF_8).isEqualTo("{\"counts\":[1]}");
+  }
+
+  @Test
+  void the_value_of_another_type_is_refused_but_stored_values_stay_readable() {
+    byte[] circle = JsonCodec.of(Circle.class).encode(new Circle(1));
+    assertThatThrownBy(() -> old.decode(circle))
+        .isInstanceOf(MalformedException.class)
+        .hasMessageContainingAll("Old", "radius");
+    assertThat(JsonCodec.of(Lenient.class).decode(circle)).isEqualTo(new Lenient(null));
+    assertThat(JsonCodec.of(Hidden.class).decode("{}".getBytes(UTF_8)).value()).isNull();
   }
 
   @Test
