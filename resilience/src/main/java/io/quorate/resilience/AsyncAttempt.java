@@ -266,7 +266,9 @@ final class AsyncAttempt<T, R> implements Attempt {
     if (future.isDone() || !p.interrupts && !isCounted(counted)) {
       return;
     }
-    boolean saysWhenItEnds = future.getClass() == CompletableFuture.class || isShared();
+    Class<?> type = future.getClass();
+    boolean isPlain = type == CompletableFuture.class || type == CallStage.class;
+    boolean saysWhenItEnds = isPlain || isShared();
     if (isCounted(counted) && (saysWhenItEnds || !p.interrupts)) {
       awaitEnd(givenUp);
     } else {

@@ -131,7 +131,7 @@ final class AsyncCall<T, R> extends CallResult<R> implements JudgedCall {
     AsyncCall<T, R> call =
         new AsyncCall<>(
             p, picker, work, fallback, context, bounded, endNanos, first.giveUps);
-    call.handle(
+    call.observe(
         (result, failure) -> {
           if (call.lateness(result, failure) != null) {
             p.failures.increment();

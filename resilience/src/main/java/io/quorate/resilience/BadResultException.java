@@ -29,7 +29,7 @@ public final class BadResultException extends RuntimeException implements Boolea
   /** Closes the result behind {@code failure}, if there is one, since no caller will receive it. */
   static void discard(Throwable failure) {
     if (failure instanceof BadResultException bad
-        && bad.result instanceof AutoCloseable
+        && Discarded.isResource(bad.result)
         && !bad.isClosed.getAndSet(true)) {
       Discarded.close(bad.result);
     }

@@ -1,5 +1,6 @@
 package io.quorate.resilience;
 
+import io.quorate.resilience.judge.Discarded;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -9,7 +10,7 @@ import java.util.concurrent.TimeoutException;
  * The future of an asynchronous call. It completes with an answer, with that of the fallback, or
  * with a failure. If the caller completes it, it determines whether the reason was a time-out.
  */
-abstract class CallResult<R> extends CompletableFuture<R> {
+abstract class CallResult<R> extends CallStage<R> {
   final Pipeline p;
 
   /** Null if there is none. */
@@ -17,6 +18,8 @@ abstract class CallResult<R> extends CompletableFuture<R> {
 
   /** Null if no context is carried along. */
   private final Executor context;
+
+  private final ClassLoader classes = RealTime.contextClasses();
 
   private volatile boolean recovering;
 
@@ -102,9 +105,12 @@ abstract class CallResult<R> extends CompletableFuture<R> {
     }
   }
 
-  /** Returns false if the caller has ended the call before. */
+  /** Returns false if the caller has ended the call, or no stage would receive a resource. */
   final boolean answer(R result) {
     endedHere = true;
+    if (Discarded.isResource(result) && !isWanted()) {
+      cancel(false);
+    }
     return complete(result);
   }
 
@@ -112,7 +118,7 @@ abstract class CallResult<R> extends CompletableFuture<R> {
   public CompletableFuture<R> completeOnTimeout(R value, long timeout, TimeUnit unit) {
     lateAnswer = new Object[] {value};
     Runnable cancel = p.timer.schedule(Math.max(0, unit.toNanos(timeout)), () -> complete(value));
-    handle(
+    observe(
         (result, failure) -> {
           cancel.run();
           return null;
@@ -134,6 +140,7 @@ abstract class CallResult<R> extends CompletableFuture<R> {
   }
 
   final void inContext(Runnable task) {
-    safely(context == null ? task : () -> context.execute(task));
+    Runnable step = context == null ? task : () -> context.execute(task);
+    RealTime.runWith(classes, () -> safely(step));
   }
 }

@@ -51,6 +51,28 @@ public final class RealTime {
     return new SplittableRandom().nextLong();
   }
 
+  /** The context class loader of the calling thread. */
+  static ClassLoader contextClasses() {
+    return Thread.currentThread().getContextClassLoader();
+  }
+
+  /** Runs {@code task} on this thread, with {@code classes} as its context class loader. */
+  static void runWith(ClassLoader classes, Runnable task) {
+    Thread thread = Thread.currentThread();
+    ClassLoader own = thread.getContextClassLoader();
+    // The common pool has the system's loader, which sees no classes of an executable jar.
+    if (classes == own || classes == null || classes == ClassLoader.getSystemClassLoader()) {
+      task.run();
+      return;
+    }
+    thread.setContextClassLoader(classes);
+    try {
+      task.run();
+    } finally {
+      thread.setContextClassLoader(own);
+    }
+  }
+
   private static final class SharedTimer implements Timer {
     static final SharedTimer INSTANCE = new SharedTimer();
 

@@ -1,5 +1,6 @@
 package io.quorate.resilience.judge;
 
+import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -9,9 +10,20 @@ public final class Discarded {
 
   private Discarded() {}
 
-  /** Closes {@code result} if it is {@link AutoCloseable}. A failure to close is logged. */
+  /** Returns whether {@code result} is {@link AutoCloseable}, or an {@link Optional} of such. */
+  public static boolean isResource(Object result) {
+    return content(result) instanceof AutoCloseable;
+  }
+
+  private static Object content(Object result) {
+    return result instanceof Optional<?> optional ? optional.orElse(null) : result;
+  }
+
+  /**
+   * Closes {@code result} if it {@linkplain #isResource is a resource}. Logs a failure to close.
+   */
   public static void close(Object result) {
-    if (result instanceof AutoCloseable resource) {
+    if (content(result) instanceof AutoCloseable resource) {
       try {
         resource.close();
       } catch (Exception e) {
