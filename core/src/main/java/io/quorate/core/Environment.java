@@ -8,6 +8,7 @@ import io.quorate.core.transport.Network;
 import io.quorate.core.transport.Transport;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -17,7 +18,7 @@ import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 
 /**
- * One node's only door to the world: time, threads, network, files, randomness and metrics.
+ * The resources of one node: time, threads, network, files, randomness and metrics.
  *
  * <p>Every factory of this library takes it first. With {@code Environment.real(...)} a component
  * runs on real threads, sockets and files; with the simulator's it runs, unchanged, on virtual time
@@ -29,8 +30,7 @@ import java.util.random.RandomGenerator;
  */
 public interface Environment extends AutoCloseable {
   /**
-   * The world as it is: this machine's clocks, threads, sockets and files. Listens for peers from
-   * now on.
+   * Starts a node on this machine's clocks, threads, sockets and files. It listens at once.
    *
    * @throws IllegalArgumentException if the listen address is not loopback and neither TLS nor
    *     {@code insecure()} is configured, or the TLS files cannot be used
@@ -63,9 +63,34 @@ public interface Environment extends AutoCloseable {
     return start(options, node -> Network.inMemory(node, options.transport(), network));
   }
 
+  /**
+   * As {@link #inMemory(EnvironmentOptions, InMemoryNetwork)}, with {@code storage} in place of a
+   * data directory. With {@link Storage#inMemory}, the node needs neither ports nor files. The node
+   * closes the storage.
+   *
+   * @since 0.2.0
+   */
+  static Environment inMemory(
+      EnvironmentOptions options, InMemoryNetwork network, Storage storage) {
+    if (options.dataDirectory().isPresent()) {
+      throw new IllegalArgumentException(
+          "options must have no data directory, had " + options.dataDirectory().get());
+    }
+    return start(
+        options,
+        node -> Network.inMemory(node, options.transport(), network),
+        Optional.of(Objects.requireNonNull(storage, "storage")));
+  }
+
   private static Environment start(
       EnvironmentOptions options, Function<Network.Node, Network> join) {
-    return new RealEnvironment(options, join, MemoryShares.ofHeap(), MemoryBudget.ofHeap());
+    return start(options, join, options.dataDirectory().map(Storage::directory));
+  }
+
+  private static Environment start(
+      EnvironmentOptions options, Function<Network.Node, Network> join, Optional<Storage> storage) {
+    return new RealEnvironment(
+        options, join, storage, MemoryShares.ofHeap(), MemoryBudget.ofHeap());
   }
 
   /** The node this environment belongs to. */

@@ -7,6 +7,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.Executor;
+import java.util.function.Supplier;
 
 /**
  * Options of a node.
@@ -21,6 +23,7 @@ import java.util.Optional;
  * @param metrics where it reports
  * @param zone the group of machines that fail together, such as a region or a data centre
  * @param rights the file that names members, operators and the grants of clients
+ * @param context carries the context of a caller to its callbacks; see {@link #withContext}
  */
 public record EnvironmentOptions(
     NodeId self,
@@ -30,7 +33,8 @@ public record EnvironmentOptions(
     int loops,
     Metrics metrics,
     Optional<String> zone,
-    Optional<Path> rights) {
+    Optional<Path> rights,
+    Optional<Supplier<Executor>> context) {
   public EnvironmentOptions {
     Objects.requireNonNull(self, "self");
     Text.requireName("cluster", cluster);
@@ -42,6 +46,20 @@ public record EnvironmentOptions(
     Objects.requireNonNull(metrics, "metrics");
     Objects.requireNonNull(zone, "zone").ifPresent(name -> Text.requireName("zone", name));
     Objects.requireNonNull(rights, "rights");
+    Objects.requireNonNull(context, "context");
+  }
+
+  /** Creates the options of a node whose callbacks have no context. */
+  public EnvironmentOptions(
+      NodeId self,
+      String cluster,
+      Optional<Path> dataDirectory,
+      TransportOptions transport,
+      int loops,
+      Metrics metrics,
+      Optional<String> zone,
+      Optional<Path> rights) {
+    this(self, cluster, dataDirectory, transport, loops, metrics, zone, rights, Optional.empty());
   }
 
   /** Creates the options of a node without a file of rights. */
@@ -79,7 +97,7 @@ public record EnvironmentOptions(
   /** Files below {@code dataDirectory}, which is made if need be and must be this node's alone. */
   public EnvironmentOptions withDataDirectory(Path dataDirectory) {
     return new EnvironmentOptions(
-        self, cluster, Optional.of(dataDirectory), transport, loops, metrics, zone, rights);
+        self, cluster, Optional.of(dataDirectory), transport, loops, metrics, zone, rights, context);
   }
 
   /** Peers are accepted at {@code listen}; port 0 asks for any free one. */
@@ -112,24 +130,24 @@ public record EnvironmentOptions(
 
   public EnvironmentOptions withTransport(TransportOptions transport) {
     return new EnvironmentOptions(
-        self, cluster, dataDirectory, transport, loops, metrics, zone, rights);
+        self, cluster, dataDirectory, transport, loops, metrics, zone, rights, context);
   }
 
   public EnvironmentOptions withLoops(int loops) {
     return new EnvironmentOptions(
-        self, cluster, dataDirectory, transport, loops, metrics, zone, rights);
+        self, cluster, dataDirectory, transport, loops, metrics, zone, rights, context);
   }
 
   public EnvironmentOptions withMetrics(Metrics metrics) {
     return new EnvironmentOptions(
-        self, cluster, dataDirectory, transport, loops, metrics, zone, rights);
+        self, cluster, dataDirectory, transport, loops, metrics, zone, rights, context);
   }
 
   /** States the node's zone, as a {@linkplain Text#requireName name}. */
   public EnvironmentOptions withZone(String zone) {
     Text.requireName("zone", zone);
     return new EnvironmentOptions(
-        self, cluster, dataDirectory, transport, loops, metrics, Optional.of(zone), rights);
+        self, cluster, dataDirectory, transport, loops, metrics, Optional.of(zone), rights, context);
   }
 
   /**
@@ -138,6 +156,20 @@ public record EnvironmentOptions(
    */
   public EnvironmentOptions withRights(Path file) {
     return new EnvironmentOptions(
-        self, cluster, dataDirectory, transport, loops, metrics, zone, Optional.of(file));
+        self, cluster, dataDirectory, transport, loops, metrics, zone, Optional.of(file), context);
+  }
+
+  /**
+   * Carries the caller's context, such as its MDC or trace, to the callbacks of this node's futures.
+   * A {@code Guard} takes the same function.
+   *
+   * @param context runs on the caller's thread at each call. Its result runs a task within the
+   *     captured context, on the current thread, before it returns. Neither may block
+   * @since 0.2.0
+   */
+  public EnvironmentOptions withContext(Supplier<Executor> context) {
+    Objects.requireNonNull(context, "context");
+    return new EnvironmentOptions(
+        self, cluster, dataDirectory, transport, loops, metrics, zone, rights, Optional.of(context));
   }
 }

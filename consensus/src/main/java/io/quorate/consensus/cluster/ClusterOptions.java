@@ -154,7 +154,8 @@ public record ClusterOptions(
                 old.loops(),
                 old.metrics(),
                 old.zone(),
-                old.rights()));
+                old.rights(),
+                old.context()));
   }
 
   /**

@@ -21,6 +21,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
 import java.util.ArrayList;
@@ -139,7 +140,7 @@ final class ListDriver implements RemoteComponents.Local {
               }
               return component.use(nodes);
             },
-            environment.callbackExecutor());
+            CallbackRoutes.of(environment).steps());
   }
 
   /** Any thread: stops answering the leader. */
@@ -480,7 +481,8 @@ final class ListDriver implements RemoteComponents.Local {
     private CompletableFuture<Void> use(String name) {
       current = name;
       return requireSuccessors()
-          .thenApplyAsync(ready -> chosen.get(name).use(nodes), environment.callbackExecutor())
+          .thenApplyAsync(
+              ready -> chosen.get(name).use(nodes), CallbackRoutes.of(environment).steps())
           .thenCompose(used -> Objects.requireNonNull(used, "use returned null"))
           .handle(
               (done, failure) -> {

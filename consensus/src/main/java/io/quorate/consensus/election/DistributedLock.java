@@ -1,16 +1,22 @@
 package io.quorate.consensus.election;
 
-import io.quorate.consensus.replica.Claim;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Kept;
 import io.quorate.consensus.store.Versioned;
+import io.quorate.consensus.store.lease.ScopedUse;
 import io.quorate.consensus.time.Spans;
 import io.quorate.core.EventLoop;
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.Claim;
+import io.quorate.core.callback.Reply;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 
 /**
  * A lock with one holder at a time. It becomes free when the holder releases it or closes its
@@ -27,7 +33,10 @@ import java.util.concurrent.CompletableFuture;
  * <p>The lock is not reentrant: a process that holds it and requests it again has to wait.
  *
  * <p>Thread-safe. If a caller stops waiting for a future of this class, by {@code get} with a
- * time-out, {@code orTimeout} or {@code cancel}, it does not get the lock.
+ * time-out, {@code orTimeout} or {@code cancel}, it does not get the lock. The same holds for
+ * dependent stages, once none of them waits. A future cannot see the callers of another future that
+ * it completes, as in {@code other.thenCompose(x -> lock.acquire(patience))}, so use {@link
+ * #withLock} there.
  */
 public final class DistributedLock {
   private final ConsistentStore<String, String> store;
@@ -69,6 +78,22 @@ public final class DistributedLock {
     this(store, name, owner, ttl);
   }
 
+  /**
+   * Takes the lock, runs {@code work} on a callback thread, and releases the lock when the stage of
+   * the work completes. If the caller stops waiting, work that has begun keeps the lock until it
+   * ends, and other work never begins.
+   *
+   * @return the outcome of the work. Fails with a {@link RefusedException} if the lock does not
+   *     become free within {@code patience}, and with an {@link IndeterminateException} if the lock
+   *     was lost or closed before the work ended
+   * @since 0.2.0
+   */
+  public <T> CompletableFuture<T> withLock(
+      Duration patience, Function<? super Held, ? extends CompletionStage<T>> work) {
+    Objects.requireNonNull(work, "work");
+    return new ScopedUse<>(store.environment(), name, Held::isHeld).run(acquire(patience), work);
+  }
+
   /** Takes the lock if it is free; empty if it is not, or if others wait for it. */
   public CompletableFuture<Optional<Held>> tryAcquire() {
     return acquire(Duration.ZERO);
@@ -82,7 +107,8 @@ public final class DistributedLock {
    */
   public CompletableFuture<Optional<Held>> acquire(Duration patience) {
     Claim<Optional<Held>> claim = new Claim<>(store.environment());
-    CompletableFuture<Optional<Kept>> waiting = store.keepIfAbsent(name, owner, ttl, patience);
+    CompletableFuture<Optional<Kept>> waiting =
+        Reply.asStep(store.environment(), () -> store.keepIfAbsent(name, owner, ttl, patience));
     claim.waitsFor(waiting);
     waiting
         .whenComplete(
@@ -97,7 +123,8 @@ public final class DistributedLock {
 
   /** Returns the owner that holds the lock now, as named by the holder; empty if it is free. */
   public CompletableFuture<Optional<String>> owner() {
-    return store.get(name).thenApply(found -> found.map(Versioned::value));
+    return Reply.ofSteps(
+        store.environment(), () -> store.get(name).thenApply(found -> found.map(Versioned::value)));
   }
 
   /** The lock in somebody's hands. Safe for use by many threads. */

@@ -39,7 +39,7 @@ public enum Decoding {
     return switch (this) {
       case INTERNAL -> encoded.thenApply(decoder);
       case QUICK -> Reply.of(environment, encoded.thenApply(decoder));
-      case CALLBACK -> Reply.of(environment, encoded).thenApply(decoder);
+      case CALLBACK -> Reply.decoded(environment, encoded, decoder);
     };
   }
 }

@@ -4,6 +4,7 @@ import io.quorate.consensus.store.StoreEvent;
 import io.quorate.consensus.store.StoreWatch;
 import io.quorate.core.Environment;
 import io.quorate.core.Metrics;
+import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.Reply;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -114,7 +115,7 @@ final class ShardWatches<K, V> implements StoreWatch {
 
   private void deliverLater() {
     try {
-      environment.callbackExecutor().execute(this::deliver);
+      CallbackRoutes.of(environment).extensions().execute(this::deliver);
     } catch (RejectedExecutionException e) {
       // The environment has closed, so there are no more changes.
       close();

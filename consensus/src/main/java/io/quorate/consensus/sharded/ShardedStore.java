@@ -3,7 +3,6 @@ package io.quorate.consensus.sharded;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.replica.Claim;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Scan;
 import io.quorate.consensus.store.StoreEvent;
@@ -20,6 +19,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Admin;
+import io.quorate.core.callback.Claim;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.JointEnd;
 import io.quorate.core.callback.Reply;
@@ -417,8 +417,8 @@ public final class ShardedStore<K, V> implements Lifecycle {
                   limit,
                   mode);
             });
-    return Reply.of(environment, scanned)
-        .thenApply(found -> new Scan<>(found.index(), codecs.items(found)));
+    return Reply.decoded(
+        environment, scanned, found -> new Scan<>(found.index(), codecs.items(found)));
   }
 
   /**

@@ -116,8 +116,9 @@ public final class SharedCounter {
 
   private void add(List<Addition> batch) {
     Turn turn = new Turn(line, 1, 1, StoreService.of(environment).newCallerId(), 0, true);
-    new LockAcquisition<End>(access, turn, PATIENCE, () -> attempt(batch))
-        .begin()
+    Reply.asStep(
+            environment,
+            () -> new LockAcquisition<End>(access, turn, PATIENCE, () -> attempt(batch)).begin())
         .whenComplete(
             (end, error) -> {
               access.decline(turn);

@@ -6,6 +6,7 @@ import io.quorate.consensus.store.access.StoreService;
 import io.quorate.consensus.store.lease.KeptValues;
 import io.quorate.consensus.store.lease.LeaseRenewal;
 import io.quorate.consensus.store.lease.LockAcquisition;
+import io.quorate.consensus.store.lease.ScopedUse;
 import io.quorate.consensus.store.state.Change;
 import io.quorate.consensus.store.state.Condition;
 import io.quorate.consensus.store.state.Found;
@@ -13,6 +14,8 @@ import io.quorate.consensus.store.state.KeyFilter;
 import io.quorate.consensus.store.state.Range;
 import io.quorate.consensus.store.state.Turn;
 import io.quorate.consensus.time.Spans;
+import io.quorate.core.IndeterminateException;
+import io.quorate.core.RefusedException;
 import io.quorate.core.argument.Bounds;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -22,6 +25,8 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 
 /**
  * A limited number of permits shared by all processes that use a store, for example one for each
@@ -74,6 +79,22 @@ public final class SharedSemaphore {
           "ttl must be at least " + MIN_TTL_MILLIS + " ms, was " + ttl);
     }
     return new SharedSemaphore(store, permits, Objects.requireNonNull(owner, "owner"), ttlMillis);
+  }
+
+  /**
+   * Takes {@code count} permits, runs {@code work} on a callback thread, and releases the permits
+   * when the stage of the work completes, even if the caller has stopped waiting.
+   *
+   * @return the outcome of the work. Fails with a {@link RefusedException} if the permits are not
+   *     available within {@code patience}, and with an {@link IndeterminateException} if they were
+   *     lost or closed before the work ended
+   * @since 0.2.0
+   */
+  public <T> CompletableFuture<T> withPermits(
+      int count, Duration patience, Function<? super Kept, ? extends CompletionStage<T>> work) {
+    Objects.requireNonNull(work, "work");
+    return new ScopedUse<>(access.environment(), "a permit", Kept::isKept)
+        .run(acquire(count, patience), work);
   }
 
   /** Takes {@code count} permits if they are free and no caller waits; otherwise takes none. */

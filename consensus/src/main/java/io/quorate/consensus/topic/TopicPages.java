@@ -4,6 +4,7 @@ import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerCore;
@@ -74,7 +75,7 @@ record TopicPages(
             return CompletableFuture.failedFuture(e);
           }
         },
-        environment.callbackExecutor());
+        CallbackRoutes.of(environment).steps());
   }
 
   /** Passes each result of {@code step} to it again, until the result is empty. */

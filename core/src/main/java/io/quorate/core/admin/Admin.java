@@ -191,6 +191,10 @@ public final class Admin {
    * unless a store has no quorum. Other paths get status 404.
    */
   public CompletableFuture<Page> page(String path) {
+    return Reply.ofSteps(environment, () -> render(path));
+  }
+
+  private CompletableFuture<Page> render(String path) {
     return switch (path) {
       case "/ready" -> report().thenApply(Admin::readiness);
       case "/health" -> report().thenCombine(gather(PATIENCE), Admin::health);

@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
+import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
@@ -93,7 +94,9 @@ final class Components {
 
   /** Calls a method of a component, which may be code of a user. */
   <T> CompletableFuture<T> call(Supplier<CompletableFuture<T>> method) {
-    return scope.blocking(environment.callbackExecutor(), method::get).thenCompose(next -> next);
+    return scope
+        .blocking(CallbackRoutes.of(environment).steps(), method::get)
+        .thenCompose(next -> next);
   }
 
   CompletableFuture<Report> report() {

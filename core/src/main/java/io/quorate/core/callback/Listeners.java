@@ -64,7 +64,7 @@ public final class Listeners<E> {
    * @param name the state's name in logs and metrics: {@code "raft status"}
    */
   public static <E> Listeners<E> ofState(Environment environment, String name) {
-    Executor executor = environment.callbackExecutor();
+    Executor executor = CallbackRoutes.of(environment).extensions();
     return new Listeners<>(environment, name, executor, UnaryOperator.identity(), event -> 0);
   }
 
@@ -95,7 +95,8 @@ public final class Listeners<E> {
       String name,
       UnaryOperator<E> gap,
       ToLongFunction<? super E> sizeOf) {
-    return new Listeners<>(environment, name, environment.callbackExecutor(), gap, sizeOf);
+    return new Listeners<>(
+        environment, name, CallbackRoutes.of(environment).extensions(), gap, sizeOf);
   }
 
   /**

@@ -6,6 +6,7 @@ import io.quorate.core.NodeId;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.Executor;
 
 /**
  * The uncompleted replies of one environment. When the environment has closed, no component is left
@@ -23,7 +24,11 @@ public final class OpenReplies {
 
   private volatile Throwable fatal;
 
-  private OpenReplies() {
+  private volatile CallbackRoutes routes;
+
+  private OpenReplies(Environment environment) {
+    Executor callbacks = task -> environment.callbackExecutor().execute(task);
+    this.routes = () -> callbacks;
     for (int i = 0; i < PARTS; i++) {
       parts[i] = new Part();
     }
@@ -31,7 +36,16 @@ public final class OpenReplies {
 
   /** Returns the open replies of {@code environment}. */
   public static OpenReplies of(Environment environment) {
-    return environment.shared(OpenReplies.class, OpenReplies::new);
+    return environment.shared(OpenReplies.class, () -> new OpenReplies(environment));
+  }
+
+  /** Runs the callbacks of all later replies through {@code routes}. */
+  public void use(CallbackRoutes routes) {
+    this.routes = routes;
+  }
+
+  CallbackRoutes routes() {
+    return routes;
   }
 
   /** Records the error that ends the environment. Allocates nothing, since the heap may be full. */

@@ -10,6 +10,9 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * A future for users. Dependent actions run on the {@linkplain Environment#callbackExecutor
@@ -29,6 +32,9 @@ public class Reply<T> extends CompletableFuture<T> {
 
   private final Environment environment;
 
+  /** Changes only before a dependent action is added, which publishes the change. */
+  private Executor executor;
+
   /** The part that holds this reply while it is open; null if none ever did. */
   OpenReplies.Part part;
 
@@ -45,10 +51,70 @@ public class Reply<T> extends CompletableFuture<T> {
   @SuppressWarnings("this-escape") // The list of open replies only fails them.
   public Reply(Environment environment) {
     this.environment = environment;
-    if (!OpenReplies.of(environment).add(this)) {
+    OpenReplies replies = OpenReplies.of(environment);
+    this.executor = replies.routes().ofCaller();
+    if (!replies.add(this)) {
       super.completeExceptionally(
           new RefusedException("the environment of node " + environment.self() + " is closed"));
     }
+  }
+
+  /** Creates a dependent stage, which ends with {@code source} when the environment closes. */
+  Reply(Reply<?> source) {
+    this.environment = source.environment;
+    this.executor = source.executor;
+  }
+
+  /**
+   * Begins {@code call} as a step of the library: the dependent actions of its replies never wait
+   * for blocked callbacks. Wrap the result with {@link #of} before users get it.
+   */
+  public static <T> T asStep(Environment environment, Supplier<T> call) {
+    return CallbackRoutes.of(environment).asStep(call);
+  }
+
+  /** Returns a reply for users with the result of {@code steps}, begun by {@link #asStep}. */
+  public static <T> CompletableFuture<T> ofSteps(
+      Environment environment, Supplier<CompletableFuture<T>> steps) {
+    return of(environment, asStep(environment, steps));
+  }
+
+  /**
+   * As {@link #of}, with a {@code decoder} that is user code and must not run on an event loop. No
+   * other code may depend on {@code inner}.
+   */
+  public static <S, T> CompletableFuture<T> decoded(
+      Environment environment,
+      CompletableFuture<S> inner,
+      Function<? super S, ? extends T> decoder) {
+    if (inner.isDone()) {
+      return inner.thenApply(decoder);
+    }
+    if (inner instanceof Reply<S> source) {
+      source.executor = Runnable::run;
+    }
+    Reply<T> reply = new Reply<>(environment);
+    inner.whenComplete(
+        (value, failure) -> {
+          if (failure != null) {
+            reply.settle(null, failure);
+          } else if (reply.hasActions()) {
+            // One change of thread serves both the decoder and the actions.
+            reply.leave();
+            run(reply.executor, () -> decode(value, decoder, reply::settleHere));
+          } else {
+            reply.leave();
+            run(
+                CallbackRoutes.of(environment).extensions(),
+                () -> decode(value, decoder, reply::settle));
+          }
+        });
+    return reply;
+  }
+
+  private static <S, T> void decode(
+      S encoded, Function<? super S, ? extends T> decoder, BiConsumer<T, Throwable> outcome) {
+    CompletableFuture.completedFuture(encoded).<T>thenApply(decoder).whenComplete(outcome);
   }
 
   /** A reply whose callbacks run before all ordinary ones, for example about a lost lock. */
@@ -108,21 +174,32 @@ public class Reply<T> extends CompletableFuture<T> {
   /** Completes this future with {@code failure}, or with {@code value} if that is null. */
   public void settle(T value, Throwable failure) {
     leave();
-    if (getNumberOfDependents() <= waiting) {
-      settleHere(value, failure);
-      return;
-    }
-    try {
-      executor().execute(() -> settleHere(value, failure));
-    } catch (RejectedExecutionException e) {
-      // The environment has closed: complete the future here rather than never.
+    if (hasActions()) {
+      run(executor(), () -> settleHere(value, failure));
+    } else if (executor instanceof CallerContext context) {
+      // The caller may add an action at this very moment, which then runs on this thread.
+      context.runHere(() -> settleHere(value, failure));
+    } else {
       settleHere(value, failure);
     }
   }
 
-  /** Runs what depends on this future. */
+  private boolean hasActions() {
+    return getNumberOfDependents() > waiting;
+  }
+
+  private static void run(Executor executor, Runnable completion) {
+    try {
+      executor.execute(completion);
+    } catch (RejectedExecutionException e) {
+      // The environment has closed: complete the future here rather than never.
+      completion.run();
+    }
+  }
+
+  /** Runs the dependent actions. */
   Executor executor() {
-    return environment.callbackExecutor();
+    return executor;
   }
 
   private void settleHere(T value, Throwable failure) {

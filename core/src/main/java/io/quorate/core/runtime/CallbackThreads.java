@@ -2,12 +2,16 @@ package io.quorate.core.runtime;
 
 import io.quorate.core.EventLoop;
 import io.quorate.core.Metrics;
+import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.Wakeup;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -27,6 +31,11 @@ final class CallbackThreads implements Executor {
   /** Checks by the watchdog after which a blocked callback is reported. */
   private static final int REPORTED_AFTER_LOOKS = 40;
 
+  /** Blocked callbacks whose stacks are logged. The metric counts all. */
+  private static final int MAX_REPORTED = 4;
+
+  private final List<ElasticThreads> pools = new ArrayList<>();
+  private final CallbackRouter router;
   private final ElasticThreads ordinary;
   private final ElasticThreads urgent;
   private final Source[] sources;
@@ -45,18 +54,49 @@ final class CallbackThreads implements Executor {
 
   /** The first of {@code loops} schedules the checks for blocked callbacks. */
   CallbackThreads(String threadPrefix, List<? extends EventLoop> loops, Metrics metrics) {
+    this(threadPrefix, loops, metrics, Optional.empty());
+  }
+
+  /** As above; callbacks of futures run in the {@code context} of their callers. */
+  CallbackThreads(
+      String threadPrefix,
+      List<? extends EventLoop> loops,
+      Metrics metrics,
+      Optional<Supplier<Executor>> context) {
     EventLoop timers = loops.get(0);
     metrics.describe("callback_failures_total", "Application callbacks that threw an exception.");
     metrics.describe("callbacks_blocked", "Application callbacks that have blocked for 10 s.");
     this.failures = metrics.counter("callback_failures_total");
-    this.ordinary = new ElasticThreads(threadPrefix, 1, MAX_THREADS, timers, this::failed);
-    this.urgent =
-        new ElasticThreads(threadPrefix + "urgent-", 1, MAX_THREADS, timers, this::failed);
+    this.urgent = addPool(threadPrefix + "urgent-", timers);
+    this.ordinary = addPool(threadPrefix, timers);
+    this.router =
+        new CallbackRouter(
+            this, this::inLoop, name -> addPool(threadPrefix + name + "-", timers), context);
+    ordinary.whenCongested(router::relieve);
     this.sources =
         loops.stream()
             .map(loop -> new Source(loop, new Wakeup(loop, ordinary::attend)))
             .toArray(Source[]::new);
     metrics.gauge("callbacks_blocked", () -> blocked);
+  }
+
+  private ElasticThreads addPool(String threadPrefix, EventLoop timers) {
+    ElasticThreads pool = new ElasticThreads(threadPrefix, 1, MAX_THREADS, timers, this::failed);
+    pools.add(pool);
+    return pool;
+  }
+
+  CallbackRoutes routes() {
+    return router;
+  }
+
+  private boolean inLoop() {
+    for (Source source : sources) {
+      if (source.loop.inLoop()) {
+        return true;
+      }
+    }
+    return false;
   }
 
   @Override
@@ -95,7 +135,7 @@ final class CallbackThreads implements Executor {
    */
   void report() {
     Map<Thread, Seen> now = new HashMap<>();
-    for (ElasticThreads threads : List.of(ordinary, urgent)) {
+    for (ElasticThreads threads : pools) {
       for (ElasticThreads.Worker worker : threads.workers()) {
         long task = worker.task();
         if ((task & 1) == 1) {
@@ -110,7 +150,7 @@ final class CallbackThreads implements Executor {
   private Seen seenAgain(Thread thread, long task) {
     Seen before = seen.get(thread);
     int looks = before != null && before.task == task ? before.looks + 1 : 0;
-    if (looks == REPORTED_AFTER_LOOKS) {
+    if (looks == REPORTED_AFTER_LOOKS && blocked++ < MAX_REPORTED) {
       log.warn(
           "callback blocked for over 10 s, others wait once {} are blocked thread={} at={}",
           MAX_THREADS,
@@ -127,18 +167,16 @@ final class CallbackThreads implements Executor {
   void close() {
     // A loop may have ended before it could wake a thread.
     ordinary.attend();
-    ordinary.close();
-    urgent.close();
+    pools.forEach(ElasticThreads::close);
     if (!join(DRAIN_NANOS)) {
       log.warn("callbacks still running after close are interrupted");
-      ordinary.interrupt();
-      urgent.interrupt();
+      pools.forEach(ElasticThreads::interrupt);
       join(INTERRUPT_NANOS);
     }
   }
 
   private boolean join(long nanos) {
     long endNanos = System.nanoTime() + nanos;
-    return urgent.join(endNanos) && ordinary.join(endNanos);
+    return pools.stream().allMatch(pool -> pool.join(endNanos));
   }
 }

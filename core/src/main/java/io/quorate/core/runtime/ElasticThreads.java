@@ -50,6 +50,8 @@ final class ElasticThreads implements Executor {
   private static final int MAX_WIDTH = 16;
   private static final long IDLE_SECONDS = 5;
 
+  private static final ThreadLocal<Worker> CURRENT = new ThreadLocal<>();
+
   private final String threadPrefix;
   private final int minWidth;
   private final int maxThreads;
@@ -75,6 +77,8 @@ final class ElasticThreads implements Executor {
   private boolean refused;
   private boolean full;
   private volatile boolean closed;
+
+  private volatile Runnable congested = () -> {};
 
   /** Written only by the current check; there is one at a time. */
   private int slowLooks;
@@ -121,6 +125,16 @@ final class ElasticThreads implements Executor {
     } else {
       look(LOOK_NANOS);
     }
+  }
+
+  /** Runs {@code relief} at each check that finds tasks queued behind many blocked ones. */
+  void whenCongested(Runnable relief) {
+    congested = relief;
+  }
+
+  /** The worker of the calling thread, in any pool; null on other threads. */
+  static Worker currentWorker() {
+    return CURRENT.get();
   }
 
   /** Returns whether tasks wait for a thread. */
@@ -201,6 +215,8 @@ final class ElasticThreads implements Executor {
       full = false;
       return true;
     }
+    // No thread is left that would schedule the check for congestion.
+    look(LOOK_NANOS);
     if (!full) {
       full = true;
       log.warn(
@@ -256,10 +272,12 @@ final class ElasticThreads implements Executor {
     int patience = PATIENCE_LOOKS + busy / 4;
     long progress = 0;
     int nowBusy = 0;
+    int stalled = 0;
     for (Worker worker : workers()) {
       long done = worker.look();
       progress += done;
       if (worker.looksAtTask > 0) {
+        stalled++;
         boolean runs = worker.thread.getState() == Thread.State.RUNNABLE;
         nowBusy += runs ? 1 : 0;
         if (behind && (!runs || worker.looksAtTask >= patience)) {
@@ -268,6 +286,9 @@ final class ElasticThreads implements Executor {
       }
     }
     busy = nowBusy;
+    if (behind && stalled >= MAX_WIDTH) {
+      congested.run();
+    }
     adjustWidth(behind, progress < (long) SHORT_TASKS * takers);
     looking.set(false);
     if (behind) {
@@ -312,6 +333,10 @@ final class ElasticThreads implements Executor {
       thread.setContextClassLoader(classes);
     }
 
+    ElasticThreads pool() {
+      return ElasticThreads.this;
+    }
+
     Thread thread() {
       return thread;
     }
@@ -343,6 +368,7 @@ final class ElasticThreads implements Executor {
 
     @Override
     public void run() {
+      CURRENT.set(this);
       synchronized (ElasticThreads.this) {
         starting = false;
       }

@@ -41,7 +41,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 
-/** The world as it is: this machine's clocks, threads, sockets and files. */
+/** An environment on this machine's clocks, threads, sockets and files. */
 public final class RealEnvironment implements Environment {
   /** The time within which a member's repeated calls reach a node on the same machine. */
   private static final long LOCAL_LISTENING_NANOS = 1_000_000_000L;
@@ -90,6 +90,7 @@ public final class RealEnvironment implements Environment {
   public RealEnvironment(
       EnvironmentOptions options,
       Function<Network.Node, Network> join,
+      Optional<Storage> storage,
       MemoryShares shares,
       MemoryBudget budget) {
     this.options = options;
@@ -104,7 +105,7 @@ public final class RealEnvironment implements Environment {
     report(budget, options.metrics());
     this.closingTime = ClosingTime.of(this);
     this.replies = OpenReplies.of(this);
-    this.storage = options.dataDirectory().map(Storage::directory);
+    this.storage = storage;
     Identity identity = new Identity(options.self(), clock, identitySettings(options));
     components.shared(Identity.class, () -> identity);
     storage.ifPresent(identity::load);
@@ -125,7 +126,10 @@ public final class RealEnvironment implements Environment {
                 new Checks(identity, rights)));
     List<EventLoop> loops = network.eventLoops();
     this.blocking = new BlockingExecutors(threadPrefix, closed::get, loops.get(0));
-    this.callbacks = new CallbackThreads(threadPrefix + "callback-", loops, options.metrics());
+    this.callbacks =
+        new CallbackThreads(
+            threadPrefix + "callback-", loops, options.metrics(), options.context());
+    replies.use(callbacks.routes());
     this.watchdog =
         new LoopWatchdog(threadPrefix + "watchdog", loops, new Duties(), clock, options.metrics());
     options.transport().peers().ifPresent(peers -> PeerFinder.start(this, peers, storage));

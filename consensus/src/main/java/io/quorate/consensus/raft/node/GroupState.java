@@ -12,6 +12,7 @@ import io.quorate.consensus.raft.storage.JournalKeeper;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
+import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.Scope;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -63,7 +64,7 @@ final class GroupState<C, R> {
     this.scope = new Scope(node.loop(), environment.clock(), "group " + group.name());
     this.applier =
         new Applier<>(
-            group.executor(node.applyLoop(), environment.callbackExecutor()),
+            group.executor(node.applyLoop(), CallbackRoutes.of(environment).extensions()),
             group.readAnywhere(),
             environment.clock()::monotonicNanos,
             new Commands<>(

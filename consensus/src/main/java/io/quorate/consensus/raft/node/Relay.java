@@ -11,6 +11,7 @@ import io.quorate.consensus.raft.core.Refusal;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
@@ -72,8 +73,8 @@ final class Relay<C, R> {
                 Forwarding.tell(answer, group.results(), batch, completions);
               } else {
                 // Users' codecs run outside the loops, so that they delay no other work.
-                node.environment()
-                    .callbackExecutor()
+                CallbackRoutes.of(node.environment())
+                    .extensions()
                     .execute(() -> Forwarding.tell(answer, group.results(), batch, completions));
               }
             });
@@ -111,8 +112,8 @@ final class Relay<C, R> {
       Forwarding.admit(batch, completions, group, proposals::propose);
     } else {
       // Users' codecs run outside the loops, so that they delay no other work.
-      node.environment()
-          .callbackExecutor()
+      CallbackRoutes.of(node.environment())
+          .extensions()
           .execute(() -> Forwarding.admit(batch, completions, group, this::proposeHere));
     }
   }

@@ -14,6 +14,8 @@ import io.quorate.consensus.store.state.StoreResult;
 import io.quorate.consensus.store.state.Turn;
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.CallbackRoutes;
+import io.quorate.core.callback.Reply;
 import io.quorate.core.lsm.ByteTree;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -79,29 +81,32 @@ public final class LocalAccess implements Access {
           ? machine
               .replica()
               .readAsync(() -> machine.records().getAsync(key).thenApply(answer), mode)
-          : machine
-              .replica()
-              .readAsync(() -> machine.records().getAsync(key), mode)
-              .thenApply(answer);
+          : decoded(
+              machine.replica().readAsync(() -> machine.records().getAsync(key), mode), answer);
     }
     return quick
         ? node.read(replica -> answer.apply(replica.records().get(key)), mode)
-        : node.read(replica -> replica.records().get(key), mode).thenApply(answer);
+        : decoded(node.read(replica -> replica.records().get(key), mode), answer);
+  }
+
+  private <S, T> CompletableFuture<T> decoded(CompletableFuture<S> read, Function<S, T> answer) {
+    return Reply.decoded(environment(), read, answer);
   }
 
   @Override
   public <T> CompletableFuture<T> scan(Range range, Read mode, Function<Stretch, T> answer) {
     if (range.limit() <= QUICK_ITEMS) {
-      return node.read(replica -> read(replica.index(), replica.records()::visit, range), mode)
-          .thenApply(answer);
+      return decoded(
+          node.read(replica -> read(replica.index(), replica.records()::visit, range), mode),
+          answer);
     }
-    return node.read(LocalAccess::freeze, mode)
-        .thenApply(
-            moment -> {
-              try (Moment frozen = moment) {
-                return answer.apply(read(frozen.index(), frozen.records()::visit, range));
-              }
-            });
+    return decoded(
+        node.read(LocalAccess::freeze, mode),
+        moment -> {
+          try (Moment frozen = moment) {
+            return answer.apply(read(frozen.index(), frozen.records()::visit, range));
+          }
+        });
   }
 
   private static Moment freeze(StoreMachine replica) {
@@ -149,7 +154,11 @@ public final class LocalAccess implements Access {
     Registration reporting = member.reportFailure(reader);
     LocalWatch watch =
         new LocalWatch(
-                machine.recent(), fromIndex, filter, reader, environment().callbackExecutor())
+                machine.recent(),
+                fromIndex,
+                filter,
+                reader,
+                CallbackRoutes.of(environment()).extensions())
             .begin();
     return () -> {
       reporting.close();

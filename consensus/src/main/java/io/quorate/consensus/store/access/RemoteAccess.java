@@ -16,6 +16,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.NoServiceException;
@@ -100,7 +101,7 @@ public final class RemoteAccess implements Access {
     Executor executor =
         decoding == Decoding.INTERNAL
             ? environment().eventLoop(StoreService.LOOP)
-            : environment().callbackExecutor();
+            : CallbackRoutes.of(environment()).extensions();
     return new RemoteWatch(client, hosts, filter, reader, executor).begin(fromIndex);
   }
 

@@ -14,6 +14,7 @@ import io.quorate.consensus.store.state.StoreResult;
 import io.quorate.consensus.store.state.Turn;
 import io.quorate.core.Environment;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.Reply;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -93,7 +94,7 @@ public final class ViewAccess implements Access {
   @Override
   public <T> CompletableFuture<T> get(byte[] key, Read mode, Function<Record, T> answer) {
     return userCodecs
-        ? store.get(full(key), mode, found -> found).thenApply(answer)
+        ? Reply.decoded(environment(), store.get(full(key), mode, found -> found), answer)
         : store.get(full(key), mode, answer);
   }
 

@@ -1,7 +1,6 @@
 package io.quorate.consensus.store.lease;
 
 import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.replica.Claim;
 import io.quorate.consensus.replica.Ends;
 import io.quorate.consensus.replica.FinalRefusalException;
 import io.quorate.consensus.store.access.Access;
@@ -12,6 +11,7 @@ import io.quorate.consensus.time.Spans;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.Claim;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
 import java.time.Duration;

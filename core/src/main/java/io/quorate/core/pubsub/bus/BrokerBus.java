@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.Claim;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
@@ -326,7 +327,7 @@ public final class BrokerBus implements MessageBus {
     TopicPattern topics = TopicPattern.of(pattern);
     Objects.requireNonNull(wish, "options");
     Objects.requireNonNull(subscriber, "subscriber");
-    Reply<Subscription> future = newReply();
+    Claim<Subscription> future = new Claim<>(environment);
     onLoop(
         () ->
             inSession(

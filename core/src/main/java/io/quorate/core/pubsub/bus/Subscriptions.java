@@ -3,6 +3,7 @@ package io.quorate.core.pubsub.bus;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Claim;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.Outcome;
@@ -79,7 +80,7 @@ final class Subscriptions {
       TopicPattern pattern,
       SubscribeOptions wish,
       Subscriber subscriber,
-      Reply<Subscription> future) {
+      Claim<Subscription> future) {
     if (closing) {
       future.settle(null, new RefusedException("bus is closed"));
       return;
@@ -103,7 +104,7 @@ final class Subscriptions {
    * @param mayRepeat whether to try the next session if this one ends first
    */
   private void begin(
-      BusSubscription made, String session, boolean mayRepeat, Reply<Subscription> future) {
+      BusSubscription made, String session, boolean mayRepeat, Claim<Subscription> future) {
     long number = made.number;
     bus.submit(made.moveTo(session, true))
         .whenComplete(
@@ -118,7 +119,10 @@ final class Subscriptions {
                   && outcomes.get(0) instanceof Outcome.Subscribed subscribed) {
                 beginning.remove(number);
                 made.begin(subscribed.places());
-                future.settle(made, null);
+                if (!future.offer(made, made::close)) {
+                  future.settle(
+                      null, new RefusedException("no caller was waiting for the subscription"));
+                }
                 if (!bus.isSession(session)) {
                   bus.inSession(next -> move(made, next), problem -> {});
                 }
@@ -137,7 +141,7 @@ final class Subscriptions {
       String session,
       List<Outcome> outcomes,
       Throwable failure,
-      Reply<Subscription> future) {
+      Claim<Subscription> future) {
     all.remove(made.number);
     beginning.remove(made.number);
     made.end("could not subscribe");
