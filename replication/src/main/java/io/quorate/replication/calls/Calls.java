@@ -4,6 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.InFlight;
 import io.quorate.core.callback.Reply;
@@ -161,7 +162,7 @@ public final class Calls {
   public <T> CompletableFuture<T> aside(Duration timeout, String what, Callable<T> code) {
     Result<T> result = new Result<>();
     track(result, nanosOf(timeout), what + " has not returned in time");
-    Futures.pipe(scope.<T>blocking(environment.callbackExecutor(), code), result);
+    Futures.pipe(scope.<T>blocking(CallbackRoutes.of(environment).extensions(), code), result);
     return result;
   }
 

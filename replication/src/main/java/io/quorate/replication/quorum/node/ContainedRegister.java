@@ -3,6 +3,7 @@ package io.quorate.replication.quorum.node;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.IndeterminateException;
+import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.Scope;
 import io.quorate.replication.quorum.PlacementRegister;
 import io.quorate.replication.quorum.PlacementState;
@@ -53,7 +54,7 @@ final class ContainedRegister implements PlacementRegister {
                     new IndeterminateException(
                         "the placement register has not answered " + what + " in 10 s")));
     CompletableFuture<CompletableFuture<T>> called =
-        scope.blocking(environment.callbackExecutor(), code);
+        scope.blocking(CallbackRoutes.of(environment).extensions(), code);
     CompletableFuture<T> answer = called.thenCompose(its -> its);
     scope.then(
         answer,
@@ -75,7 +76,7 @@ final class ContainedRegister implements PlacementRegister {
   @Override
   public Watch watch(Consumer<PlacementState> listener) {
     CompletableFuture<Watch> watch =
-        scope.blocking(environment.callbackExecutor(), () -> users.watch(listener));
+        scope.blocking(CallbackRoutes.of(environment).extensions(), () -> users.watch(listener));
     watch.whenComplete(
         (its, failure) -> {
           if (failure != null) {
@@ -89,6 +90,6 @@ final class ContainedRegister implements PlacementRegister {
                 its.close();
               }
             },
-            environment.callbackExecutor());
+            CallbackRoutes.of(environment).extensions());
   }
 }
