@@ -3,6 +3,7 @@ package io.quorate.core;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.TlsOptions;
 import io.quorate.core.transport.TransportOptions;
+import io.quorate.core.transport.Wire;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
@@ -126,6 +127,15 @@ public record EnvironmentOptions(
   /** Plain text with everybody: whoever reaches the port can claim to be any node. */
   public EnvironmentOptions insecure() {
     return withTransport(transport.insecure());
+  }
+
+  /**
+   * Connects to peers through {@code wire} instead of TCP.
+   *
+   * @since 0.2.0
+   */
+  public EnvironmentOptions withWire(Wire wire) {
+    return withTransport(transport.withWire(wire));
   }
 
   public EnvironmentOptions withTransport(TransportOptions transport) {

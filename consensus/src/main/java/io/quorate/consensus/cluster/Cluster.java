@@ -30,6 +30,7 @@ import io.quorate.core.callback.Waits;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.identity.CheckedEnvironment;
 import io.quorate.core.identity.Identity;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.TransportOptions;
@@ -40,7 +41,9 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.SortedMap;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedDeque;
@@ -224,6 +227,16 @@ public final class Cluster implements ClusterNode, Lifecycle {
    * environment.
    */
   public static Cluster open(Environment environment, ClusterOptions options) {
+    SortedMap<NodeId, Address> founders = new TreeMap<>();
+    if (options.addresses().size() == options.founders().size()) {
+      options.founders().forEach(id -> founders.put(id, options.addresses().get(founders.size())));
+    }
+    String name = options.environment().cluster();
+    return openOn(
+        CheckedEnvironment.of(environment, name, founders, options.raft().durable()), options);
+  }
+
+  private static Cluster openOn(Environment environment, ClusterOptions options) {
     if (options.raft().durable()) {
       Identity.of(environment).load(environment.storage());
     }

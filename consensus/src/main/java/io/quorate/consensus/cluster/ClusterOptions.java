@@ -33,7 +33,8 @@ import java.util.stream.Stream;
  *     are rebuilt on other nodes; three nodes always stay, and so does a zone that is silent as a
  *     whole. Empty to remove no node
  * @param stores the settings of this node's strong and sharded stores
- * @param addresses the addresses of the founders, which always belong to the node's peers
+ * @param addresses the addresses of the founders in the order of their names, which always belong
+ *     to the node's peers
  */
 public record ClusterOptions(
     EnvironmentOptions environment,

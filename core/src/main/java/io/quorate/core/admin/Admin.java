@@ -12,11 +12,13 @@ import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.identity.ActiveTransport;
 import io.quorate.core.identity.Identity;
 import io.quorate.core.rights.Rights;
 import io.quorate.core.rights.ServesClients;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Request;
+import io.quorate.core.transport.Transport;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Collection;
@@ -52,7 +54,8 @@ public final class Admin {
   private final Scope scope;
   private final Components components;
   private final Transfers transfers;
-  private final Endpoint endpoint;
+  private final ActiveTransport transport;
+  private volatile Endpoint endpoint;
 
   /** Empty on a node without files, and in a simulation. */
   private final Optional<StoreIdentity> storeIdentity;
@@ -69,19 +72,26 @@ public final class Admin {
     this.components = new Components(environment, scope);
     this.transfers = new Transfers(environment, scope);
     this.rights = Rights.of(environment);
-    this.endpoint = environment.transport().open(SERVICE, loop, new Requests());
+    this.transport = ActiveTransport.of(environment);
+    transport.follow(next -> serveOn(next, loop));
     this.storeIdentity =
         Identity.of(environment).hasDirectory()
             ? Optional.of(new StoreIdentity(environment, loop, components))
             : Optional.empty();
-    if (environment.transport().certificateExpiry().isPresent()) {
+    if (transport.current().certificateExpiry().isPresent()) {
       environment.metrics().describe(EXPIRY, "End of the certificate's validity, since 1970.");
       environment
           .metrics()
           .gauge(
-              EXPIRY,
-              () -> environment.transport().certificateExpiry().orElseThrow().getEpochSecond());
+              EXPIRY, () -> transport.current().certificateExpiry().orElseThrow().getEpochSecond());
     }
+  }
+
+  private void serveOn(Transport next, EventLoop loop) {
+    if (endpoint != null) {
+      endpoint.close();
+    }
+    endpoint = next.open(SERVICE, loop, new Requests());
   }
 
   /** The service of a node. */
@@ -301,17 +311,14 @@ public final class Admin {
   }
 
   private Optional<String> objection(NodeId from) {
-    boolean tls = environment.transport().certificateExpiry().isPresent();
+    boolean tls = transport.current().certificateExpiry().isPresent();
     boolean open =
-        !tls
-            && environment.transport().isLocal()
-            && !rights.restricts(from)
-            && !rights.needGrants();
+        !tls && transport.current().isLocal() && !rights.restricts(from) && !rights.needGrants();
     if (from.equals(self()) || rights.isOperator(from) || open) {
       return Optional.empty();
     }
     return Optional.of(
-        tls || environment.transport().isLocal()
+        tls || transport.current().isLocal()
             ? Rights.nameOf(from)
                 + " is not an operator of node "
                 + self()

@@ -9,6 +9,7 @@ import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.identity.ActiveTransport;
 import io.quorate.core.identity.ClusterId;
 import io.quorate.core.identity.Identity;
 import io.quorate.core.identity.MissedHandOvers;
@@ -128,14 +129,14 @@ final class Components {
         .forEach((peer, id) -> foreign.add(Report.of("node", peer).with("cluster", id.toString())));
     return Report.of("node", environment.self())
         .with("state", "up")
-        .with("address", environment.transport().advertised())
+        .with("address", ActiveTransport.of(environment).current().advertised())
         .with("zone", environment.zone())
         .with("clusterName", identity.settings().name())
         .with("cluster", identity.id().filter(ClusterId::isAgreed).map(ClusterId::text))
         .with("foreign", foreign)
         .with("missedHandOvers", MissedHandOvers.of(environment).nodes())
         .with("grants", Rights.of(environment).needGrants())
-        .with("local", environment.transport().isLocal())
+        .with("local", ActiveTransport.of(environment).current().isLocal())
         .with("release", RELEASE)
         .with("wallMillis", environment.clock().wallMillis())
         .with("certificateExpiryMillis", expiryMillis())
@@ -145,7 +146,7 @@ final class Components {
   }
 
   private Optional<Long> expiryMillis() {
-    return environment.transport().certificateExpiry().map(Instant::toEpochMilli);
+    return ActiveTransport.of(environment).current().certificateExpiry().map(Instant::toEpochMilli);
   }
 
   private Report disk() {

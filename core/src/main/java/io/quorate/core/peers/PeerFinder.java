@@ -227,6 +227,13 @@ public final class PeerFinder {
     return told;
   }
 
+  /** Port 0 is only valid as this node's own listen address. */
+  private boolean isOwn(Address place) {
+    return place.port() == 0
+        || place.equals(environment.transport().address())
+        || place.equals(environment.transport().advertised());
+  }
+
   private void look() {
     attempts++;
     readvertise();
@@ -237,7 +244,7 @@ public final class PeerFinder {
     for (Address place : searched) {
       environment.transport().meet(place).thenAccept(met -> scope.execute(() -> met(met)));
     }
-    if (attempts == PATIENCE && connected.isEmpty() && !places.isEmpty()) {
+    if (attempts == PATIENCE && connected.isEmpty() && !places.stream().allMatch(this::isOwn)) {
       log.warn("no other node answers yet node={} at={}", environment.self(), places);
     }
     stayConnected();

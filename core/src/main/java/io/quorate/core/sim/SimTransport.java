@@ -4,12 +4,13 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
 import io.quorate.core.callback.NoServiceException;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Transport;
 import io.quorate.core.transport.TransportLimits;
-import io.quorate.core.identity.Identity;
+import io.quorate.core.transport.rpc.ChecksPeers;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
@@ -20,7 +21,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** The transport of one process: connections to its peers, and the services that it has opened. */
-final class SimTransport implements Transport {
+final class SimTransport implements Transport, ChecksPeers {
   private static final Pattern SERVICE = Pattern.compile("[a-zA-Z0-9._-]{1,64}");
   private static final long MIN_BACKOFF_NANOS = 50_000_000;
   private static final long MAX_BACKOFF_NANOS = 1_000_000_000;

@@ -14,6 +14,12 @@ import java.util.concurrent.CompletableFuture;
  * endpoint of the same name on another node. Between two nodes, one-way messages of one service
  * arrive in the order sent, or not at all; there is no promise that any one arrives. Connections
  * are made when first needed, kept, and made again with a jittered back-off after they break.
+ *
+ * <p>To replace TCP, implement {@link Wire}, which is much smaller. A {@code Cluster} also accepts
+ * an environment with another implementation of this interface, including its default methods. The
+ * cluster suggests the founders' addresses to it, and adds a handshake that refuses foreign nodes.
+ * The implementation must prove the ids of its peers, and report each {@linkplain
+ * Handler#onDisconnected disconnection}.
  */
 public interface Transport {
   /** The node whose messages this transport carries. */
@@ -35,7 +41,9 @@ public interface Transport {
    * {@linkplain #setPeer set} an address; one that was set is tried again after it.
    */
   default void suggestPeer(NodeId peer, Address address) {
-    setPeer(peer, address);
+    if (!peer.equals(self())) {
+      setPeer(peer, address);
+    }
   }
 
   /**

@@ -14,6 +14,7 @@ import java.util.Optional;
  * @param peers where to look for other nodes of the cluster, see {@link #withPeers}; without it they
  *     are named one by one
  * @param advertise the host at which others reach this node; found out if it is not given
+ * @param wire carries the frames; empty for TCP
  */
 public record TransportOptions(
     Address listen,
@@ -21,7 +22,8 @@ public record TransportOptions(
     TransportLimits limits,
     TransportTimeouts timeouts,
     Optional<List<Address>> peers,
-    Optional<String> advertise) {
+    Optional<String> advertise,
+    Optional<Wire> wire) {
   public TransportOptions {
     Objects.requireNonNull(listen, "listen");
     Objects.requireNonNull(security, "security");
@@ -29,6 +31,18 @@ public record TransportOptions(
     Objects.requireNonNull(timeouts, "timeouts");
     peers = peers.map(List::copyOf);
     Objects.requireNonNull(advertise, "advertise");
+    Objects.requireNonNull(wire, "wire");
+  }
+
+  /** Creates options for TCP. */
+  public TransportOptions(
+      Address listen,
+      Security security,
+      TransportLimits limits,
+      TransportTimeouts timeouts,
+      Optional<List<Address>> peers,
+      Optional<String> advertise) {
+    this(listen, security, limits, timeouts, peers, advertise, Optional.empty());
   }
 
   /** Peers are named one by one. */
@@ -61,11 +75,11 @@ public record TransportOptions(
   }
 
   public TransportOptions withLimits(TransportLimits limits) {
-    return new TransportOptions(listen, security, limits, timeouts, peers, advertise);
+    return new TransportOptions(listen, security, limits, timeouts, peers, advertise, wire);
   }
 
   public TransportOptions withTimeouts(TransportTimeouts timeouts) {
-    return new TransportOptions(listen, security, limits, timeouts, peers, advertise);
+    return new TransportOptions(listen, security, limits, timeouts, peers, advertise, wire);
   }
 
   /**
@@ -79,15 +93,27 @@ public record TransportOptions(
    */
   public TransportOptions withPeers(List<Address> peers) {
     return new TransportOptions(
-        listen, security, limits, timeouts, Optional.of(peers), advertise);
+        listen, security, limits, timeouts, Optional.of(peers), advertise, wire);
   }
 
   /** Tells other nodes to reach this one at {@code host}: for machines with several networks. */
   public TransportOptions withAdvertise(String host) {
-    return new TransportOptions(listen, security, limits, timeouts, peers, Optional.of(host));
+    return new TransportOptions(
+        listen, security, limits, timeouts, peers, Optional.of(host), wire);
+  }
+
+  /**
+   * Connects to peers through {@code wire} instead of TCP. {@link Datagrams} still use UDP.
+   *
+   * @since 0.2.0
+   */
+  public TransportOptions withWire(Wire wire) {
+    Objects.requireNonNull(wire, "wire");
+    return new TransportOptions(
+        listen, security, limits, timeouts, peers, advertise, Optional.of(wire));
   }
 
   private TransportOptions with(Address listen, Security security) {
-    return new TransportOptions(listen, security, limits, timeouts, peers, advertise);
+    return new TransportOptions(listen, security, limits, timeouts, peers, advertise, wire);
   }
 }

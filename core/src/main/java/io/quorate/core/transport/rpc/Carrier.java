@@ -5,7 +5,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.transport.Endpoint;
 
 /** Functions that a {@link ServiceEndpoint} needs from its transport. Thread-safe. */
-public interface Carrier {
+public interface Carrier extends ChecksPeers {
   /** The newest {@linkplain Endpoint#level level} of this release. */
   int NEWEST_LEVEL = 1;
 

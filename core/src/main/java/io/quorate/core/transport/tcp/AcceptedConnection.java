@@ -468,7 +468,7 @@ final class AcceptedConnection extends Connection implements IncomingRequest.Rep
 
   private String host() {
     return context().channel().remoteAddress() instanceof java.net.InetSocketAddress address
-        ? address.getAddress().getHostAddress()
+        ? Places.addressOf(address).host()
         : "unknown";
   }
 

@@ -5,7 +5,6 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.util.AttributeKey;
 import io.quorate.core.transport.TransportLimits;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.HashMap;
 import java.util.Map;
@@ -23,7 +22,7 @@ final class Admission extends ChannelInboundHandlerAdapter {
   private final TransportMetrics metrics;
   private final Warnings warnings;
   private final IntSupplier reserved;
-  private final Map<InetAddress, Integer> unproven = new HashMap<>();
+  private final Map<String, Integer> unproven = new HashMap<>();
   private int open;
 
   /** {@code reserved} returns the number of peers that may connect beyond the limit. */
@@ -45,19 +44,25 @@ final class Admission extends ChannelInboundHandlerAdapter {
 
   @Override
   public void channelRead(ChannelHandlerContext context, Object message) {
-    Channel channel = (Channel) message;
+    if (admits((Channel) message)) {
+      context.fireChannelRead(message);
+    }
+  }
+
+  /** Counts {@code channel}, which is not registered yet; or closes it, and returns false. */
+  boolean admits(Channel channel) {
     InetSocketAddress remote = (InetSocketAddress) channel.remoteAddress();
     // A connection that is gone already has no address.
-    String limit = remote == null ? "gone" : admit(remote.getAddress());
+    String host = remote == null ? "" : Places.addressOf(remote).host();
+    String limit = remote == null ? "gone" : admit(host);
     if (!limit.isEmpty()) {
       metrics.refusedConnections.increment();
       if (remote != null) {
-        warnings.connectionRefused(remote.getAddress().getHostAddress(), limit);
+        warnings.connectionRefused(host, limit);
       }
       channel.unsafe().closeForcibly();
-      return;
+      return false;
     }
-    InetAddress host = remote.getAddress();
     channel.attr(PROVEN).set(() -> proven(host));
     channel
         .closeFuture()
@@ -66,11 +71,11 @@ final class Admission extends ChannelInboundHandlerAdapter {
               proven(channel);
               left();
             });
-    context.fireChannelRead(message);
+    return true;
   }
 
   /** Counts the connection in; or returns the name of the limit that speaks against it. */
-  private synchronized String admit(InetAddress host) {
+  private synchronized String admit(String host) {
     // Only the handshake shows whether a connection is reserved, so there is room for some more.
     if (open >= limits.maxConnections() + reserved.getAsInt() + limits.maxHandshakesPerAddress()) {
       return "maxConnections";
@@ -84,7 +89,7 @@ final class Admission extends ChannelInboundHandlerAdapter {
     return "";
   }
 
-  private synchronized void proven(InetAddress host) {
+  private synchronized void proven(String host) {
     unproven.computeIfPresent(host, (address, n) -> n == 1 ? null : n - 1);
   }
 

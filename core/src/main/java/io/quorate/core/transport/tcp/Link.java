@@ -139,11 +139,7 @@ final class Link {
 
   /** Returns whether there is a connection to {@code remote}, or one is being made; any thread. */
   boolean isAt(InetSocketAddress remote) {
-    Address to = dialled;
-    return remote.equals(connectedTo)
-        || to != null
-            && to.port() == remote.getPort()
-            && to.host().equals(remote.getAddress().getHostAddress());
+    return remote.equals(connectedTo) || Places.addressOf(remote).equals(dialled);
   }
 
   boolean isWritable() {

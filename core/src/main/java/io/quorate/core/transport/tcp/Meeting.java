@@ -1,7 +1,6 @@
 package io.quorate.core.transport.tcp;
 
 import io.quorate.core.NodeId;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.TreeSet;
@@ -24,11 +23,11 @@ final class Meeting {
     return met;
   }
 
-  void visit(List<InetAddress> hosts, int port, Visit visit) {
+  void visit(List<InetSocketAddress> places, Visit visit) {
     open = 1;
-    for (InetAddress host : hosts) {
+    for (InetSocketAddress place : places) {
       open++;
-      visit.to(new InetSocketAddress(host, port), this::ended);
+      visit.to(place, this::ended);
     }
     ended(null);
   }

@@ -17,12 +17,13 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 
 /**
  * The sockets of one transport: listens for connections, makes connections, and knows the address
  * at which other nodes reach this node. Thread-safe.
  */
-final class Sockets implements Link.Dialer {
+final class Sockets implements Connector {
   private static final int BACKLOG = 1_024;
 
   private final TcpContext shared;
@@ -68,19 +69,18 @@ final class Sockets implements Link.Dialer {
     return translated ? new InetSocketAddress(0).getAddress() : given;
   }
 
-  static Address addressOf(InetSocketAddress socket) {
-    return new Address(socket.getAddress().getHostAddress(), socket.getPort());
-  }
-
-  Address address() {
+  @Override
+  public Address address() {
     return address;
   }
 
-  Address advertised() {
+  @Override
+  public Address advertised() {
     return advertised.current();
   }
 
-  boolean isLoopback() {
+  @Override
+  public boolean isLocal() {
     return boundHost().isLoopbackAddress();
   }
 
@@ -88,7 +88,8 @@ final class Sockets implements Link.Dialer {
     return ((InetSocketAddress) server.localAddress()).getAddress();
   }
 
-  void stopListening() {
+  @Override
+  public void stopListening() {
     server.close();
   }
 
@@ -105,14 +106,15 @@ final class Sockets implements Link.Dialer {
     }
   }
 
-  void advertiseLocalEndOf(Channel channel) {
+  @Override
+  public void advertiseLocalEndOf(Channel channel) {
     if (channel.localAddress() instanceof InetSocketAddress here) {
       advertise(here.getAddress());
     }
   }
 
   /** Advertises the local end of the route to {@code hosts}, unless the address is certain. */
-  void advertiseRouteTo(List<InetAddress> hosts, int port) {
+  private void advertiseRouteTo(List<InetAddress> hosts, int port) {
     for (InetAddress host : hosts) {
       if (advertised.isProvisional() && !host.isLoopbackAddress()) {
         LocalHosts.towards(new InetSocketAddress(host, port)).ifPresent(this::advertise);
@@ -121,7 +123,7 @@ final class Sockets implements Link.Dialer {
   }
 
   /** Returns whether a node at {@code host} may be spoken to, and is not this one. */
-  boolean isAnother(InetAddress host, int port) {
+  private boolean isAnother(InetAddress host, int port) {
     InetAddress local = boundHost();
     boolean same = local.isAnyLocalAddress() ? LocalHosts.isOwn(host) : local.equals(host);
     if (same && port == address.port()) {
@@ -132,6 +134,25 @@ final class Sockets implements Link.Dialer {
       shared.failedVisits().failed(new Address(host.getHostAddress(), port), problem);
     }
     return problem.isEmpty();
+  }
+
+  @Override
+  public void resolve(Address address, NettyLoop loop, Consumer<List<InetSocketAddress>> places) {
+    int port = address.port();
+    background.resolve(
+        address.host(),
+        loop,
+        (resolved, problem) -> {
+          advertiseRouteTo(resolved, port);
+          if (!problem.isEmpty()) {
+            shared.failedVisits().failed(address, problem);
+          }
+          places.accept(
+              resolved.stream()
+                  .filter(host -> isAnother(host, port))
+                  .map(host -> new InetSocketAddress(host, port))
+                  .toList());
+        });
   }
 
   @Override
@@ -155,7 +176,8 @@ final class Sockets implements Link.Dialer {
         });
   }
 
-  void connect(InetSocketAddress to, NettyLoop loop, Connection connection, Failed failed) {
+  @Override
+  public void connect(InetSocketAddress to, NettyLoop loop, Connection connection, Failed failed) {
     ChannelFuture connected =
         new Bootstrap()
             .group(loop.netty())

@@ -12,6 +12,7 @@ import io.quorate.core.transport.Network;
 import io.quorate.core.transport.Security;
 import io.quorate.core.transport.Transport;
 import io.quorate.core.transport.TransportOptions;
+import io.quorate.core.transport.Wire;
 import io.quorate.core.transport.rpc.Carrier;
 import io.quorate.core.transport.rpc.OutgoingRequest;
 import io.quorate.core.transport.rpc.ServiceEndpoint;
@@ -34,8 +35,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * The transport over TCP. To each peer goes one {@link Link}; what peers send comes on connections
- * that they make. Thread-safe.
+ * The transport over TCP or over a {@link Wire}. Each peer has one {@link Link}, and sends its own
+ * messages on a connection that it makes. Thread-safe.
  */
 public final class TcpTransport implements Transport, Carrier, AcceptedConnection.Acceptor {
   private static final long CLOSE_SECONDS = 1;
@@ -46,7 +47,6 @@ public final class TcpTransport implements Transport, Carrier, AcceptedConnectio
   private final TcpContext shared;
   private final Services services;
   private final NettyLoops loops;
-  private final Background background;
   private final TlsContexts tls;
 
   /** For looking up; what is done to all is done in the order of their names. */
@@ -64,7 +64,7 @@ public final class TcpTransport implements Transport, Carrier, AcceptedConnectio
   /** The peers that may connect beyond the limit. Only looked up. */
   private final Set<NodeId> reserved = ConcurrentHashMap.newKeySet();
 
-  private final Sockets sockets;
+  private final Connector connector;
 
   private boolean closed;
 
@@ -82,9 +82,7 @@ public final class TcpTransport implements Transport, Carrier, AcceptedConnectio
       int version) {
     this.services = new Services(this);
     this.loops = loops;
-    this.background = background;
-    InetAddress local = Sockets.hostToBind(options, background);
-    options.peers().ifPresent(peers -> checkPeers(peers, options.security()));
+    InetAddress local = options.wire().isPresent() ? null : checkedHost(options, background);
     this.tls = TlsContexts.of(options, node, background);
     this.shared =
         new TcpContext(
@@ -101,7 +99,16 @@ public final class TcpTransport implements Transport, Carrier, AcceptedConnectio
             new SparePayloads(),
             new FailedVisits(),
             node.gate());
-    this.sockets = new Sockets(shared, loops, background, tls, local, this);
+    this.connector =
+        local == null
+            ? new WireConnector(shared, loops, tls, this)
+            : new Sockets(shared, loops, background, tls, local, this);
+  }
+
+  private static InetAddress checkedHost(TransportOptions options, Background background) {
+    InetAddress local = Sockets.hostToBind(options, background);
+    options.peers().ifPresent(peers -> checkPeers(peers, options.security()));
+    return local;
   }
 
   /** Refuses peers that could never be reached, rather than trying to reach them for ever. */
@@ -122,7 +129,7 @@ public final class TcpTransport implements Transport, Carrier, AcceptedConnectio
 
   @Override
   public Address address() {
-    return sockets.address();
+    return connector.address();
   }
 
   @Override
@@ -158,7 +165,7 @@ public final class TcpTransport implements Transport, Carrier, AcceptedConnectio
 
   /** {@code set} says whether {@code address}, which may be null, was set and not suggested. */
   private Link newLink(NodeId peer, Address address, boolean set) {
-    return new Link(shared, sockets, peer, new PeerAddresses(address, set), loops.next());
+    return new Link(shared, connector, peer, new PeerAddresses(address, set), loops.next());
   }
 
   @Override
@@ -179,12 +186,12 @@ public final class TcpTransport implements Transport, Carrier, AcceptedConnectio
 
   @Override
   public boolean isLocal() {
-    return sockets.isLoopback();
+    return connector.isLocal();
   }
 
   @Override
   public Address advertised() {
-    return sockets.advertised();
+    return connector.advertised();
   }
 
   @Override
@@ -192,23 +199,8 @@ public final class TcpTransport implements Transport, Carrier, AcceptedConnectio
     NettyLoop loop = loops.next();
     Meeting meeting = new Meeting();
     try {
-      loop.execute(
-          () ->
-              background.resolve(
-                  address.host(),
-                  loop,
-                  (resolved, problem) -> {
-                    sockets.advertiseRouteTo(resolved, address.port());
-                    if (!problem.isEmpty()) {
-                      shared.failedVisits().failed(address, problem);
-                    }
-                    meeting.visit(
-                        resolved.stream()
-                            .filter(host -> sockets.isAnother(host, address.port()))
-                            .toList(),
-                        address.port(),
-                        (to, outcome) -> greet(to, loop, outcome));
-                  }));
+      Meeting.Visit visit = (to, outcome) -> greet(to, loop, outcome);
+      loop.execute(() -> connector.resolve(address, loop, places -> meeting.visit(places, visit)));
     } catch (RejectedExecutionException e) {
       // The transport has closed.
       return CompletableFuture.completedFuture(List.of());
@@ -230,7 +222,7 @@ public final class TcpTransport implements Transport, Carrier, AcceptedConnectio
           .then(underWay, (node, failure) -> outcome.accept(node.orElse(null)));
       return;
     }
-    Address place = Sockets.addressOf(to);
+    Address place = Places.addressOf(to);
     VisitingConnection visit =
         new VisitingConnection(
             shared,
@@ -242,7 +234,7 @@ public final class TcpTransport implements Transport, Carrier, AcceptedConnectio
               outcome.accept(other.orElse(null));
               found.complete(other);
             });
-    sockets.connect(to, loop, visit, (why, refused) -> visit.failed(why));
+    connector.connect(to, loop, visit, (why, refused) -> visit.failed(why));
   }
 
   @Override
@@ -378,7 +370,7 @@ public final class TcpTransport implements Transport, Carrier, AcceptedConnectio
       closed = true;
       callers = List.copyOf(accepted.values());
     }
-    sockets.stopListening();
+    connector.stopListening();
     services.close();
     List<Link> leaving = List.copyOf(new TreeMap<>(links).values());
     links.clear();
@@ -388,6 +380,7 @@ public final class TcpTransport implements Transport, Carrier, AcceptedConnectio
     if (loops.all().stream().noneMatch(NettyLoop::inLoop)) {
       awaitGoodbyes(open);
     }
+    connector.close();
     tls.close();
   }
 
@@ -432,7 +425,7 @@ public final class TcpTransport implements Transport, Carrier, AcceptedConnectio
   @Override
   public void established(AcceptedConnection connection, NodeId peer) {
     Admission.proven(connection.context().channel());
-    sockets.advertiseLocalEndOf(connection.context().channel());
+    connector.advertiseLocalEndOf(connection.context().channel());
     services.connected(peer);
     Link back = links.get(peer);
     if (back != null) {

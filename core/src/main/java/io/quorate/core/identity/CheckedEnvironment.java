@@ -1,0 +1,198 @@
+package io.quorate.core.identity;
+
+import io.quorate.core.Clock;
+import io.quorate.core.Environment;
+import io.quorate.core.EventLoop;
+import io.quorate.core.Faults;
+import io.quorate.core.Metrics;
+import io.quorate.core.NodeId;
+import io.quorate.core.Registration;
+import io.quorate.core.callback.ClosingStage;
+import io.quorate.core.callback.OpenReplies;
+import io.quorate.core.callback.OwnedComponents;
+import io.quorate.core.rights.Rights;
+import io.quorate.core.storage.Storage;
+import io.quorate.core.transport.Address;
+import io.quorate.core.transport.Datagrams;
+import io.quorate.core.transport.Endpoint;
+import io.quorate.core.transport.Handler;
+import io.quorate.core.transport.Transport;
+import io.quorate.core.transport.rpc.ChecksPeers;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
+
+/**
+ * A user's environment, completed with the parts that a cluster needs: a transport that checks its
+ * peers, and the singletons and hooks that the interface's default methods cannot keep.
+ * Thread-safe.
+ */
+public final class CheckedEnvironment implements Environment {
+  private final Environment environment;
+
+  /** Null if the user's environment keeps its components. */
+  private final OwnedComponents components;
+
+  private volatile Transport transport;
+
+  private CheckedEnvironment(Environment environment) {
+    this.environment = environment;
+    this.transport = environment.transport();
+    this.components =
+        OwnedComponents.of(environment) == OwnedComponents.of(environment)
+            ? null
+            : new OwnedComponents();
+  }
+
+  /**
+   * Returns {@code environment} for a node of {@code cluster}, with the checks that it lacks.
+   *
+   * @param founders become known to a user's transport, which may be unable to find peers
+   * @param durable true if the node keeps the id of its cluster in its storage
+   */
+  public static Environment of(
+      Environment environment,
+      String cluster,
+      SortedMap<NodeId, Address> founders,
+      boolean durable) {
+    Transport own = environment.transport();
+    if (own instanceof ChecksPeers) {
+      return environment;
+    }
+    founders.forEach(
+        (id, address) -> {
+          if (!id.equals(environment.self())) {
+            own.suggestPeer(id, address);
+          }
+        });
+    if (delegates(environment, ActiveTransport.of(environment).current())) {
+      return environment;
+    }
+    CheckedEnvironment checked = new CheckedEnvironment(environment);
+    if (durable) {
+      // Before the first handshake, in which a node without an id is admitted by name.
+      Identity.of(checked).load(environment.storage());
+    }
+    checked.transport =
+        new CheckedTransport(
+            own, new Handshakes(checked, own, cluster), Rights.of(checked), environment.clock());
+    ActiveTransport.of(checked).replace(checked.transport);
+    return checked;
+  }
+
+  /** Returns whether the user's transport opens its services on one that checks the peers. */
+  private static boolean delegates(Environment environment, Transport inner) {
+    if (!(inner instanceof ChecksPeers)) {
+      return false;
+    }
+    EventLoop loop = environment.eventLoop(Handshakes.SERVICE);
+    Endpoint probe = environment.transport().open(Handshakes.SERVICE, loop, Handler.NONE);
+    try (probe) {
+      inner.open(Handshakes.SERVICE, loop, Handler.NONE).close();
+      return false;
+    } catch (IllegalStateException alreadyOpen) {
+      return true;
+    }
+  }
+
+  @Override
+  public Transport transport() {
+    return transport;
+  }
+
+  @Override
+  public <T> T shared(Class<T> type, Supplier<? extends T> maker) {
+    return components == null ? environment.shared(type, maker) : components.shared(type, maker);
+  }
+
+  @Override
+  public Registration onClose(Supplier<? extends CompletionStage<?>> ending) {
+    return components == null ? environment.onClose(ending) : components.onClose(ending);
+  }
+
+  @Override
+  public void close() {
+    if (components == null) {
+      environment.close();
+      return;
+    }
+    components.endUpTo(
+        ClosingStage.COMPONENTS, inEventLoop() ? 0 : OwnedComponents.WORK_NANOS, this);
+    environment.close();
+    OpenReplies.of(this).close(self());
+  }
+
+  @Override
+  public NodeId self() {
+    return environment.self();
+  }
+
+  @Override
+  public Optional<String> zone() {
+    return environment.zone();
+  }
+
+  @Override
+  public Clock clock() {
+    return environment.clock();
+  }
+
+  @Override
+  public EventLoop eventLoop(String name) {
+    return environment.eventLoop(name);
+  }
+
+  @Override
+  public Executor blockingExecutor(String name) {
+    return environment.blockingExecutor(name);
+  }
+
+  @Override
+  public Executor callbackExecutor() {
+    return environment.callbackExecutor();
+  }
+
+  @Override
+  public Executor urgentCallbackExecutor() {
+    return environment.urgentCallbackExecutor();
+  }
+
+  @Override
+  public boolean inEventLoop() {
+    return environment.inEventLoop();
+  }
+
+  @Override
+  public Datagrams datagrams() {
+    return environment.datagrams();
+  }
+
+  @Override
+  public Storage storage() {
+    return environment.storage();
+  }
+
+  @Override
+  public RandomGenerator random(String use) {
+    return environment.random(use);
+  }
+
+  @Override
+  public Metrics metrics() {
+    return environment.metrics();
+  }
+
+  @Override
+  public Faults faults() {
+    return environment.faults();
+  }
+
+  @Override
+  public CompletableFuture<Void> ended() {
+    return environment.ended();
+  }
+}

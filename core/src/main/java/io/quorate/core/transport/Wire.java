@@ -1,0 +1,60 @@
+package io.quorate.core.transport;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.nio.channels.ByteChannel;
+
+/**
+ * Carries the frames of a node in place of TCP. Pass it to {@link TransportOptions#withWire}.
+ *
+ * <p>A connection is a blocking {@link ByteChannel} that delivers bytes in order, or breaks. One
+ * thread reads while another writes, and {@code close} must end both calls. Bytes that were written
+ * before {@code close} still arrive. The library adds everything else, with the same code as for
+ * TCP: framing, checksums, TLS, identity, rights, flow control, time-outs, reconnection and
+ * metrics.
+ *
+ * <p>Implementations must be thread-safe. Their methods may block, and {@code WireConformance} in
+ * the test kit checks them.
+ *
+ * @since 0.2.0
+ */
+public interface Wire {
+  /**
+   * Begins to accept connections. The wire defines the meaning of an address; the library resolves
+   * no host names for it.
+   *
+   * @throws IOException if {@code address} is in use or cannot be used
+   */
+  Server listen(Address address) throws IOException;
+
+  /**
+   * Connects to the server at {@code address}. The thread is interrupted after the connect
+   * time-out.
+   *
+   * @throws ConnectException only if it is certain that no server listens there
+   * @throws IOException after any other failure
+   */
+  ByteChannel connect(Address address) throws IOException;
+
+  /**
+   * Returns whether only processes of this machine can connect. Such a wire is trusted as the
+   * loopback address is. Any other needs TLS or {@link TransportOptions#insecure}.
+   */
+  default boolean isLocal() {
+    return false;
+  }
+
+  /** The listening end of a wire. */
+  interface Server extends Closeable {
+    /** The address at which peers reach this server. */
+    Address address();
+
+    /** Waits for the next connection; throws once this server is closed. */
+    ByteChannel accept() throws IOException;
+
+    /** Frees the address. Accepted connections stay open. */
+    @Override
+    void close() throws IOException;
+  }
+}

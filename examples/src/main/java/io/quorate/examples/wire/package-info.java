@@ -1,0 +1,2 @@
+/** A transport on Unix domain sockets. */
+package io.quorate.examples.wire;
