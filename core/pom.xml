@@ -55,11 +55,44 @@
           </systemPropertyVariables>
         </configuration>
       </plugin>
+      <!-- Records the version and the commit that a node reports. -->
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>buildnumber-maven-plugin</artifactId>
+        <version>3.3.1</version>
+        <executions>
+          <execution>
+            <id>commit</id>
+            <goals>
+              <goal>create</goal>
+            </goals>
+            <configuration>
+              <scmConnectionUrl>scm:git:file://.</scmConnectionUrl>
+              <shortRevisionLength>12</shortRevisionLength>
+              <revisionOnScmFailure>unknown</revisionOnScmFailure>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <!-- The conformance suites. Their module needs this one, so its jar cannot be used here. -->
       <plugin>
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>build-helper-maven-plugin</artifactId>
         <executions>
+          <execution>
+            <id>build-properties</id>
+            <goals>
+              <goal>add-resource</goal>
+            </goals>
+            <configuration>
+              <resources>
+                <resource>
+                  <directory>src/main/filtered</directory>
+                  <filtering>true</filtering>
+                </resource>
+              </resources>
+            </configuration>
+          </execution>
           <execution>
             <id>testkit</id>
             <phase>generate-test-sources</phase>

@@ -32,9 +32,6 @@ final class Components {
   /** A component that hangs must not hide the others. */
   private static final long REPORT_NANOS = 1_000_000_000L;
 
-  private static final String RELEASE =
-      Objects.requireNonNullElse(Admin.class.getPackage().getImplementationVersion(), "unknown");
-
   private final Environment environment;
   private final Scope scope;
   private final SortedMap<String, Entry> entries = new ConcurrentSkipListMap<>();
@@ -137,7 +134,8 @@ final class Components {
         .with("missedHandOvers", MissedHandOvers.of(environment).nodes())
         .with("grants", Rights.of(environment).needGrants())
         .with("local", ActiveTransport.of(environment).current().isLocal())
-        .with("release", RELEASE)
+        .with("release", LibraryBuild.CURRENT.version())
+        .with("commit", LibraryBuild.CURRENT.commit())
         .with("wallMillis", environment.clock().wallMillis())
         .with("certificateExpiryMillis", expiryMillis())
         .with("disk", disk)
