@@ -85,7 +85,7 @@ public final class DistributedLock {
    *
    * @return the outcome of the work. Fails with a {@link RefusedException} if the lock does not
    *     become free within {@code patience}, and with an {@link IndeterminateException} if the lock
-   *     was lost or closed before the work ended
+   *     was lost or closed before the work ended, or if a call of the work was refused
    * @since 0.2.0
    */
   public <T> CompletableFuture<T> withLock(

@@ -36,7 +36,6 @@ import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
-import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
 import io.quorate.core.callback.Claim;
@@ -416,16 +415,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
     CompletableFuture<Kept> written =
         LeaseRenewal.write(access, kept, List.of(), List.of(change))
             .thenApply(attempt -> attempt.taken().orElseThrow());
-    Claim<Kept> claim = new Claim<>(environment());
-    written.whenComplete(
-        (taken, error) -> {
-          if (error != null) {
-            claim.settle(null, error);
-          } else if (!claim.offer(taken, taken)) {
-            claim.settle(null, new RefusedException("no caller was waiting for the value"));
-          }
-        });
-    return claim;
+    return Claim.of(environment(), written, Kept::close);
   }
 
   /**

@@ -87,7 +87,7 @@ public final class SharedSemaphore {
    *
    * @return the outcome of the work. Fails with a {@link RefusedException} if the permits are not
    *     available within {@code patience}, and with an {@link IndeterminateException} if they were
-   *     lost or closed before the work ended
+   *     lost or closed before the work ended, or if a call of the work was refused
    * @since 0.2.0
    */
   public <T> CompletableFuture<T> withPermits(

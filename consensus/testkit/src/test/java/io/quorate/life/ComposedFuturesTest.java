@@ -119,6 +119,15 @@ class ComposedFuturesTest {
   }
 
   @Test
+  void a_refusal_inside_the_work_does_not_promise_that_nothing_has_happened() {
+    RefusedException refusal = new RefusedException("second write");
+    assertThatThrownBy(
+            lock.withLock(PATIENCE, held -> CompletableFuture.failedFuture(refusal))::join)
+        .hasCauseInstanceOf(IndeterminateException.class)
+        .hasRootCause(refusal);
+  }
+
+  @Test
   void callbacks_have_the_context_of_their_caller() {
     for (int i = 0; i < 50; i++) {
       REQUEST.set("request " + i);

@@ -1,8 +1,10 @@
 package io.quorate.core.callback;
 
 import io.quorate.core.Environment;
+import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 
 /**
  * A future of a resource that must be released. The resource is released automatically if all
@@ -18,6 +20,21 @@ public final class Claim<T> extends ClaimStage<T> {
 
   public Claim(Environment environment) {
     super(environment);
+  }
+
+  /** Returns a claim for the resource of {@code source}, which may complete on an event loop. */
+  public static <T> CompletableFuture<T> of(
+      Environment environment, CompletableFuture<T> source, Consumer<? super T> release) {
+    Claim<T> claim = new Claim<>(environment);
+    source.whenComplete(
+        (resource, failure) -> {
+          if (failure != null) {
+            claim.settle(null, failure);
+          } else if (!claim.offer(resource, () -> release.accept(resource))) {
+            claim.settle(null, new RefusedException("no caller was waiting for the value"));
+          }
+        });
+    return claim;
   }
 
   /** Returns whether no caller would receive the resource now. */

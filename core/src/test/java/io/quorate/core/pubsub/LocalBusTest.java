@@ -53,4 +53,15 @@ class LocalBusTest extends SimulatedBusConformance {
     until(() -> texts.size() == 50);
     assertThat(texts).doesNotHaveDuplicates();
   }
+
+  @Test
+  void a_subscription_ends_if_its_caller_has_stopped_waiting() {
+    await(bus(0).create("late", TopicOptions.of(TopicKind.MEMORY)));
+    List<Delivery> delivered = new ArrayList<>();
+    bus(0).subscribe("late", SubscribeOptions.defaults(), delivered::add).copy().cancel(false);
+    pass(Duration.ofSeconds(5));
+    await(bus(0).publish("late", Message.of(new byte[1])));
+    pass(Duration.ofSeconds(5));
+    assertThat(delivered).isEmpty();
+  }
 }

@@ -1,6 +1,7 @@
 package io.quorate.examples.wire;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
@@ -35,6 +36,7 @@ class OwnTransportClusterTest {
   private static final String FOUNDERS = "a=127.0.0.1:1,b=127.0.0.1:2,c=127.0.0.1:3";
 
   @TempDir private Path directory;
+  private boolean hasHandshake = true;
   private final InMemoryNetwork network = new InMemoryNetwork();
   private final List<AutoCloseable> opened = new ArrayList<>();
 
@@ -64,6 +66,14 @@ class OwnTransportClusterTest {
   @Test
   void an_environment_with_default_methods_does_the_same() throws Exception {
     check(options -> Cluster.open(environment(options, true), options));
+  }
+
+  @Test
+  void peers_without_the_handshake_are_admitted_as_older_releases() {
+    hasHandshake = false;
+    assertThatThrownBy(() -> check(options -> Cluster.open(environment(options, false), options)))
+        .isInstanceOf(AssertionError.class)
+        .hasMessageContaining("admitted");
   }
 
   private void check(Function<ClusterOptions, Cluster> opener) throws Exception {
@@ -115,7 +125,8 @@ class OwnTransportClusterTest {
             Transport.class,
             (self, method, arguments) -> {
               if (method.getName().equals("open")) {
-                arguments[0] = "own." + arguments[0];
+                boolean hidden = !hasHandshake && arguments[0].equals("quorate.handshake");
+                arguments[0] = (hidden ? given.self() : "own") + "." + arguments[0];
               }
               return method.isDefault()
                   ? InvocationHandler.invokeDefault(self, method, arguments)

@@ -2,10 +2,12 @@ package io.quorate.consensus.store.lease;
 
 import io.quorate.core.Environment;
 import io.quorate.core.IndeterminateException;
+import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.Claim;
+import io.quorate.core.callback.Failures;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -54,6 +56,11 @@ public record ScopedUse<R extends Registration>(
   private Throwable release(R resource, Throwable thrown) {
     boolean lost = !isHeld.test(resource);
     resource.close();
+    if (thrown != null && OperationException.hadNoEffect(thrown)) {
+      // A refusal promises that nothing has happened, but earlier steps of the work may have.
+      return new IndeterminateException(
+          "the work with " + name + " failed: " + Failures.reason(thrown), Failures.cause(thrown));
+    }
     return thrown == null && lost
         ? new IndeterminateException(name + " was lost or closed before the work ended")
         : thrown;

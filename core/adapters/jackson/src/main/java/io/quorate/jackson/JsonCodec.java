@@ -8,6 +8,7 @@ import io.quorate.core.codec.MalformedException;
 import java.lang.reflect.Type;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.StreamReadConstraints;
@@ -37,6 +38,7 @@ import tools.jackson.databind.module.SimpleModule;
 public final class JsonCodec<T> implements Codec<T> {
   private final String typeName;
   private final BeanFields beans = new BeanFields();
+  private final AtomicBoolean warned = new AtomicBoolean();
   private final JsonMapper mapper;
   private final ObjectReader reader;
   private final ObjectWriter writer;
@@ -156,7 +158,7 @@ public final class JsonCodec<T> implements Codec<T> {
       byte[] json = in.bytes(in.remaining());
       UnknownFields unknown = new UnknownFields(reader.getValueType().getRawClass());
       value = reader.withAttribute(UnknownFields.class, unknown).readValue(json);
-      unknown.requireAKnownField(mapper, json);
+      unknown.check(mapper, json, warned);
     } catch (JacksonException e) {
       MalformedException malformed =
           new MalformedException("cannot read " + typeName + " from JSON: " + e.getMessage());

@@ -2,8 +2,14 @@ package io.quorate.jackson;
 
 import io.quorate.core.Text;
 import io.quorate.core.codec.MalformedException;
+import java.lang.reflect.Field;
+import java.lang.reflect.Modifier;
 import java.util.LinkedHashSet;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import tools.jackson.core.JsonParser;
 import tools.jackson.databind.DeserializationContext;
 import tools.jackson.databind.ValueDeserializer;
@@ -12,9 +18,11 @@ import tools.jackson.databind.json.JsonMapper;
 
 /**
  * The fields of one JSON value that its class does not have. Some unknown fields come from another
- * version of the class. If all are unknown, the value has another type. Not thread-safe.
+ * version of the class. If all are unknown, the value probably has another type. Not thread-safe.
  */
 final class UnknownFields {
+  private static final Logger log = LoggerFactory.getLogger(UnknownFields.class);
+
   private final Class<?> type;
   private final Set<String> names = new LinkedHashSet<>();
 
@@ -39,14 +47,34 @@ final class UnknownFields {
     }
   }
 
-  void requireAKnownField(JsonMapper mapper, byte[] json) {
-    if (!names.isEmpty() && names.containsAll(mapper.readTree(json).propertyNames())) {
+  /**
+   * Refuses a value without a known field if the class has a primitive field, which is always
+   * written. Otherwise another version of the class may have omitted all known fields as nulls.
+   *
+   * @param warned set by the first warning about such a doubtful value
+   */
+  void check(JsonMapper mapper, byte[] json, AtomicBoolean warned) {
+    if (names.isEmpty() || !names.containsAll(mapper.readTree(json).propertyNames())) {
+      return;
+    }
+    String example = Text.quote(names.iterator().next());
+    if (Stream.of(type.getDeclaredFields()).anyMatch(UnknownFields::isAlwaysWritten)) {
       throw new MalformedException(
           "cannot read "
               + type.getName()
               + " from JSON: it has none of the stored fields, such as "
-              + Text.quote(names.iterator().next())
+              + example
               + ". If the value is of this type, add @JsonIgnoreProperties(ignoreUnknown = true)");
+    } else if (!warned.getAndSet(true)) {
+      log.warn(
+          "value has no field of its class, and may be of another type={} field={}",
+          type.getName(),
+          example);
     }
+  }
+
+  private static boolean isAlwaysWritten(Field field) {
+    return field.getType().isPrimitive()
+        && (field.getModifiers() & (Modifier.STATIC | Modifier.TRANSIENT)) == 0;
   }
 }

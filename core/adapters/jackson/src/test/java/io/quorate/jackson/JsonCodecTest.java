@@ -139,7 +139,7 @@ class JsonCodecTest {
   record Drawing(Shape shape, List<Hidden> notes, Object any) {}
 
   @JsonIgnoreProperties(ignoreUnknown = true)
-  record Lenient(String city) {}
+  record Lenient(int age) {}
 
   @Test
   void a_value_that_would_change_is_refused_with_its_type_and_field() {
@@ -173,7 +173,8 @@ class JsonCodecTest {
     assertThatThrownBy(() -> old.decode(circle))
         .isInstanceOf(MalformedException.class)
         .hasMessageContainingAll("Old", "radius");
-    assertThat(JsonCodec.of(Lenient.class).decode(circle)).isEqualTo(new Lenient(null));
+    assertThat(JsonCodec.of(Lenient.class).decode(circle)).isEqualTo(new Lenient(0));
+    assertThat(JsonCodec.of(Drawing.class).decode(circle)).isEqualTo(new Drawing(null, null, null));
     assertThat(JsonCodec.of(Hidden.class).decode("{}".getBytes(UTF_8)).value()).isNull();
   }
 

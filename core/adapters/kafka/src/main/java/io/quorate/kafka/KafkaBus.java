@@ -3,6 +3,7 @@ package io.quorate.kafka;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.Claim;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Reply;
@@ -288,7 +289,7 @@ public final class KafkaBus implements MessageBus {
     TopicPattern.of(pattern);
     Objects.requireNonNull(wish, "options");
     Objects.requireNonNull(subscriber, "subscriber");
-    return after(open(pattern, wish, subscriber));
+    return Claim.of(environment, open(pattern, wish, subscriber), Subscription::close);
   }
 
   /** Subscribes; the future completes on a thread of the bus. */
