@@ -136,8 +136,8 @@ public interface Environment extends AutoCloseable {
   }
 
   /**
-   * Returns whether the calling thread is one of this environment's event loops, on which nobody
-   * may wait: what would end the wait may need that very thread.
+   * Returns whether the calling thread is one of this environment's event loops. A loop must never
+   * block, since the awaited result may need the same thread.
    */
   default boolean inEventLoop() {
     return false;

@@ -124,7 +124,7 @@ public record EnvironmentOptions(
     return withTransport(transport.withTls(tls));
   }
 
-  /** Plain text with everybody: whoever reaches the port can claim to be any node. */
+  /** Plain text with all peers: any process that reaches the port can claim to be any node. */
   public EnvironmentOptions insecure() {
     return withTransport(transport.insecure());
   }

@@ -21,7 +21,10 @@ public interface Metrics {
   /** A count that only grows. */
   Counter counter(String name, String... labels);
 
-  /** A value that is read when somebody looks; replaces the one of the same name and labels. */
+  /**
+   * A value that is read each time the metrics are collected; replaces the one of the same name and
+   * labels.
+   */
   void gauge(String name, LongSupplier value, String... labels);
 
   /** A distribution of non-negative values. */
@@ -35,7 +38,7 @@ public interface Metrics {
 
   /**
    * Forgets the meter of that name and labels, since what it was about has ended; does nothing if
-   * there is none. What is reported to it afterwards is lost. Asked for again, it begins anew.
+   * there is none. What is reported to it afterwards is lost. A later request creates a new meter.
    */
   default void remove(String name, String... labels) {}
 

@@ -155,7 +155,7 @@ public final class MetricsRegistry implements Metrics {
   }
 
   /**
-   * The value of the counter or gauge of that name and labels; 0 if nobody has asked for it.
+   * The value of the counter or gauge of that name and labels; 0 if it does not exist.
    *
    * @throws IllegalArgumentException if it is a histogram
    */

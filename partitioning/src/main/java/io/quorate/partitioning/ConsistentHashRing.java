@@ -7,11 +7,11 @@ import java.util.function.LongUnaryOperator;
 /**
  * A consistent hash ring with weighted virtual nodes.
  *
- * <p>A pure function of the members: whoever knows them computes the same ring, in whatever order
- * they were named. Each member has {@code virtualNodes} times its weight points on the ring of
- * 64-bit hashes; a point owns the hashes after the previous point, up to and including its own. A
- * change moves keys only to the member that gained or from the one that lost; adding and removing a
- * member gives the same ring as before.
+ * <p>A pure function of the members: every process that knows them computes the same ring, in
+ * whatever order they were named. Each member has {@code virtualNodes} times its weight points on
+ * the ring of 64-bit hashes; a point owns the hashes after the previous point, up to and including
+ * its own. A change moves keys only to the member that gained or from the one that lost; adding and
+ * removing a member gives the same ring as before.
  *
  * <p>Further owners are the next distinct nodes clockwise, each zone's nearest before any zone's
  * second.

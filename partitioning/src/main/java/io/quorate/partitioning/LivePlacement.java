@@ -11,8 +11,8 @@ import java.util.function.Function;
  * none is lost here, and the epoch never goes back.
  *
  * <p>Nodes that pass their placements on to each other, and {@link #offer} what they are sent, end
- * with the same placement, whoever changed what at the same time. Of two changes that were made at
- * once on different nodes one wins; whoever made the other one finds it missing and makes it again,
+ * with the same placement, even after concurrent changes. Of two changes that were made at once on
+ * different nodes one wins; the node that made the other one finds it missing and makes it again,
  * which {@link #replaceMembers} does by itself. To lose none, let one node make all changes, or
  * agree on them by consensus.
  */

@@ -12,8 +12,8 @@ import java.util.function.Function;
  * number of threads. A change of membership yields a new partitioner with the next epoch, and the
  * exact list of what moves. To publish changes to readers use {@link LivePlacement}.
  *
- * <p>Keys are hashed by {@link #keyHash()}; who has the hash already asks with it. Two partitioners
- * with equal {@linkplain #fingerprint fingerprints} place every key alike.
+ * <p>Keys are hashed by {@link #keyHash()}; a caller that already has the hash can pass it instead.
+ * Two partitioners with equal {@linkplain #fingerprint fingerprints} place every key alike.
  *
  * <p>Which strategy: {@link SlotTable} if the placement can be replicated or gossiped as a value
  * (it has history), {@link ConsistentHashRing} if every client must compute it from the membership
@@ -102,8 +102,8 @@ public interface Partitioner<N> {
 
   /**
    * Returns whether this placement replaces {@code other} wherever both are known: it has the later
-   * epoch or, where two changes were made at once, the larger fingerprint. All who pass placements
-   * on and keep the one that replaces the others end with the same one.
+   * epoch or, where two changes were made at once, the larger fingerprint. All nodes that pass
+   * placements on and keep the one that replaces the others end with the same one.
    */
   default boolean supersedes(Partitioner<N> other) {
     return epoch() != other.epoch()

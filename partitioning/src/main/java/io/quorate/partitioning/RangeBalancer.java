@@ -45,9 +45,9 @@ public final class RangeBalancer<K, N> {
   }
 
   /**
-   * Ends a round: decides by what was recorded since the last one, and begins anew.
+   * Ends a round: decides by what was recorded since the last one, and starts the next round.
    *
-   * @param nodes who may own ranges; ranges of others are moved to them
+   * @param nodes the nodes that may own ranges; ranges of others are moved to them
    * @return the changes in order; the last leads to {@link #current()}
    */
   public List<RangeChange<K, N>> round(List<N> nodes) {

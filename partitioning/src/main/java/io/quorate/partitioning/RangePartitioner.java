@@ -207,9 +207,9 @@ public abstract sealed class RangePartitioner<K, N>
 
   /**
    * Visits the keys {@code [from, to)} once and in order while the placement may change: each piece
-   * is taken from the placement in force when its turn comes. If the visitor finds that a piece
-   * was routed by a stale epoch, and says so by {@link StaleEpochException}, the piece is cut anew
-   * from the newer placement.
+   * is taken from the placement in force when its turn comes. If the visitor finds that a piece was
+   * routed by a stale epoch, and says so by {@link StaleEpochException}, the piece is split again
+   * by the newer placement.
    *
    * @param live gives the placement in force
    * @param visitor takes each piece, with the epoch to send along

@@ -13,7 +13,7 @@ public interface Attempt {
   /** The time left for this attempt, by deadline and attempt timeout; send it along. */
   long remainingNanos();
 
-  /** The same as a duration; some 292 years if it may take for ever. */
+  /** The same as a duration; some 292 years if there is no time limit. */
   default Duration remaining() {
     return Duration.ofNanos(remainingNanos());
   }
@@ -22,15 +22,15 @@ public interface Attempt {
   Deadline deadline();
 
   /**
-   * Returns whether nobody waits for it any more: timed out, cancelled, or another attempt has won.
+   * Returns whether this attempt is abandoned: timed out, cancelled, or another attempt has won.
    */
   boolean isCancelled();
 
   /**
-   * Runs {@code action} when nobody waits for this attempt any more, to tell the work to stop: by
-   * {@code statement::cancel} or {@code socket::close}, say, where interruption does nothing. Runs
-   * at once if that is so already, and not at all once the work has ended by itself. What it throws
-   * is logged.
+   * Runs {@code action} when this attempt is abandoned, to tell the work to stop: by {@code
+   * statement::cancel} or {@code socket::close}, say, where interruption does nothing. Runs at once
+   * if that is so already, and not at all once the work has ended by itself. What it throws is
+   * logged.
    */
   default void onCancel(Guard.Action<?> action) {
     if (isCancelled()) {

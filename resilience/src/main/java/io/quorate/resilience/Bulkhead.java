@@ -12,7 +12,7 @@ import java.util.function.LongSupplier;
  * Guard.Builder#waitForPermit} and {@link #acquire}.
  *
  * <p>A permit is a place with a lease: giving it back twice does nothing the second time, and a
- * holder that never gives it back loses it once its lease is over and somebody else wants it.
+ * holder that never gives it back loses it once its lease is over and another caller needs it.
  * Acquiring costs O(1) while there is room; refusing costs O(size) if there is a lease to look for.
  */
 public final class Bulkhead implements Limiter, Measured {
@@ -20,7 +20,7 @@ public final class Bulkhead implements Limiter, Measured {
    * A bulkhead at one moment.
    *
    * @param overdue holders that have kept their permit for longer than the lease; above 0 means
-   *     that somebody forgets to give back. 0 if there is no lease
+   *     that a caller fails to return its permits. 0 if there is no lease
    */
   public record Stats(int maxConcurrent, int inUse, int overdue) {}
 
@@ -50,7 +50,7 @@ public final class Bulkhead implements Limiter, Measured {
   }
 
   /**
-   * A bulkhead that takes back permits which nobody has given back for {@code lease}.
+   * A bulkhead that takes back permits that have not been returned for {@code lease}.
    *
    * @param lease longer than any call may take; a millisecond to a day
    */
@@ -120,7 +120,8 @@ public final class Bulkhead implements Limiter, Measured {
   }
 
   /**
-   * Changes the limit while calls are running. Who is in stays in; a lower one holds for new calls.
+   * Changes the limit while calls are running. Running calls continue; a lower limit applies to new
+   * calls.
    *
    * @param maxConcurrent 1 to 1,000,000
    */

@@ -45,9 +45,9 @@ public final class CircuitBreaker implements Measured {
     OPEN,
     /** A few calls go through as probes. */
     HALF_OPEN,
-    /** Calls are refused until somebody says otherwise. */
+    /** Calls are refused until the application changes the state. */
     FORCED_OPEN,
-    /** Calls go through, whatever becomes of them, until somebody says otherwise. */
+    /** Calls go through, whatever becomes of them, until the application changes the state. */
     FORCED_CLOSED
   }
 

@@ -28,8 +28,7 @@ import kotlin.internal.LowPriorityInOverloadResolution;
  * <p>From the outside in: <b>fallback, deadline, retry and hedge, pick, breaker, limit, attempt
  * timeout</b>. So the deadline covers all attempts and the waits between them; each attempt picks a
  * target of its own, passes the breaker, and holds a permit only while it is out; refusals by
- * breaker and limit end the call at once. Whoever needs another order nests guards by {@link
- * #around}.
+ * breaker and limit end the call at once. For another order, nest guards with {@link #around}.
  *
  * <p>Immutable; safe for use by many threads. Without {@link Builder#runOn}, synchronous calls run
  * on the caller's thread, are bounded by interrupting it, and cannot be hedged. Asynchronous calls
@@ -97,10 +96,10 @@ public final class Guard implements Measured {
   }
 
   /**
-   * Asynchronous work. Stages that nobody waits for any more are cancelled, if that stops them: one
-   * that others wait for as well is left to them, and a plain {@code CompletableFuture} that holds
-   * a permit is left to say when its work has ended (see {@link Builder#grace}). Use {@link
-   * Attempt#onCancel} to stop what is behind it.
+   * Asynchronous work. Abandoned stages are cancelled, if that stops them: one that others wait for
+   * as well is left to them, and a plain {@code CompletableFuture} that holds a permit is left to
+   * say when its work has ended (see {@link Builder#grace}). Use {@link Attempt#onCancel} to stop
+   * what is behind it.
    */
   @FunctionalInterface
   public interface AsyncWork<R> {
@@ -589,8 +588,8 @@ public final class Guard implements Measured {
     }
 
     /**
-     * Neither interrupts nor cancels work that nobody waits for any more: for work that others
-     * share, or that uses a {@code FileChannel}, which an interrupt would close for all.
+     * Neither interrupts nor cancels abandoned work: for work that others share, or that uses a
+     * {@code FileChannel}, which an interrupt would close for all.
      */
     public Builder leaveRunning() {
       interrupts = false;

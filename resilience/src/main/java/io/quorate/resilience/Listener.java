@@ -21,7 +21,7 @@ public interface Listener {
 
   /**
    * The same with what it has failed with: null if it returned a good result, a {@link
-   * BadResultException} if a bad one. Who overrides this is not told by the shorter form.
+   * BadResultException} if a bad one. If you override this method, the shorter form is not called.
    */
   default void onAttempt(String guard, Outcome outcome, long latencyNanos, Throwable failure) {
     onAttempt(guard, outcome, latencyNanos);
@@ -31,7 +31,8 @@ public interface Listener {
   default void onRetry(String guard, int attempt, long delayNanos) {}
 
   /**
-   * The same with the failure that it follows. Who overrides this is not told by the shorter form.
+   * The same with the failure that it follows. If you override this method, the shorter form is not
+   * called.
    */
   default void onRetry(String guard, int attempt, long delayNanos, Throwable failure) {
     onRetry(guard, attempt, delayNanos);

@@ -51,10 +51,9 @@ public interface Picker<T> {
   }
 
   /**
-   * The attempt behind {@code token} has timed out, or nobody waits for it any more, while its work
-   * may go on at the target. A picker that counts what is running judges the target by {@code
-   * outcome} now, keeps the attempt in flight and returns false; {@link #done} follows when the
-   * work has ended.
+   * The attempt behind {@code token} has timed out, or was abandoned, while its work may go on at
+   * the target. A picker that counts what is running judges the target by {@code outcome} now,
+   * keeps the attempt in flight and returns false; {@link #done} follows when the work has ended.
    *
    * @return whether the token is done with
    */

@@ -15,9 +15,9 @@ import java.util.function.UnaryOperator;
  * <p>Calls may differ in cost: {@code tokens.acquire(1_850)} takes as many permits as a prompt has
  * tokens. For a limit for each tenant or user see {@link RateLimiterRegistry}.
  *
- * <p>A clock that steps back delays nobody by more than the burst would, and a reading taken before
- * others gives nothing back. Who comes too early is refused and told when to come again, unless it
- * may wait: {@link Guard.Builder#waitForPermit} and {@link #acquire}.
+ * <p>A clock that steps back delays no call by more than the burst would, and a reading taken
+ * before others gives nothing back. A call that comes too early is refused with the time until a
+ * retry, unless it may wait: {@link Guard.Builder#waitForPermit} and {@link #acquire}.
  */
 public final class RateLimiter implements Limiter, Measured {
   /**
@@ -171,8 +171,8 @@ public final class RateLimiter implements Limiter, Measured {
   }
 
   /**
-   * Changes the rate while calls are running; who waits is let in by the new one. A burst that was
-   * given stays.
+   * Changes the rate while calls are running; the new rate applies to waiting callers too. A burst
+   * that was given stays.
    */
   public void setRate(long permits, Duration period) {
     change(before -> commonIfEqual(before.at(permits, period)));

@@ -21,8 +21,8 @@ import org.slf4j.LoggerFactory;
  * Everything else is given them, and defaults to these.
  *
  * <p>All users share one timer. Its thread only hands over: what falls due runs on a few worker
- * threads, and on more of them when these are kept busy, so that a task that blocks delays nobody.
- * All threads are daemons, inherit nothing from the one that happened to need them first (no
+ * threads, and on more of them when these are kept busy, so that a task that blocks delays no other
+ * task. All threads are daemons, inherit nothing from the one that happened to need them first (no
  * thread-locals, no access control context), have the class loader of this library as their
  * context, and end when they have been idle for {@value #IDLE_MILLIS} ms: an application that is
  * undeployed leaves none behind.

@@ -21,8 +21,8 @@ import org.slf4j.LoggerFactory;
  * threads.
  *
  * <p>By the age of what it holds: up to {@code fresh} that is the answer; up to {@code revalidate}
- * it is the answer still, and is loaded anew in the background; up to {@code stale} it is loaded
- * anew first and is the answer only if that fails; beyond, it is no answer (RFC 5861's
+ * it is the answer still, and is reloaded in the background; up to {@code stale} it is reloaded
+ * first and is the answer only if that fails; beyond, it is no answer (RFC 5861's
  * stale-while-revalidate and stale-if-error).
  *
  * <p>The loader runs on the thread that asks, or where the timer runs users' code if there is an old
@@ -30,16 +30,17 @@ import org.slf4j.LoggerFactory;
  * only that caller fails: the load is repeated in the background for the others.
  *
  * <p>A key is loaded once at a time, however many ask. A load that fails is not repeated for a
- * while, which doubles with each failure; whoever asks meanwhile gets the old value or, at once,
- * the same failure. A load that does not end fails in time, and a loader that blocks is interrupted. Futures complete on the thread that
- * ended the load; if several wait, those with something attached complete where the timer runs
- * users' code, so that a slow one delays nobody.
+ * while, which doubles with each failure; meanwhile, a caller gets the old value or, at once, the
+ * same failure. A load that does not end fails in time, and a loader that blocks is interrupted.
+ * Futures complete on the thread that ended the load; if several wait, those with something
+ * attached complete where the timer runs users' code, so that a slow callback delays no other
+ * caller.
  *
  * <p>A loader that finds nothing any more returns null: this ends the value, however young it is,
- * and fails those who ask.
+ * and fails the waiting calls.
  *
- * <p>A load that was begun before its key was invalidated, or given a value, does not count: what
- * it finds goes to those who have asked before, and is not kept.
+ * <p>A load that was begun before its key was invalidated, or given a value, does not count: its
+ * result goes to the earlier callers, and is not kept.
  *
  * @param <K> keys, with {@code equals} and {@code hashCode}
  * @param <V> values, never null
@@ -49,15 +50,15 @@ public final class StaleCache<K, V> {
    * The ages at which a value is reloaded and dropped.
    *
    * @param fresh age up to which a value is served as it is
-   * @param revalidate age up to which it is served while it is loaded anew; at least {@code fresh}
+   * @param revalidate age up to which it is served while it is reloaded; at least {@code fresh}
    * @param stale age up to which it is served if loading fails; at least {@code revalidate}
    * @param loadTimeout after which a load has failed
    * @param firstPause after a failed load; doubles with each further failure
    * @param longestPause where doubling ends
    * @param maxEntries values held by the built-in store; 1 to 10,000,000
    * @param spread share of {@code fresh} and {@code revalidate} by which these are shortened at
-   *     most, at random for each value, so that values loaded together are not loaded anew together;
-   *     0 to 0.9
+   *     most, at random for each value, so that values loaded together are not reloaded together; 0
+   *     to 0.9
    */
   public record Options(
       Duration fresh,

@@ -19,7 +19,7 @@ import java.util.function.LongSupplier;
  *
  * <p>Beyond the book, it notices at any rate of calls that the callee has recovered: below {@value
  * #MIN_REQUESTS} requests in the window nothing is turned away, one call a second always goes out,
- * and {@value #RECOVERED} successes in a row begin the window anew.
+ * and {@value #RECOVERED} successes in a row reset the window.
  *
  * @see <a href="https://sre.google/sre-book/handling-overload/">Site Reliability Engineering,
  *     chapter 21, client-side throttling</a>

@@ -55,8 +55,8 @@ public interface Timer {
 
   /**
    * Runs code of users that may block: probes, listeners, continuations. In place by default, which
-   * suits a virtual clock and whoever wants everything on one event loop; that of {@link
-   * RealTime#timer} has a thread for each task that blocks.
+   * suits a virtual clock and applications that use one event loop; that of {@link RealTime#timer}
+   * has a thread for each task that blocks.
    */
   default Executor executor() {
     return Runnable::run;

@@ -47,8 +47,8 @@ public final class DistributedLock {
   /**
    * The lock called {@code name}.
    *
-   * @param store shared by all who use the lock
-   * @param owner who asks; tells people who holds the lock
+   * @param store shared by all users of the lock
+   * @param owner a name for the caller, by which operators identify the holder
    * @param ttl log time after which a silent holder loses the lock; at least 30 ms
    */
   public DistributedLock(
@@ -127,7 +127,7 @@ public final class DistributedLock {
         store.environment(), () -> store.get(name).thenApply(found -> found.map(Versioned::value)));
   }
 
-  /** The lock in somebody's hands. Safe for use by many threads. */
+  /** A held lock. Safe for use by many threads. */
   public final class Held implements Registration {
     private final Kept kept;
 
@@ -140,7 +140,7 @@ public final class DistributedLock {
       return kept.fencingToken();
     }
 
-    /** Returns whether nobody else can have the lock now. */
+    /** Returns whether this holder still has exclusive access. */
     public boolean isHeld() {
       return kept.isKept();
     }

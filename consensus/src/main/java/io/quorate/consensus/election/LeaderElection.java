@@ -149,8 +149,8 @@ public final class LeaderElection implements ClusterNode.Election {
 
   /**
    * Tells {@code listener} this node's token when it begins to lead, and empty when it leads no
-   * more; first how things are now. One call at a time; it may block and may throw: nobody else
-   * notices. One that falls behind goes on with the newest state.
+   * more; first how things are now. One call at a time; it may block or throw without affecting
+   * other listeners. One that falls behind goes on with the newest state.
    *
    * @return ends it
    */

@@ -19,9 +19,9 @@ import java.util.function.BiPredicate;
  * The members of a group. During a change it is joint: every decision then needs a majority of the
  * voters and a majority of the outgoing voters. Learners receive the log and are never counted.
  *
- * @param voters who votes; empty for a node that waits to be added
- * @param outgoing who voted before the change under way; empty if there is none
- * @param learners who only receives; never a voter at the same time
+ * @param voters the voting members; empty for a node that waits to be added
+ * @param outgoing the voters from before the change in progress; empty if there is none
+ * @param learners the members that receive the log but do not vote
  * @param births in which birth each voter counts: a number drawn when its directory was made. Empty
  *     in a new group, in which any counts until the first leader notes those of its majority; from
  *     then on one of whom none is noted does not count
@@ -78,7 +78,7 @@ public record Configuration(
     return voters.contains(node) || outgoing.contains(node);
   }
 
-  /** All who take part in any way. */
+  /** All voters, outgoing voters and learners. */
   public SortedSet<NodeId> members() {
     SortedSet<NodeId> all = new TreeSet<>(voters);
     all.addAll(outgoing);

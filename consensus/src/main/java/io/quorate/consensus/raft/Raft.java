@@ -48,8 +48,8 @@ public final class Raft implements Lifecycle {
 
   /**
    * Opens the node's log; returns at once. Groups may be started before {@link #ready}. A node has
-   * one log: who opens it again gets the same object, which one {@link #close} ends for all. It ends
-   * with its environment at the latest.
+   * one log: opening it again returns the same object, and one {@link #close} closes it for all
+   * callers. It ends with its environment at the latest.
    *
    * @throws IllegalStateException if it is open with other options
    */

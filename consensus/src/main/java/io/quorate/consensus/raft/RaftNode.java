@@ -83,7 +83,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
   }
 
   /**
-   * Has {@code command} applied on every node, exactly once; on any node, whoever leads.
+   * Applies {@code command} on every node, exactly once. May be called on any node.
    *
    * @return the result, null if that is what the state machine returned; fails with {@link
    *     CommandFailedException} if the state machine threw
@@ -125,8 +125,8 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
 
   /**
    * Has {@code listener} told of the present state, then whenever role, term, leader or members
-   * change; one call at a time. It may block and may throw: nobody else notices. One that falls far
-   * behind goes on with the newest state.
+   * change; one call at a time. It may block or throw without affecting other listeners. One that
+   * falls far behind goes on with the newest state.
    *
    * @return ends it
    */
@@ -146,7 +146,7 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
   }
 
   /**
-   * Changes who takes part, through a joint configuration; on the leader only. Succeeds when the
+   * Changes the membership through a joint configuration; on the leader only. Succeeds when the
    * change is committed. New voters should be learners first, until they have caught up. Refused
    * unless a majority of the new voters answers.
    *
@@ -217,10 +217,10 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
   }
 
   /**
-   * Makes {@code node} a voter, from any member and whoever leads; nothing happens if it is one. It
-   * first catches up without a vote. It has to run the group, opened without members of its own.
-   * If the group follows a list of nodes, this call changes the list, as do {@link #removeMember},
-   * {@link #replaceMember} and {@link #changeMembers}.
+   * Makes {@code node} a voter, unless it is one. May be called on any member. It first catches up
+   * without a vote. It has to run the group, opened without members of its own. If the group
+   * follows a list of nodes, this call changes the list, as do {@link #removeMember}, {@link
+   * #replaceMember} and {@link #changeMembers}.
    *
    * @param patience how long that may take; then the future fails, and {@code node} may be left as a
    *     learner, until this is called again or {@link #removeMember}
@@ -276,9 +276,9 @@ public final class RaftNode<C, R, M extends StateMachine<C, R>> implements Lifec
   }
 
   /**
-   * Makes {@code voters} and {@code learners} the members, from any member and whoever leads. A
-   * learner has the data and forwards commands, but does not vote, so that large groups stay fast.
-   * New voters first catch up without a vote; learners may be down.
+   * Makes {@code voters} and {@code learners} the members. May be called on any member. A learner
+   * has the data and forwards commands, but does not vote, so that large groups stay fast. New
+   * voters first catch up without a vote; learners may be down.
    *
    * @param patience the time after which the future fails
    */

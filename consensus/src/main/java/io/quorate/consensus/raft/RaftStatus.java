@@ -14,7 +14,7 @@ import java.util.Optional;
  * @param appliedIndex up to here commands are applied on this node
  * @param lastIndex the end of this node's log
  * @param configurationIndex where {@code configuration} came into force
- * @param configuration who takes part, as far as this node knows
+ * @param configuration the membership, as far as this node knows
  */
 public record RaftStatus(
     Role role,

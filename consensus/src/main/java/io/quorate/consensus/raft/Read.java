@@ -7,7 +7,7 @@ import java.time.Duration;
 public sealed interface Read {
   /**
    * Sees everything that was acknowledged before the read began. Costs a round trip to a majority,
-   * shared by all who read at the time.
+   * shared by all concurrent reads.
    */
   Read LINEARIZABLE = new Linearizable(false);
 

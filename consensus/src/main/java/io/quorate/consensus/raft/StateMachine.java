@@ -9,13 +9,13 @@ import java.util.OptionalLong;
  * and must come to the same state: no clocks, no chance, no hash order, nothing from outside.
  *
  * <p>All methods are called by one thread at a time, away from event loops. A {@link
- * RuntimeException} of {@link #apply} is an answer, for the same state and command bring it about on
- * every node: the caller's future fails with {@link CommandFailedException}, the group goes on, and
- * what had been changed before stays changed. All else may have happened to this node alone: an
- * {@link Error}, a {@link io.quorate.core.storage.StorageException}, a command that its codec cannot
- * read, whatever {@link #restore} and {@link #timePassed} throw. Then this node applies nothing any
- * more until it is started anew, when it does so again from its last snapshot on; it keeps its log
- * and its vote, and lets others lead.
+ * RuntimeException} of {@link #apply} is an answer, for the same state and command bring it about
+ * on every node: the caller's future fails with {@link CommandFailedException}, the group goes on,
+ * and what had been changed before stays changed. All else may have happened to this node alone: an
+ * {@link Error}, a {@link io.quorate.core.storage.StorageException}, a command that its codec
+ * cannot read, whatever {@link #restore} and {@link #timePassed} throw. Then this node stops
+ * applying commands until it restarts from its last snapshot. It keeps its log and its vote, and
+ * lets others lead.
  *
  * @param <C> commands
  * @param <R> results
@@ -43,8 +43,8 @@ public interface StateMachine<C, R> {
   default void restored(Applied at) {}
 
   /**
-   * Answers a question that a process outside the group has asked by {@link RaftClient#ask}; changes
-   * nothing. What it throws is told to who asked.
+   * Answers a question that a process outside the group has asked by {@link RaftClient#ask};
+   * changes nothing. An exception is reported to the caller.
    *
    * @param question as that process wrote it
    */

@@ -317,8 +317,9 @@ public final class ConsistentStore<K, V> implements Lifecycle {
 
   /**
    * Has {@code listener} told of every change from {@code fromIndex} on, in their order, as this
-   * node applies them; one call at a time. It may block and may throw: nobody else notices. What
-   * lies too far back, or is forgotten before it was told, is reported as a {@link StoreEvent.Gap}.
+   * node applies them; one call at a time. It may block or throw without affecting other listeners.
+   * What lies too far back, or is forgotten before it was told, is reported as a {@link
+   * StoreEvent.Gap}.
    *
    * @return closes the watch
    */
@@ -404,8 +405,8 @@ public final class ConsistentStore<K, V> implements Lifecycle {
 
   /**
    * Writes a value that lives as long as this process does, whatever {@code key} had before. An
-   * outage that is longer than {@code ttl} ends it; see {@link #register}. Who stops waiting for the
-   * future gives it up.
+   * outage that is longer than {@code ttl} ends it; see {@link #register}. A caller that stops
+   * waiting for the future abandons the request.
    *
    * @param ttl the time after which the value of a crashed process expires, in log time; at least
    *     30 ms

@@ -16,7 +16,7 @@ import java.util.TreeMap;
  * @param address where it receives gossip
  * @param incarnation grows whenever the node itself renews what is said about it; a higher one
  *     replaces everything said before
- * @param boot drawn anew by each start of the process: tells a restart from a refutation
+ * @param boot generated at each start of the process; distinguishes a restart from a refutation
  * @param state what is believed of it
  * @param metadata what the node says about itself, such as {@code zone}, {@code region}, {@code
  *     roles}, {@code transport}; sorted by name; at most {@link #MAX_METADATA_BYTES} as UTF-8

@@ -12,7 +12,7 @@ import java.util.concurrent.Executor;
  *
  * <p>Membership is an opinion that converges: every live member learns of every change within
  * seconds, and at any moment two members may think differently. Use it to route, to balance and to
- * propose; never to decide who owns data or who leads.
+ * propose; never to choose the owner of data or a leader.
  *
  * <p>Members tell each other where their transports are, so that {@link
  * io.quorate.core.transport.Transport} finds each of them, also when it comes back elsewhere.
@@ -35,7 +35,7 @@ public interface Membership extends Lifecycle {
 
   /**
    * Completes once a seed has answered, or a member that remembers this node from before a crash;
-   * at once for a node without seeds, and soon for one whose seeds lead to nobody but itself. Seeds
+   * at once for a node without seeds, and soon for one whose seeds resolve only to itself. Seeds
    * are asked again and again until then. Fails with {@link io.quorate.core.RefusedException} if a
    * live node elsewhere has this node's id.
    */
@@ -91,7 +91,7 @@ public interface Membership extends Lifecycle {
    * These failures are logged and counted, and affect no other listener.
    *
    * @param executor an event loop for a listener that is quick; for one that may block a {@link
-   *     Environment#blockingExecutor blocking executor}, so that it delays nobody but itself
+   *     Environment#blockingExecutor blocking executor}, so that it delays no other listener
    * @return ends the subscription when closed
    */
   default Registration listen(Executor executor, MembershipListener listener) {

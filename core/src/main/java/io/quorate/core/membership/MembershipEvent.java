@@ -10,7 +10,7 @@ package io.quorate.core.membership;
 public record MembershipEvent(Kind kind, Member member, View view) {
   /** Kind of change to a member. */
   public enum Kind {
-    /** It is new, or has come back after it was dead or gone, or was started anew. */
+    /** It is new, or has come back after it was dead or gone, or was restarted. */
     JOINED,
     /** It says something else about itself: other metadata or another address. */
     UPDATED,

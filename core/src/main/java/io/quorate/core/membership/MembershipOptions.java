@@ -16,14 +16,14 @@ import java.util.regex.Pattern;
  * @param cluster the cluster's name, 1 to 64 characters; gossip of other clusters is dropped
  * @param bind where to receive gossip; port 0 asks for any free port
  * @param advertise the host that others are to use; needed if {@code bind} means all addresses
- * @param seeds some members' gossip addresses; asked until one answers. One name may lead to many,
- *     and to this node itself, which is the first if nobody else is there. Empty for a first node
- *     that the others have as their seed
+ * @param seeds some members' gossip addresses; asked until one answers. One name may resolve to
+ *     many nodes, including this one, which is the first member if there is no other. Empty for a
+ *     first node that the others have as their seed
  * @param metadata what to say about this node
  * @param key shared by all members: authenticates every datagram with HMAC-SHA256; at least 16
  *     bytes
- * @param insecure whether to go without a key beyond this machine, where whoever reaches the port
- *     can claim to be any node
+ * @param insecure whether to go without a key beyond this machine, where any process that reaches
+ *     the port can claim to be any node
  * @param timing how fast
  */
 public record MembershipOptions(
@@ -90,7 +90,10 @@ public record MembershipOptions(
         cluster, bind, advertise, seeds, metadata, Optional.of(key), insecure, timing);
   }
 
-  /** Without a key, also beyond this machine: whoever reaches the port can claim to be any node. */
+  /**
+   * Without a key, also beyond this machine: any process that reaches the port can claim to be any
+   * node.
+   */
   public MembershipOptions unauthenticated() {
     return new MembershipOptions(
         cluster, bind, advertise, seeds, metadata, Optional.empty(), true, timing);

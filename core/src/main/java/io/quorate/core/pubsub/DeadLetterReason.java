@@ -39,7 +39,9 @@ public record DeadLetterReason(
     }
   }
 
-  /** {@code message} with this reason in its headers: a dead letter, for who implements a bus. */
+  /**
+   * {@code message} with this reason in its headers: a dead letter, for implementations of a bus.
+   */
   public Message onto(Message message) {
     SortedMap<String, String> headers = new TreeMap<>(message.headers());
     headers.put(PREFIX + "topic", topic);

@@ -4,9 +4,8 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A message in the hands of a subscriber, who settles it once: {@link #ack}, {@link #nack} or
- * {@link #reject}. Settling gives back the credit that the delivery took. Safe for use by many
- * threads.
+ * A message delivered to a subscriber, which settles it once: {@link #ack}, {@link #nack} or {@link
+ * #reject}. Settling gives back the credit that the delivery took. Safe for use by many threads.
  *
  * <p>Futures of settling complete once the broker has stored the settlement, and their callbacks
  * run outside the event loops. They fail with {@link FencedException}, with {@link

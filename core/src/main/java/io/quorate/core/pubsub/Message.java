@@ -59,7 +59,7 @@ public final class Message {
     return new Message("", NO_HEADERS, payload.clone(), null);
   }
 
-  /** As {@link #of(byte[])} without a copy: nobody may change {@code payload} from now on. */
+  /** As {@link #of(byte[])} without a copy: do not change {@code payload} afterwards. */
   public static Message wrap(byte[] payload) {
     return new Message("", NO_HEADERS, Objects.requireNonNull(payload, "payload"), null);
   }
@@ -74,7 +74,7 @@ public final class Message {
    * limits of key and headers do not apply: they are checked when a message is published.
    *
    * @param key empty if the message has none
-   * @param payload not copied: nobody may change it from now on
+   * @param payload not copied: do not change it afterwards
    */
   public static Message received(String key, Map<String, String> headers, byte[] payload) {
     Objects.requireNonNull(payload, "payload");
@@ -91,7 +91,7 @@ public final class Message {
     return of(new byte[0]).withKey(key);
   }
 
-  /** As {@link #of(byte[])}, for who gives {@code payload} away. */
+  /** As {@link #of(byte[])}, and takes ownership of {@code payload}. */
   static Message owning(
       String key, SortedMap<String, String> headers, byte[] payload, ProducerSequence producer) {
     return new Message(key, headers, payload, producer);

@@ -75,8 +75,8 @@ public interface MessageBus extends Lifecycle {
   }
 
   /**
-   * Deletes {@code topic} with its messages and groups. Subscriptions to it stay; if it is created
-   * anew they read it from its beginning, and are told of a {@link Gap}.
+   * Deletes {@code topic} with its messages and groups. Subscriptions to it stay; if it is
+   * recreated, they read it from its beginning, and receive a {@link Gap}.
    *
    * @return fails as refused if there is no such topic, or dead letters of another go there; and
    *     while a node that holds the topics is down or runs release 0.1, which cannot do this
@@ -144,8 +144,8 @@ public interface MessageBus extends Lifecycle {
    * Publishes {@code message} and waits for the first answer to it. The answer must not count on
    * being the only one: each group of the topic gets the request.
    *
-   * @return the answer; fails with {@link NoListenerException} if nobody is subscribed to the topic
-   *     now, and as indeterminate if no answer comes in time
+   * @return the answer; fails with {@link NoListenerException} if the topic has no subscriber, and
+   *     as indeterminate if no answer comes in time
    * @throws IllegalArgumentException if the name is malformed or {@code deadline} not positive
    */
   CompletableFuture<Message> request(String topic, Message message, Duration deadline);

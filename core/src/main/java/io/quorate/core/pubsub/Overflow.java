@@ -3,8 +3,8 @@ package io.quorate.core.pubsub;
 /** Handling of a message for a partition that has reached its {@link Retention}. */
 public enum Overflow {
   /**
-   * It is stored and the oldest message dropped. Who has not read that one gets a {@link Gap}; a
-   * publisher never waits for a subscriber.
+   * It is stored and the oldest message dropped. A subscriber that has not read that message gets a
+   * {@link Gap}; a publisher never waits for a subscriber.
    */
   DROP_OLDEST,
 

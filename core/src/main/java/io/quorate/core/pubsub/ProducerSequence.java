@@ -5,7 +5,7 @@ import io.quorate.core.Text;
 /**
  * The identity of a message that is published again to a {@link TopicKind#DEDUP} topic.
  *
- * @param producer who publishes, a {@linkplain Text#requireName name}; one publisher at a time
+ * @param producer the publisher's id, a {@linkplain Text#requireName name}; one publisher at a time
  * @param sequence grows with each message of the producer to the topic; at least 0
  */
 public record ProducerSequence(String producer, long sequence) {

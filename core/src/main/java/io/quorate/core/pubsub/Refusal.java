@@ -37,7 +37,9 @@ public record Refusal(Code code, String text) {
     UNKNOWN,
     /** The delivery is no longer the subscriber's to settle. */
     FENCED,
-    /** The sequence is older than what is remembered: whether it was stored, nobody knows. */
+    /**
+     * The sequence is older than the deduplication window, so the message may or may not be stored.
+     */
     STALE_SEQUENCE,
     /** The name belongs to another object, or the object is still in use. */
     IN_USE,

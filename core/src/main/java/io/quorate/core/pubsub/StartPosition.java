@@ -54,7 +54,7 @@ public sealed interface StartPosition {
 
   /**
    * Where a subscription was that its broker has lost. Topics that it names but that have been
-   * created anew since, and topics that it does not name, are read from their beginning.
+   * recreated since, and topics that it does not name, are read from their beginning.
    *
    * @param topics by name
    */

@@ -14,7 +14,7 @@ import java.util.Optional;
  * @param start where it begins, unless its group exists already
  * @param credits deliveries that it may have and not have settled; no more come until it settles
  *     some. 1 to 65,536
- * @param acknowledgement who settles
+ * @param acknowledgement selects automatic or manual acknowledgement
  * @param retryDelay after which a message comes again when the subscriber has thrown; 0 to 1 day
  * @param handlingLimit how long {@link Subscriber#onDelivery} may take for one message before
  *     others of the group are given it, where the bus acknowledges and the topic's {@link

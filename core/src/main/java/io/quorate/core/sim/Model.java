@@ -18,7 +18,7 @@ public interface Model<S, I, O> {
   /** The state after {@code input} answered {@code output}; empty if it cannot have. */
   Optional<S> step(S state, I input, O output);
 
-  /** The state after {@code input}, whose answer nobody saw. */
+  /** The state after {@code input}, whose answer was not observed. */
   S apply(S state, I input);
 
   /**
@@ -40,9 +40,9 @@ public interface Model<S, I, O> {
   }
 
   /**
-   * Returns whether {@code unknown}, an operation whose answer nobody saw, can make any difference
-   * to whether the rest can be explained. If not it is left out, which saves much: the search
-   * doubles with each operation that may or may not have happened.
+   * Returns whether {@code unknown}, an operation whose answer was not observed, can make any
+   * difference to whether the rest can be explained. If not it is left out, which saves much: the
+   * search doubles with each operation that may or may not have happened.
    *
    * @param unknown never answered
    * @param inputs all operations on the same object, this one included

@@ -41,7 +41,7 @@ import java.util.random.RandomGenerator;
  * chance. Taking the next event moves time to it. A loop runs its tasks in order, each as an event.
  * A task of a {@linkplain Environment#blockingExecutor blocking executor} runs in one piece when it
  * starts; each storage call in it takes virtual time, and what it posts or sends leaves only then.
- * Code must never wait (join, get, sleep): there is nobody else who could go on.
+ * Code must never wait (join, get, sleep): the simulation has only one thread.
  *
  * <p>An exception that a task lets escape fails the run, and so does a violated {@link Invariant};
  * {@link SimulationFailure} says when and by which seed.

@@ -83,9 +83,9 @@ public interface Endpoint extends AutoCloseable {
   }
 
   /**
-   * Gives back an array that nobody uses any more, so that later payloads of the same length need no
-   * new one: a payload that has arrived here, or that of a request that has been answered. Of one
-   * that has failed nobody knows whether it is still to be sent: that must not be given back.
+   * Gives back an array that is no longer used, so that later payloads of the same length need no
+   * new one: a payload that has arrived here, or that of a request that has been answered. Never
+   * give back the payload of a failed request, since it may still be sent.
    */
   default void recycle(byte[] payload) {}
 

@@ -28,7 +28,7 @@ public interface Request {
 
   /**
    * Answers with {@code payload}, and leaves the array to the transport for later payloads of the
-   * same length, see {@link Endpoint#recycle}: nobody may use it any more.
+   * same length, see {@link Endpoint#recycle}: do not use it afterwards.
    *
    * @throws IllegalArgumentException if it is over {@link TransportLimits#maxPayloadBytes}
    */

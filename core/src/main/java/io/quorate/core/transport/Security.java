@@ -7,7 +7,7 @@ public sealed interface Security {
   /** Plain text, which is refused on any but loopback addresses: for tests and single machines. */
   record LoopbackOnly() implements Security {}
 
-  /** Plain text to anywhere: whoever reaches the port can claim to be any node. */
+  /** Plain text to anywhere: any process that reaches the port can claim to be any node. */
   record Insecure() implements Security {}
 
   /** Mutual TLS, see {@link TlsOptions}. */

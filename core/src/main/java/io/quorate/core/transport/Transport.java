@@ -47,8 +47,8 @@ public interface Transport {
   }
 
   /**
-   * Connects to whoever is at {@code address} and {@linkplain #suggestPeer notes} who that is: for
-   * those who know addresses and not ids. All addresses that a name has are tried.
+   * Connects to {@code address} and {@linkplain #suggestPeer records} the nodes there, for callers
+   * that know addresses but no ids. All addresses that a name has are tried.
    *
    * @return the other nodes that are there, sorted; it completes on an event loop and does not fail
    */

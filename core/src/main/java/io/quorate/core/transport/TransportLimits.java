@@ -17,8 +17,8 @@ import io.quorate.core.argument.Bounds;
  *     and not answered; what is more is refused; at least {@code maxPayloadBytes}
  * @param maxConnections nodes that may be connected to this one at a time; more are refused,
  *     except for those with a {@linkplain Transport#reserveConnection reserved connection}
- * @param maxHandshakesPerAddress accepted connections from one IP address that have not proven who
- *     they are; more are closed at once
+ * @param maxHandshakesPerAddress accepted connections from one IP address that have not
+ *     authenticated yet; more are closed at once
  */
 public record TransportLimits(
     int maxPayloadBytes,

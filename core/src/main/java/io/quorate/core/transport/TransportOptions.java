@@ -69,7 +69,7 @@ public record TransportOptions(
     return with(listen, new Security.Tls(tls));
   }
 
-  /** Plain text with everybody: whoever reaches the port can claim to be any node. */
+  /** Plain text with all peers: any process that reaches the port can claim to be any node. */
   public TransportOptions insecure() {
     return with(listen, new Security.Insecure());
   }

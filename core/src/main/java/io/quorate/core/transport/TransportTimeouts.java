@@ -6,7 +6,7 @@ import java.time.Duration;
  * The time-outs of a transport. All are at least a millisecond and at most a day.
  *
  * @param connect for the network to connect
- * @param handshake for both sides to prove who they are, TLS included
+ * @param handshake for both sides to authenticate, TLS included
  * @param frameProgress for a frame that has begun to end, or to make 64 KiB of progress
  * @param idle without a sign of life before a connection counts as dead; pings go out three times
  *     as often

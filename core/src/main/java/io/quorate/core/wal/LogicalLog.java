@@ -47,8 +47,8 @@ public interface LogicalLog {
   long append(List<byte[]> payloads);
 
   /**
-   * Appends one entry, gathered from several places, that is not kept in memory: who reads it waits
-   * until it is durable and is given it from the disk.
+   * Appends one entry, gathered from several places, that is not kept in memory: a reader waits
+   * until it is durable, and gets it from the disk.
    *
    * @param parts buffers on the heap; what remains of them is copied, in their order, and none is
    *     changed
@@ -105,7 +105,7 @@ public interface LogicalLog {
    */
   boolean isFull();
 
-  /** Forgets entries and state, as if the log had never been; it may be used anew. */
+  /** Deletes all entries and the state. The log may be used again. */
   long delete();
 
   /**

@@ -92,9 +92,10 @@ public interface CheckpointStore extends Lifecycle {
   }
 
   /**
-   * Opens the checkpoints in {@code options.directory()} to read them, beside whoever saves there,
-   * and changes no file: what is damaged stays, and saving, pinning and collecting are refused. Asks
-   * no peers. The directory may be write-protected, or missing: then there is no checkpoint.
+   * Opens the checkpoints in {@code options.directory()} to read them, even while another process
+   * saves there, and changes no file: what is damaged stays, and saving, pinning and collecting are
+   * refused. Asks no peers. The directory may be write-protected, or missing: then there is no
+   * checkpoint.
    */
   static CheckpointStore openReadOnly(Environment environment, CheckpointOptions options) {
     return ReplicatedCheckpointStore.openReadOnly(

@@ -14,8 +14,8 @@ import java.util.function.Consumer;
  * an item of the strongly consistent store. Gossip will not do, since two sides of a partition
  * would move keys to different nodes.
  *
- * <p>Safe for use by many threads. Futures and listeners may be called on any thread; whoever is
- * called returns soon.
+ * <p>Safe for use by many threads. Futures and listeners may be called on any thread; the called
+ * code must not block.
  */
 public interface PlacementRegister {
   /**
@@ -51,8 +51,8 @@ public interface PlacementRegister {
 
   /**
    * Forms a cluster that begins with {@code placement}, unless there is one; returns the state
-   * there is. Called once in the life of a cluster, by whoever sets it up, or by every node at each
-   * of its starts.
+   * there is. Called once in the life of a cluster, during its setup, or by every node at each of
+   * its starts.
    */
   default CompletableFuture<PlacementState> form(Placement placement) {
     PlacementState first = PlacementState.first(placement);

@@ -203,7 +203,7 @@ public interface QuorumStore<K, V> extends KeyValue<K, V>, Lifecycle {
 
   /**
    * As {@link #change(PlacementChange, Consumer)}, and refused unless the placement is still of
-   * {@code epoch}: for who has looked at it and decided by it.
+   * {@code epoch}: for callers that based their decision on that placement.
    */
   CompletableFuture<PlacementState> change(
       long epoch, PlacementChange change, Consumer<MoveProgress> listener);

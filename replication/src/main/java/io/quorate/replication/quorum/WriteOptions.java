@@ -31,7 +31,7 @@ public record WriteOptions(
         });
   }
 
-  /** At {@code consistency}, for two seconds at most, for ever. */
+  /** At {@code consistency}, with a timeout of two seconds and no expiry. */
   public static WriteOptions at(Consistency consistency) {
     return new WriteOptions(consistency, Duration.ofSeconds(2), Optional.empty());
   }

@@ -1,7 +1,7 @@
 package io.quorate.replication.training;
 
 /**
- * When an idle worker gets a copy of a slow one's work. Whoever is first counts; with a pure
+ * When an idle worker gets a copy of a slow one's work. The first result counts; with a pure
  * gradient function both are the same.
  *
  * @param quantile the share of a step's shards that must be done before copies are made; 0 to 1

@@ -14,8 +14,8 @@ import java.util.Optional;
  * @param bytesUp payload of the results, as encoded, those of copies not among them
  * @param bytesDown payload of parameters and residuals, to all workers
  * @param workers that are taking part
- * @param slowest whose work another had to do too; without such, who handed in the last result that
- *     counted
+ * @param slowest the worker whose work was duplicated, or else the worker that delivered the last
+ *     result that counted
  * @param copiesStarted work given to a second worker
  * @param copiesWasted results that came second
  * @param staleness how old the parameters were that gradients were computed from

@@ -11,7 +11,10 @@ public sealed interface SyncPolicy {
     return !(this instanceof BoundedStaleness || this instanceof Async);
   }
 
-  /** Every shard counts in every step: the result depends on nobody's speed. The default. */
+  /**
+   * Every shard counts in every step: the result does not depend on the workers' speed. The
+   * default.
+   */
   record FullSync() implements SyncPolicy {}
 
   /**
@@ -34,8 +37,8 @@ public sealed interface SyncPolicy {
   /**
    * Each shard takes its steps at its own pace, but none begins a step more than {@code steps}
    * ahead of the shard that is furthest behind. Each result changes the parameters by itself, as
-   * soon as it comes. A straggler holds nobody up until the bound is reached, and then the work
-   * that it holds is copied.
+   * soon as it comes. A straggler delays no other worker until the bound is reached, and then the
+   * work that it holds is copied.
    *
    * <p>Each shard's every step counts once, whatever becomes of workers and master; but the order
    * of updates depends on timing, so <b>two runs do not end in the same bits</b>. An update is a
@@ -56,7 +59,7 @@ public sealed interface SyncPolicy {
   }
 
   /**
-   * As {@link BoundedStaleness} without a bound: nobody waits for anybody before the end. The
+   * As {@link BoundedStaleness} without a bound: no worker waits for another before the end. The
    * result depends on timing, and a slow shard's gradients may be old; {@link StepStats#staleness}
    * tells how old.
    */

@@ -1,9 +1,9 @@
 package io.quorate.replication.training;
 
 /**
- * A training job cannot go on, or a worker cannot take part in it; says who is to blame, and if it
- * is work that failed, which worker, step and shard. Steps up to the newest checkpoint have taken
- * effect: a master that is started anew goes on from there.
+ * A training job cannot go on, or a worker cannot take part in it. Names the cause and, for failed
+ * work, the worker, step and shard. Steps up to the newest checkpoint have taken effect: a master
+ * that is restarted continues from there.
  */
 public final class TrainingException extends RuntimeException {
   /** For a reason that has no cause of its own. */

@@ -5,8 +5,8 @@ import java.time.Duration;
 
 /**
  * Is told how training goes, in the order of events and one call at a time, on a thread that is the
- * none of training's. What it throws is logged and changes nothing. One that takes long holds up
- * nobody; if it falls more than a thousand calls behind, it goes on with the newest.
+ * none of training's. What it throws is logged and changes nothing. One that takes long does not
+ * delay the job; if it falls more than a thousand calls behind, it goes on with the newest.
  */
 public interface TrainingListener {
   /** Hears nothing. */
@@ -40,7 +40,7 @@ public interface TrainingListener {
    */
   default void onStalled(Duration duration, String reason) {}
 
-  /** A worker takes part from now on; one that had to begin anew has gone before. */
+  /** A worker takes part from now on; a worker that rejoins is first reported as gone. */
   default void onJoined(NodeId worker) {}
 
   /**

@@ -85,7 +85,8 @@ public record TrainingOptions(
   /**
    * Times and frequencies.
    *
-   * @param stepTimeout a step that takes longer fails the job, naming who held it up; more than 0
+   * @param stepTimeout a step that takes longer fails the job, naming the workers that delayed it;
+   *     more than 0
    * @param workerTimeout a worker that is silent for longer is gone; its work goes to others; at
    *     least 10 ms
    * @param checkpointEvery steps between two checkpoints; at least 1

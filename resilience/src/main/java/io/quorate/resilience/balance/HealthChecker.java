@@ -28,14 +28,14 @@ import java.util.function.Predicate;
  * <p>Each target has a rhythm of its own, jittered from the start, so that probes come spread out
  * and one that hangs delays no other: it times out, its late answer counts for nothing, and the
  * next one goes out in time. The first answer decides at once; after it, it takes {@code rise} good
- * ones or {@code fall} bad ones in a row. Who falls again soon after it rose needs twice as many
- * good ones each time, up to eight times as many: a target that flaps stays out.
+ * ones or {@code fall} bad ones in a row. A target that fails again soon after it recovered needs
+ * twice as many good ones each time, up to eight times as many: a target that flaps stays out.
  *
  * @param <T> a target
  */
 public final class HealthChecker<T> implements AutoCloseable {
   /**
-   * Asks a target how it is.
+   * Checks the health of a target.
    *
    * @param <T> a target
    */

@@ -253,8 +253,8 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
   }
 
   /**
-   * Judges a call whose work goes on though nobody waits for it: it stays in flight until {@link
-   * #done}, which then says no more than that it has ended.
+   * Judges an abandoned call whose work continues: it stays in flight until {@link #done}, which
+   * then says no more than that it has ended.
    *
    * @return whether there is nothing left to end
    */

@@ -45,7 +45,8 @@ public final class RegionRouter<T> implements Picker<T>, AutoCloseable {
    * When to leave a region and when to return.
    *
    * @param minAvailability share of its capacity under which a region is left; 0 to 1. At least the
-   *     balancers' panic share: who panics should not be called while another region is well
+   *     balancers' panic share: a region in panic mode should not be called while another is
+   *     healthy
    * @param minSuccessRate success rate of the last 64 calls under which a region is left; 0 to 1
    * @param overprovision how many times its normal load a region can carry; at least 1
    * @param hold how long a region must have been well before it is called again; doubles with each
