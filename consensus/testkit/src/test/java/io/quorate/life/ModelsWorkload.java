@@ -29,7 +29,11 @@ import java.util.random.RandomGenerator;
 final class ModelsWorkload {
   private static final String MODEL = "ranker";
   private static final ReleaseOptions QUICK =
-      ReleaseOptions.defaults().withSteps(50).withStepTime(Duration.ofSeconds(1)).withMinCalls(0);
+      ReleaseOptions.defaults()
+          .withSteps(50)
+          .withStepTime(Duration.ofSeconds(1))
+          .withMinCalls(0)
+          .withProbation(0, Duration.ZERO);
 
   private final Life life;
   private final Ledger releases;

@@ -10,21 +10,32 @@ import io.quorate.consensus.store.WatchOptions;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.MalformedException;
 import io.quorate.replication.checkpoint.CheckpointId;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
 /**
  * The agreed state of all models, in one store of the cluster. The key {@code model/NAME} has a
- * {@link ModelEntry}. The key {@code version/NAME/VERSION} has the version's {@link Content}, and
- * outlives its files. Thread-safe.
+ * {@link ModelEntry}, and {@code model-rollout/NAME} the parts of it that {@code 0f55ed9e} cannot
+ * read. The key {@code version/NAME/VERSION} has the version's {@link Content}, and outlives its
+ * files. Thread-safe.
  */
 final class Catalog {
   private static final String MODELS = "model/";
-  private static final int MAX_MODELS = 100_000;
+  private static final String ROLLOUTS = "model-rollout/";
+
+  /** Covers both keys of a model, so that one scan reads them together. */
+  private static final String BOTH = "model";
+
+  private static final int MAX_KEYS = 200_000;
 
   /** Stored as {@code int8 version, 1 | text digest | text checkpoint | bool dropped}. */
   record Content(String digest, CheckpointId files, boolean dropped) {
@@ -51,12 +62,36 @@ final class Catalog {
   }
 
   CompletableFuture<Scan<String, byte[]>> scan(Read mode) {
-    return store.scanPrefix(MODELS, MAX_MODELS, mode);
+    return store.scanPrefix(BOTH, MAX_KEYS, mode);
+  }
+
+  /** The entries of a scan, without digests. Passes each unreadable model to {@code unreadable}. */
+  static List<Listing> listings(Scan<String, byte[]> scan, BiConsumer<String, String> unreadable) {
+    Map<String, byte[]> values = new TreeMap<>();
+    scan.items().forEach(item -> values.put(item.key(), item.value()));
+    List<Listing> listings = new ArrayList<>();
+    for (Scan.Item<String, byte[]> item : scan.items()) {
+      if (item.key().startsWith(MODELS)) {
+        String name = item.key().substring(MODELS.length());
+        try {
+          ModelEntry entry = decode(item.value(), Optional.ofNullable(values.get(ROLLOUTS + name)));
+          listings.add(new Listing(entry, item.version(), Map.of()));
+        } catch (MalformedException | IllegalArgumentException e) {
+          unreadable.accept(name, "the key " + item.key() + " cannot be read: " + e.getMessage());
+        }
+      }
+    }
+    return listings;
+  }
+
+  private static ModelEntry decode(byte[] value, Optional<byte[]> rollout) {
+    ModelEntry entry = EntryCodec.INSTANCE.decode(value);
+    return rollout.map(bytes -> RolloutCodec.read(new ByteReader(bytes), entry)).orElse(entry);
   }
 
   /** Calls {@code listener} after each change of an entry that follows {@code scan}. */
   StoreWatch watchAfter(Scan<String, byte[]> scan, Runnable listener) {
-    return store.watch(WatchOptions.prefix(MODELS).from(scan.index() + 1), event -> listener.run());
+    return store.watch(WatchOptions.prefix(BOTH).from(scan.index() + 1), event -> listener.run());
   }
 
   CompletableFuture<Optional<Content>> content(String name, String version, Read mode) {
@@ -67,39 +102,58 @@ final class Catalog {
 
   /** Applies {@code change} to the newest entry, and completes with the result. */
   CompletableFuture<ModelEntry> update(String name, UnaryOperator<ModelEntry> change) {
-    return store
-        .get(MODELS + name)
+    return read(name)
         .thenCompose(
-            found -> {
-              ModelEntry now = entryOf(name, found);
-              ModelEntry next = change.apply(now);
+            now -> {
+              ModelEntry next = change.apply(now.entry());
               // A rollback must succeed on full disks too.
-              return next.equals(now)
-                  ? CompletableFuture.completedFuture(now)
-                  : commit(replacing(found, next).evenIfFull(), next, () -> update(name, change));
+              return next.equals(now.entry())
+                  ? CompletableFuture.completedFuture(next)
+                  : replacing(now, next)
+                      .thenCompose(
+                          all -> commit(all.evenIfFull(), next, () -> update(name, change)));
             });
   }
 
   /** Adds a version, or replaces its copies, and keeps the newest {@code keep}. */
   CompletableFuture<ModelEntry> add(String name, String version, Content content, int keep) {
-    return store.get(MODELS + name).thenCompose(found -> add(name, version, content, keep, found));
+    return read(name).thenCompose(now -> add(now, version, content, keep));
   }
 
-  /** Each write of a version also writes the entry, so the entry's condition covers all reads. */
-  private CompletableFuture<ModelEntry> add(
-      String name, String version, Content content, int keep, Optional<Versioned<byte[]>> found) {
-    ModelEntry now = entryOf(name, found);
-    Read mode = Read.atLeast(found.map(Versioned::version).orElse(0L));
-    return content(name, version, mode)
+  private CompletableFuture<ModelEntry> add(Stored now, String version, Content content, int keep) {
+    String name = now.entry().name();
+    long wallMillis = store.environment().clock().wallMillis();
+    ModelEntry next = now.entry().published(version, content.files(), keep, wallMillis);
+    return content(name, version, now.mode())
+        .thenAccept(known -> requireSame(name, version, known, content))
+        .thenCompose(same -> replacing(now, next))
+        .thenApply(change -> change.put(keyOf(name, version), content.encode()))
+        .thenCompose(all -> commit(all, next, () -> add(name, version, content, keep)));
+  }
+
+  /**
+   * An entry with the version of its key, or 0. Each change writes that key, so a condition on it
+   * covers all reads.
+   */
+  private record Stored(ModelEntry entry, long revision) {
+    Read mode() {
+      return Read.atLeast(revision);
+    }
+  }
+
+  private CompletableFuture<Stored> read(String name) {
+    return store
+        .get(MODELS + name)
         .thenCompose(
-            known -> {
-              requireSame(name, version, known, content);
-              long wallMillis = store.environment().clock().wallMillis();
-              ModelEntry next = now.published(version, content.files(), keep, wallMillis);
-              Transaction<String, byte[]> change =
-                  replacing(found, next).put(keyOf(name, version), content.encode());
-              return dropping(now, next, change, mode)
-                  .thenCompose(all -> commit(all, next, () -> add(name, version, content, keep)));
+            found -> {
+              if (found.isEmpty()) {
+                return CompletableFuture.completedFuture(new Stored(ModelEntry.empty(name), 0));
+              }
+              long revision = found.get().version();
+              return store
+                  .get(ROLLOUTS + name, Read.atLeast(revision))
+                  .thenApply(rollout -> decode(found.get().value(), rollout.map(Versioned::value)))
+                  .thenApply(entry -> new Stored(entry, revision));
             });
   }
 
@@ -144,20 +198,17 @@ final class Catalog {
     return all;
   }
 
-  private Transaction<String, byte[]> replacing(
-      Optional<Versioned<byte[]>> found, ModelEntry next) {
+  private CompletableFuture<Transaction<String, byte[]>> replacing(Stored now, ModelEntry next) {
     String key = MODELS + next.name();
-    Transaction<String, byte[]> change =
-        found.isPresent()
-            ? store.transaction().ifVersion(key, found.get().version())
+    Transaction<String, byte[]> condition =
+        now.revision() > 0
+            ? store.transaction().ifVersion(key, now.revision())
             : store.transaction().ifAbsent(key);
-    return change.put(key, EntryCodec.INSTANCE.encode(next));
-  }
-
-  private static ModelEntry entryOf(String name, Optional<Versioned<byte[]>> found) {
-    return found
-        .map(item -> EntryCodec.INSTANCE.decode(item.value()))
-        .orElse(ModelEntry.empty(name));
+    Transaction<String, byte[]> change =
+        condition
+            .put(key, EntryCodec.INSTANCE.encode(next))
+            .put(ROLLOUTS + next.name(), RolloutCodec.write(new ByteWriter(), next).toByteArray());
+    return dropping(now.entry(), next, change, now.mode());
   }
 
   private static String keyOf(String name, String version) {

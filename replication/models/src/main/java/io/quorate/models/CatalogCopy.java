@@ -1,192 +1,117 @@
 package io.quorate.models;
 
-import io.quorate.consensus.raft.Read;
-import io.quorate.consensus.store.Scan;
-import io.quorate.consensus.store.StoreWatch;
-import io.quorate.core.Environment;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Repetition;
-import io.quorate.core.callback.Scope;
-import io.quorate.core.checksum.ChecksummedFile;
-import io.quorate.core.codec.ByteWriter;
-import io.quorate.core.codec.MalformedException;
-import io.quorate.core.storage.Storage;
+import io.quorate.core.RefusedException;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
-import java.util.concurrent.Executors;
-import java.util.stream.Stream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import java.util.stream.Collectors;
 
 /**
- * This node's copy of the catalog. It begins with the entries that the node has last seen, from its
- * own disk, so that a node without a quorum can serve after a restart. Owned by the scope.
+ * This process's copy of the catalog, which other replicas can read in pages. Owned by the scope.
  */
 final class CatalogCopy {
-  private static final Logger log = LoggerFactory.getLogger(ModelRegistry.class);
+  private static final int PAGE_MODELS = 200;
 
-  /** {@code varint count}, then each entry as in the store, then a checksum. */
-  private static final String FILE = "quorate-models-seen";
+  private final long process;
+  private final List<Runnable> listeners = new ArrayList<>();
+  private final SortedMap<String, Listing> listings = new TreeMap<>();
 
-  private static final int MAX_FILE_BYTES = 1 << 28;
-  private static final Repetition INSISTING =
-      Repetition.pausing(100_000_000L, 2_000_000_000L).after(failure -> true);
+  /** The name of each model, by the number of its last change. */
+  private final TreeMap<Long, String> changes = new TreeMap<>();
 
-  private final Catalog catalog;
-  private final Scope scope;
-  private final Storage storage;
-  private final Executor disk;
-  private final Runnable onChange;
-
-  private SortedMap<String, ModelEntry> entries = new TreeMap<>();
+  private long sequence;
   private boolean isKnown;
-  private Optional<String> problem = Optional.empty();
+  private boolean isCurrent;
 
-  /** Null until the store has answered. */
-  private StoreWatch watch;
-
-  /** The read that has not begun yet; null if there is none. Reads follow each other. */
-  private CompletableFuture<Void> waiting;
-
-  /** False if that read follows only changes that this node has applied. */
-  private boolean needsLeader;
-
-  private CompletableFuture<Void> last;
-
-  CatalogCopy(Environment environment, Scope scope, Catalog catalog, Runnable onChange) {
-    this.catalog = catalog;
-    this.scope = scope;
-    this.storage = environment.storage();
-    this.disk = environment.blockingExecutor(FILE);
-    this.onChange = onChange;
+  CatalogCopy(long process) {
+    this.process = process;
   }
 
-  /** Reads the file, and follows the store from then on. */
-  void begin() {
-    last = scope.blocking(disk, this::readFile).handleAsync(this::beginWith, scope);
-    refreshSoon(true);
+  void listen(Runnable listener) {
+    listeners.add(listener);
   }
 
-  private Void beginWith(Optional<List<ModelEntry>> seen, Throwable failure) {
-    if (failure != null) {
-      log.warn("last known models not read reason={}", Failures.reason(failure));
-    } else {
-      seen.ifPresent(this::adopt);
-    }
-    return null;
+  Collection<Listing> listings() {
+    return listings.values();
   }
 
-  SortedMap<String, ModelEntry> entries() {
-    return entries;
+  List<ModelEntry> entries() {
+    return listings.values().stream().map(Listing::entry).toList();
   }
 
-  /** Returns whether the entries come from the file or from the store. */
+  Optional<Listing> find(String name) {
+    return Optional.ofNullable(listings.get(name));
+  }
+
+  /** Returns whether the copy has all models, as of some time. */
   boolean isKnown() {
     return isKnown;
   }
 
-  /** The reason why the copy is out of date although the store answers. */
-  Optional<String> problem() {
-    return problem;
+  /** Returns whether the copy has come from the cluster since this process started. */
+  boolean isCurrent() {
+    return isCurrent;
   }
 
-  /** Any thread: completes once the copy has all earlier changes, however long that takes. */
-  CompletableFuture<Void> refresh() {
-    return refresh(true);
-  }
-
-  private CompletableFuture<Void> refresh(boolean asksLeader) {
-    return scope.call(
-        () -> {
-          needsLeader |= asksLeader;
-          if (waiting == null) {
-            waiting = last.thenComposeAsync(before -> read(), scope);
-            last = waiting;
-          }
-          return waiting;
-        });
-  }
-
-  /** A refresh fails only if the registry has closed. */
-  private void refreshSoon(boolean asksLeader) {
-    scope.then(refresh(asksLeader), (done, closed) -> {});
-  }
-
-  private CompletableFuture<Void> read() {
-    Read mode = needsLeader ? Read.LINEARIZABLE : Read.LOCAL;
-    waiting = null;
-    needsLeader = false;
-    return scope.repeat(() -> catalog.scan(mode).thenAcceptAsync(this::follow, scope), INSISTING);
-  }
-
-  private void follow(Scan<String, byte[]> scan) {
-    if (scope.isClosed()) {
-      return;
+  /**
+   * Adds or replaces models. Only a deleted entry removes a model, so members that have lost their
+   * data take nothing from a running replica.
+   *
+   * @param completes true if the copy now has all models
+   * @param fromCluster false for a file or another replica, which may be out of date
+   * @return true if anything has changed
+   */
+  boolean adopt(List<Listing> next, boolean completes, boolean fromCluster) {
+    List<Listing> changed =
+        next.stream()
+            .filter(
+                listing ->
+                    find(listing.name())
+                        .map(
+                            own ->
+                                fromCluster
+                                    ? !own.equals(listing)
+                                    : own.revision() < listing.revision())
+                        .orElse(true))
+            .toList();
+    changes.values().removeAll(changed.stream().map(Listing::name).collect(Collectors.toSet()));
+    for (Listing listing : changed) {
+      listings.put(listing.name(), listing);
+      changes.put(++sequence, listing.name());
     }
-    if (watch == null) {
-      watch = catalog.watchAfter(scan, () -> refreshSoon(false));
+    boolean isNews = !changed.isEmpty() || (completes && (!isKnown || (fromCluster && !isCurrent)));
+    isKnown |= completes;
+    isCurrent |= completes && fromCluster;
+    if (isNews) {
+      listeners.forEach(Runnable::run);
     }
-    problem = Optional.empty();
-    List<ModelEntry> next = new ArrayList<>();
-    for (Scan.Item<String, byte[]> item : scan.items()) {
-      try {
-        next.add(EntryCodec.INSTANCE.decode(item.value()));
-      } catch (MalformedException | IllegalArgumentException e) {
-        problem = Optional.of("the key " + item.key() + " cannot be read: " + e.getMessage());
-        log.warn("model keeps its last state reason={}", problem.get());
-        Optional.ofNullable(entries.get(item.key().split("/", 2)[1])).ifPresent(next::add);
-      }
-    }
-    if (!isKnown || !next.equals(List.copyOf(entries.values()))) {
-      adopt(next);
-      writeFile();
-    }
+    return isNews;
   }
 
-  private void adopt(List<ModelEntry> next) {
-    entries = new TreeMap<>();
-    next.forEach(entry -> entries.put(entry.name(), entry));
-    isKnown = true;
-    onChange.run();
+  Message.Cursor cursor() {
+    return new Message.Cursor(process, sequence);
   }
 
-  private Optional<List<ModelEntry>> readFile() {
-    return ChecksummedFile.find(storage, FILE, MAX_FILE_BYTES)
-        .map(
-            in ->
-                Stream.generate(() -> EntryCodec.INSTANCE.read(in))
-                    .limit(in.count(1, "models"))
-                    .toList());
-  }
-
-  private void writeFile() {
-    SortedMap<String, ModelEntry> written = entries;
-    ByteWriter out = new ByteWriter().varint(written.size());
-    written.values().forEach(entry -> EntryCodec.INSTANCE.write(out, entry));
-    scope.then(
-        scope.blocking(disk, Executors.callable(() -> ChecksummedFile.write(storage, FILE, out))),
-        (done, failure) -> {
-          if (failure != null && !scope.isClosed()) {
-            log.warn("last known models not written reason={}", Failures.reason(failure));
-            scope.later(
-                30_000_000_000L,
-                () -> {
-                  if (entries == written) {
-                    writeFile();
-                  }
-                });
-          }
-        });
-  }
-
-  void close() {
-    if (watch != null) {
-      watch.close();
+  /** The next changes after a cursor; the first ones if the cursor is of another process. */
+  Message.Page pageAfter(Message.Cursor cursor) {
+    if (!isKnown) {
+      throw new RefusedException("the node has not read the list of models yet");
     }
+    List<Map.Entry<Long, String>> page =
+        changes
+            .tailMap(cursor.process() == process ? cursor.sequence() : 0, false)
+            .entrySet()
+            .stream()
+            .limit(PAGE_MODELS)
+            .toList();
+    long last = page.isEmpty() ? sequence : page.get(page.size() - 1).getKey();
+    return new Message.Page(
+        new Message.Cursor(process, last),
+        last == sequence,
+        page.stream().map(change -> listings.get(change.getValue())).toList());
   }
 }

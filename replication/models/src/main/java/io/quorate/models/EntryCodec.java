@@ -12,7 +12,8 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The value of a model in the store. An absent version is an empty text.
+ * The value of a model in the store. An absent version is an empty text. {@link RolloutCodec} has
+ * the waves and the probation.
  *
  * <pre>
  * int8 version, 1 | text name | text main | text previous | varint releases
@@ -44,9 +45,13 @@ enum EntryCodec implements Codec<ModelEntry> {
   }
 
   private static void writeRelease(ByteWriter out, Release release) {
-    ReleaseOptions options = release.options();
+
     out.text(release.version()).bool(release.stays()).bool(release.loading());
-    out.float64(release.percent()).varint(options.steps().size());
+    writeOptions(out.float64(release.percent()), release.options());
+  }
+
+  static void writeOptions(ByteWriter out, ReleaseOptions options) {
+    out.varint(options.steps().size());
     options.steps().forEach(out::float64);
     out.varint(options.stepTime().toNanos()).varint(options.minCalls());
     out.float64(options.maxSlowdown()).varint(options.patience().toNanos());
@@ -72,7 +77,8 @@ enum EntryCodec implements Codec<ModelEntry> {
           new ModelEntry.Event(
               in.int64(), kinds[in.varint(kinds.length - 1, "kind")], in.text(), in.text()));
     }
-    return new ModelEntry(name, versions, main, previous, release, releases, history);
+    return new ModelEntry(
+        name, versions, main, previous, release, releases, history, Optional.empty());
   }
 
   private static Release readRelease(ByteReader in, long id) {
@@ -80,17 +86,20 @@ enum EntryCodec implements Codec<ModelEntry> {
     boolean stays = in.bool();
     boolean loading = in.bool();
     double percent = in.float64();
+    Wave wave = percent > 0 ? Wave.ALL : Wave.NONE;
+    return new Release(id, version, readOptions(in), stays, loading, percent, wave);
+  }
+
+  static ReleaseOptions readOptions(ByteReader in) {
     List<Double> steps = new ArrayList<>();
     for (int left = in.count(8, "steps"); left > 0; left--) {
       steps.add(in.float64());
     }
-    ReleaseOptions options =
-        new ReleaseOptions(
-            steps,
-            Duration.ofNanos(in.varint()),
-            in.varint(Integer.MAX_VALUE, "minCalls"),
-            in.float64(),
-            Duration.ofNanos(in.varint()));
-    return new Release(id, version, options, stays, loading, percent);
+    return new ReleaseOptions(
+        steps,
+        Duration.ofNanos(in.varint()),
+        in.varint(Integer.MAX_VALUE, "minCalls"),
+        in.float64(),
+        Duration.ofNanos(in.varint()));
   }
 }

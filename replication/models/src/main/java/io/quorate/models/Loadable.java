@@ -1,40 +1,119 @@
 package io.quorate.models;
 
+import io.quorate.core.RefusedException;
+import io.quorate.core.Text;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.ModelServer;
+import io.quorate.resilience.serving.Signature;
 import java.nio.file.NoSuchFileException;
 import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
 
-/** The versions whose files are ready, as the model server's loader. Thread-safe. */
+/**
+ * The versions whose files are ready and whose memory is reserved, as the model server's loader.
+ * The server itself has no limit, so it never evicts a version. Thread-safe.
+ */
 final class Loadable<I, O> implements ModelServer.Loader<I, O> {
+  /**
+   * A version's files, and its memory: their size at first, and then the size that the model
+   * states.
+   */
+  static final class Reservation {
+    final ModelFiles files;
+    volatile long bytes;
+    volatile Optional<Signature> signature = Optional.empty();
+
+    Reservation(ModelFiles files) {
+      this.files = files;
+      this.bytes = files.bytes();
+    }
+  }
+
   private final ModelRegistry.Loader<I, O> loader;
-  private final Map<String, ModelFiles> versions = new ConcurrentHashMap<>();
+  private final long maxBytes;
 
-  Loadable(ModelRegistry.Loader<I, O> loader) {
+  /** Guarded by this. */
+  private final Map<String, Reservation> reserved = new TreeMap<>();
+
+  Loadable(ModelRegistry.Loader<I, O> loader, long maxBytes) {
     this.loader = loader;
+    this.maxBytes = maxBytes;
   }
 
-  void add(ModelFiles files) {
-    versions.put(files.name() + "/" + files.version(), files);
+  synchronized long freeBytes() {
+    return maxBytes - reserved.values().stream().mapToLong(each -> each.bytes).sum();
   }
 
-  void remove(String name, String version) {
-    versions.remove(name + "/" + version);
+  /**
+   * Reserves memory for a version, in place of its earlier reservation.
+   *
+   * @throws RefusedException if the version does not fit beside the others
+   */
+  synchronized void reserve(Reservation next, long bytes) {
+    String name = next.files.name();
+    release(name, next.files.version());
+    next.bytes = bytes;
+    if (bytes > freeBytes()) {
+      String others =
+          reserved.values().stream()
+              .map(each -> each.files)
+              .map(
+                  files ->
+                      "version "
+                          + files.version()
+                          + (files.name().equals(name) ? "" : " of " + files.name()))
+              .collect(Collectors.joining(", "));
+      throw new RefusedException(
+          "it needs "
+              + (maxBytes - freeBytes() + bytes)
+              + " bytes"
+              + (others.isEmpty() ? "" : " together with " + Text.excerpt(others, 100))
+              + ", but the limit is "
+              + maxBytes
+              + "; give the models more memory");
+    }
+    reserved.put(name + "/" + next.files.version(), next);
+  }
+
+  synchronized void release(String name, String version) {
+    reserved.remove(name + "/" + version);
+  }
+
+  private synchronized Optional<Reservation> find(String name, String version) {
+    return Optional.ofNullable(reserved.get(name + "/" + version));
   }
 
   @Override
   public Model<I, O> load(String name, String version) throws Exception {
-    ModelFiles files = versions.get(name + "/" + version);
-    if (files == null) {
-      throw new NoSuchFileException(name + "/" + version, null, "the version is not in use");
+    Reservation own =
+        find(name, version)
+            .orElseThrow(
+                () ->
+                    new NoSuchFileException(
+                        name + "/" + version, null, "the version is not in use"));
+    Model<I, O> model = Objects.requireNonNull(loader.load(own.files), "the loader returned null");
+    try {
+      own.signature = model.signature();
+      resize(own, model.bytes());
+      return model;
+    } catch (RuntimeException e) {
+      model.close();
+      throw e;
     }
-    return loader.load(files);
+  }
+
+  /** A load that has timed out has lost its reservation. */
+  private synchronized void resize(Reservation own, long bytes) {
+    if (bytes > 0 && reserved.containsValue(own)) {
+      reserve(own, bytes);
+    }
   }
 
   @Override
   public long bytes(String name, String version) {
-    ModelFiles files = versions.get(name + "/" + version);
-    return files == null ? 0 : files.bytes();
+    return find(name, version).map(own -> own.bytes).orElse(0L);
   }
 }

@@ -18,6 +18,7 @@ import java.util.stream.Stream;
  * @param previous the main version before the present one
  * @param releases the id of the latest release
  * @param history the latest events, the oldest first
+ * @param probation present while the main version has to prove itself
  */
 record ModelEntry(
     String name,
@@ -26,7 +27,8 @@ record ModelEntry(
     Optional<String> previous,
     Optional<Release> release,
     long releases,
-    List<Event> history) {
+    List<Event> history,
+    Optional<Probation> probation) {
   private static final int MAX_EVENTS = 20;
   private static final int MAX_REASON_LENGTH = 300;
 
@@ -44,15 +46,56 @@ record ModelEntry(
     versions = Collections.unmodifiableMap(new LinkedHashMap<>(versions));
     history =
         List.copyOf(history.subList(Math.max(0, history.size() - MAX_EVENTS), history.size()));
+    // A node of 0f55ed9e changes the versions without regard to the probation.
+    if (probation.isPresent() && !probation.get().appliesTo(main, versions.keySet())) {
+      probation = Optional.empty();
+    }
   }
 
   static ModelEntry empty(String name) {
     return new ModelEntry(
-        name, Map.of(), Optional.empty(), Optional.empty(), Optional.empty(), 0, List.of());
+        name,
+        Map.of(),
+        Optional.empty(),
+        Optional.empty(),
+        Optional.empty(),
+        0,
+        List.of(),
+        Optional.empty());
   }
 
   Optional<String> candidate() {
     return release.map(Release::version);
+  }
+
+  /** The version that returns if the main one fails its probation. */
+  Optional<String> fallback() {
+    return probation.map(now -> now.trial().stable());
+  }
+
+  /** The versions that a replica may have to load. */
+  List<String> inUse() {
+    return Stream.of(main, candidate(), fallback(), previous)
+        .flatMap(Optional::stream)
+        .distinct()
+        .toList();
+  }
+
+  Optional<TrialId> candidateTrial() {
+    return release.map(now -> new TrialId(now.id(), now.version(), main.orElse("")));
+  }
+
+  /** The trials of the main version and of the candidate, with their plans. */
+  Map<TrialId, ReleaseOptions> trials() {
+    Map<TrialId, ReleaseOptions> trials = new LinkedHashMap<>();
+    probation.ifPresent(now -> trials.put(now.trial(), now.options()));
+    candidateTrial().ifPresent(id -> trials.put(id, release.orElseThrow().options()));
+    return trials;
+  }
+
+  /** The entry of a deleted model stays, so that absent replicas learn of the deletion. */
+  boolean isDeleted() {
+    return versions.isEmpty();
   }
 
   boolean isMain(String version) {
@@ -65,9 +108,9 @@ record ModelEntry(
     next.remove(version);
     next.put(version, files);
     List<String> old = new ArrayList<>(next.keySet()).subList(0, Math.max(0, next.size() - keep));
-    Stream.of(main, previous, candidate()).flatMap(Optional::stream).forEach(old::remove);
+    old.removeAll(inUse());
     old.forEach(next::remove);
-    return new ModelEntry(name, next, main, previous, release, releases, history)
+    return new ModelEntry(name, next, main, previous, release, releases, history, probation)
         .noting(new Event(wallMillis, Kind.PUBLISHED, version, ""));
   }
 
@@ -92,8 +135,10 @@ record ModelEntry(
       return this;
     }
     double percent = release.map(Release::percent).orElse(0.0);
-    Release next = new Release(releases + 1, version, options, stays, true, percent);
-    return new ModelEntry(name, versions, main, previous, Optional.of(next), next.id(), history);
+    Wave wave = release.map(Release::wave).orElse(Wave.NONE);
+    Release next = new Release(releases + 1, version, options, stays, true, percent, wave);
+    return new ModelEntry(
+        name, versions, main, previous, Optional.of(next), next.id(), history, probation);
   }
 
   /** Takes the next step of the release. The first version of a model gets all users at once. */
@@ -102,6 +147,7 @@ record ModelEntry(
     Optional<Double> step = main.flatMap(any -> now.nextStep());
     if (step.isEmpty()) {
       return with(candidate(), main, Optional.empty())
+          .withProbation(probationAfter(now))
           .noting(new Event(wallMillis, Kind.RELEASED, now.version(), ""));
     }
     ModelEntry next = with(main, previous, step.map(now::at));
@@ -109,6 +155,79 @@ record ModelEntry(
         ? next.noting(
             new Event(wallMillis, Kind.SPLIT, now.version(), Release.text(step.get()) + " %"))
         : next;
+  }
+
+  /** A main version that has never answered is no refuge, so its own fallback takes that role. */
+  private Optional<Probation> probationAfter(Release done) {
+    return probation
+        .filter(now -> !now.tried())
+        .map(now -> now.trial().stable())
+        .or(() -> main)
+        .filter(stable -> done.options().hasProbation())
+        .map(
+            stable ->
+                new Probation(
+                    new TrialId(done.id(), done.version(), stable), done.options(), false));
+  }
+
+  ModelEntry withRelease(Release next) {
+    return with(main, previous, Optional.of(next));
+  }
+
+  ModelEntry withProbation(Optional<Probation> next) {
+    return new ModelEntry(name, versions, main, previous, release, releases, history, next);
+  }
+
+  ModelEntry withoutHistory() {
+    return new ModelEntry(name, versions, main, previous, release, releases, List.of(), probation);
+  }
+
+  /** Ends a trial that has failed: the users of its version go to its stable version. */
+  ModelEntry failed(TrialId trial, String reason, long wallMillis) {
+    ModelEntry from = isMain(trial.version()) ? with(main, fallback(), release) : this;
+    return from.rolledBack(trial.version(), reason, wallMillis);
+  }
+
+  /** Drops a version without users; changes nothing if there is no such version. */
+  ModelEntry without(String version) {
+    if (isMain(version) || candidate().equals(Optional.of(version))) {
+      throw new RefusedException(
+          "version " + version + " of " + name + " is in use; roll it back, or delete the model");
+    }
+    if (fallback().equals(Optional.of(version))) {
+      throw new RefusedException(
+          "version "
+              + version
+              + " of "
+              + name
+              + " must stay until version "
+              + main.orElseThrow()
+              + " has passed its probation");
+    }
+    Map<String, CheckpointId> next = new LinkedHashMap<>(versions);
+    next.remove(version);
+    return new ModelEntry(
+        name,
+        next,
+        main,
+        previous.filter(next::containsKey),
+        release,
+        releases,
+        history,
+        probation);
+  }
+
+  /** Drops all versions. The ids of releases are never used again. */
+  ModelEntry deleted() {
+    return new ModelEntry(
+        name,
+        Map.of(),
+        Optional.empty(),
+        Optional.empty(),
+        Optional.empty(),
+        releases,
+        List.of(),
+        Optional.empty());
   }
 
   /** Takes all users away from {@code version}; changes nothing if it has none. */
@@ -129,7 +248,10 @@ record ModelEntry(
         candidate()
             .map(other -> rolledBack(other, "the main version was rolled back", wallMillis))
             .orElse(this);
-    return settled.with(previous, Optional.empty(), Optional.empty()).noting(event);
+    return settled
+        .with(previous, Optional.empty(), Optional.empty())
+        .withProbation(probation.map(now -> now.resumedBy(previous.get())))
+        .noting(event);
   }
 
   /**
@@ -154,7 +276,10 @@ record ModelEntry(
     if (isMain(version) || last.filter(event -> event.kind() == Kind.RELEASED).isPresent()) {
       return true;
     }
-    throw new RolledBackException(name, version, last.map(Event::detail).orElse("it was replaced"));
+    throw new RolledBackException(
+        name,
+        version,
+        last.map(Event::detail).orElse(isDeleted() ? "the model was deleted" : "it was replaced"));
   }
 
   private void requireKept(String version) {
@@ -168,11 +293,12 @@ record ModelEntry(
 
   private ModelEntry with(
       Optional<String> nextMain, Optional<String> nextPrevious, Optional<Release> next) {
-    return new ModelEntry(name, versions, nextMain, nextPrevious, next, releases, history);
+    return new ModelEntry(
+        name, versions, nextMain, nextPrevious, next, releases, history, probation);
   }
 
   private ModelEntry noting(Event event) {
     List<Event> next = Stream.concat(history.stream(), Stream.of(event)).toList();
-    return new ModelEntry(name, versions, main, previous, release, releases, next);
+    return new ModelEntry(name, versions, main, previous, release, releases, next, probation);
   }
 }

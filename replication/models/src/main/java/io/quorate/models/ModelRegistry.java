@@ -7,18 +7,20 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Admin;
-import io.quorate.core.admin.Operable;
+import io.quorate.core.callback.ClosingStage;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
-import io.quorate.core.codec.Codec;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.checkpoint.ShardSource;
+import io.quorate.replication.training.Weights;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.ModelServer;
+import io.quorate.resilience.serving.ServingOptions;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -43,6 +45,9 @@ import java.util.function.Supplier;
  * Tensors scores = models.predict("ranker", user, inputs, deadline).join();
  * }</pre>
  *
+ * <p>Members of the cluster {@linkplain #open open} the registry, and keep its state. Any number of
+ * {@linkplain #remote(ReplicaOptions, Loader) remote} replicas serve beside them.
+ *
  * <p>Each node compares the versions that it has loaded with the agreed state, and repeats until
  * they agree. Predictions need no other node: a node that is cut off serves the last state that it
  * has seen, even after a restart. Names and versions have 1 to 64 of the characters {@code a-z A-Z
@@ -55,10 +60,13 @@ import java.util.function.Supplier;
  * @param <O> the type of answers
  */
 public final class ModelRegistry<I, O> implements Lifecycle {
-  /** The name of the store, the checkpoints and the election. */
+  /** The name of the store and the checkpoints. */
   static final String NAME = "quorate-models";
 
   static final String KIND = "models";
+
+  /** Covers the period of a {@link ReplicaResolver}, and a few seconds for its balancer. */
+  private static final long DRAIN_NANOS = 5_000_000_000L;
 
   /** Loads a version from its files. May block and throw; a failed load is repeated. */
   @FunctionalInterface
@@ -72,48 +80,61 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   private final Environment environment;
   private final RegistryOptions options;
   private final Scope scope;
-  private final CheckpointStore checkpoints;
-  private final Catalog catalog;
-  private final VersionFiles files;
+  private final Optional<Member> member;
   private final ModelServer<I, O> server;
   private final Predictions<I, O> predictions;
   private final Replica replica;
-  private final ReleaseDriver releases;
+
   private final List<Registration> registrations = new CopyOnWriteArrayList<>();
   private final AtomicBoolean closed = new AtomicBoolean();
+  private final CompletableFuture<Void> stopped = new CompletableFuture<>();
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
+  /** Present if the registry has started its own environment, and so closes it. */
+  private volatile Optional<OwnNode> ownNode = Optional.empty();
+
+  /** A member has a cluster, and a remote replica has options. */
+  private record Place(
+      Environment environment, Optional<Cluster> cluster, Optional<ReplicaOptions> remote) {}
+
   private ModelRegistry(
-      Cluster cluster, Loader<I, O> loader, RegistryOptions options, Predicate<? super O> check) {
-    this.environment = cluster.environment();
-    this.options = options;
-    this.checkpoints = CheckpointStore.open(cluster, NAME);
-    this.scope = new Scope(environment.eventLoop(KIND), environment.clock(), "the model registry");
-    this.catalog = new Catalog(cluster.store(NAME, Codec.STRING, Codec.BYTES));
-    NodeTimer timer = new NodeTimer(environment, scope);
-    this.files = new VersionFiles(environment, scope, timer, checkpoints, catalog);
-    LoadMarks marks = new LoadMarks(environment, scope);
-    Loadable<I, O> loadable = new Loadable<>(loader);
-    this.server = ModelServer.open(loadable, options.serving(), scope::nowNanos, timer);
-    registrations.add(environment.metrics().include(server.measuredAs(KIND)::samples));
-    this.predictions = new Predictions<>(server, check, timer, scope::nowNanos);
+      Place place, Loader<I, O> loader, RegistryOptions options, Predicate<? super O> check) {
+    Objects.requireNonNull(loader, "loader");
+    Objects.requireNonNull(check, "check");
+    this.options = Objects.requireNonNull(options, "options");
+    this.environment = place.environment;
+    Host host = Host.on(environment);
+    this.scope = host.scope();
+    LocalFiles files = new LocalFiles(host);
+    this.member = place.cluster.map(cluster -> new Member(cluster, host, files));
+    ServingOptions serving = options.serving();
+    Loadable<I, O> loadable = new Loadable<>(loader, serving.maxBytes());
+    this.server =
+        ModelServer.open(
+            loadable,
+            new ServingOptions(
+                RegistryOptions.UNLIMITED_BYTES,
+                serving.batches(),
+                serving.retryAfter(),
+                serving.loadTimeout()),
+            scope::nowNanos,
+            host.timer());
+    this.predictions = new Predictions<>(server, check, host);
     this.replica =
         new Replica(
-            onChange ->
-                new ServedModel.Host(
-                    environment,
-                    scope,
-                    timer,
-                    files,
-                    marks,
-                    server,
-                    options.serving().maxBytes(),
-                    loadable,
-                    onChange),
-            catalog,
-            options.served());
+            host,
+            new Replica.Models(server, loadable, options.served()),
+            new Replica.Supply(
+                files,
+                member.map(own -> own.files),
+                place.remote.map(ReplicaOptions::members).orElse(List.of()),
+                place.remote.map(ReplicaOptions::peers).orElse(List.of())));
+    registrations.add(host.wire().receiveBy(new Requests(replica, member.map(own -> own.driver))));
+    registrations.add(environment.metrics().include(server.measuredAs(KIND)::samples));
     scope.execute(replica::begin);
-    this.releases = new ReleaseDriver(cluster, scope, catalog, replica.copy());
+    registrations.add(
+        Admin.of(environment)
+            .register(KIND, "registry", new RegistryOperations(this, replica, member)));
   }
 
   /**
@@ -138,18 +159,86 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    */
   public static <I, O> ModelRegistry<I, O> open(
       Cluster cluster, Loader<I, O> loader, RegistryOptions options, Predicate<? super O> check) {
+    Objects.requireNonNull(cluster, "cluster");
     ModelRegistry<I, O> registry =
         new ModelRegistry<>(
-            Objects.requireNonNull(cluster, "cluster"),
-            Objects.requireNonNull(loader, "loader"),
-            Objects.requireNonNull(options, "options"),
-            Objects.requireNonNull(check, "check"));
-    Operable operations =
-        new RegistryOperations(registry, registry.scope, registry.replica, registry.releases);
-    registry.registrations.add(
-        Admin.of(cluster.environment()).register(KIND, "registry", operations));
+            new Place(cluster.environment(), Optional.of(cluster), Optional.empty()),
+            loader,
+            options,
+            check);
     registry.registrations.add(cluster.adopt(KIND, "registry", registry.new Part()));
+    // A supervisor may kill the process before the later stages have closed the registry.
+    registry.registrations.add(
+        ClosingStage.NOTICE.add(
+            cluster.environment(),
+            () -> {
+              registry.replica.leave();
+              return CompletableFuture.allOf();
+            }));
     return registry;
+  }
+
+  /**
+   * Starts a replica that is a client of the cluster. It needs no persistent disk, fixed name or
+   * operator, and has no vote. It serves all released models, and refuses to publish or release.
+   * Closing it closes its {@link #environment}.
+   *
+   * @since 0.2.0
+   */
+  public static <I, O> ModelRegistry<I, O> remote(ReplicaOptions replica, Loader<I, O> loader) {
+    return remote(replica, loader, RegistryOptions.defaults(), answer -> true);
+  }
+
+  /**
+   * As {@link #remote(ReplicaOptions, Loader)}, with options and a check of each answer.
+   *
+   * @since 0.2.0
+   */
+  public static <I, O> ModelRegistry<I, O> remote(
+      ReplicaOptions replica,
+      Loader<I, O> loader,
+      RegistryOptions options,
+      Predicate<? super O> check) {
+    OwnNode node = OwnNode.start(Objects.requireNonNull(replica, "replica"));
+    try {
+      ModelRegistry<I, O> registry = remote(node.environment(), replica, loader, options, check);
+      registry.ownNode = Optional.of(node);
+      return registry;
+    } catch (RuntimeException e) {
+      node.close();
+      throw e;
+    }
+  }
+
+  /**
+   * Opens a remote replica on the caller's environment, such as a simulated one, and closes with
+   * it.
+   *
+   * @param environment has a data directory, and a name that no other process has
+   * @param replica only its addresses are used
+   * @since 0.2.0
+   */
+  public static <I, O> ModelRegistry<I, O> remote(
+      Environment environment,
+      ReplicaOptions replica,
+      Loader<I, O> loader,
+      RegistryOptions options,
+      Predicate<? super O> check) {
+    Place place =
+        new Place(
+            Objects.requireNonNull(environment, "environment"),
+            Optional.empty(),
+            Optional.of(Objects.requireNonNull(replica, "replica")));
+    ModelRegistry<I, O> registry = new ModelRegistry<>(place, loader, options, check);
+    registry.registrations.add(ClosingStage.COMPONENTS.add(environment, registry::stop));
+    return registry;
+  }
+
+  private Member member() {
+    return member.orElseThrow(
+        () ->
+            new RefusedException(
+                "a remote replica cannot change models; make the call on a member"));
   }
 
   /**
@@ -176,7 +265,18 @@ public final class ModelRegistry<I, O> implements Lifecycle {
       throw new IllegalArgumentException("content must have at least one file");
     }
     new TreeSet<>(copy.keySet()).forEach(Names::file);
-    return reply(() -> seen(files.publish(name, version, copy, options.keep())));
+    return reply(() -> member().seen(member().files.publish(name, version, copy, options.keep())));
+  }
+
+  /**
+   * Publishes {@code weights} as the file {@code model.safetensors}; otherwise as {@link
+   * #publish(String, String, Map)}.
+   *
+   * @since 0.2.0
+   */
+  public CompletableFuture<Void> publish(String name, String version, Weights weights) {
+    Objects.requireNonNull(weights, "weights");
+    return publish(name, version, Map.of("model.safetensors", weights::write));
   }
 
   /**
@@ -193,7 +293,13 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   CompletableFuture<Void> publishStaged(
       String name, String version, Function<VersionFiles, VersionFiles.Staging> staging) {
     Names.check(name, version);
-    return reply(() -> seen(files.publish(name, version, staging.apply(files), options.keep())));
+    return reply(
+        () ->
+            member()
+                .seen(
+                    member()
+                        .files
+                        .publish(name, version, staging.apply(member().files), options.keep())));
   }
 
   /** Releases a version with the {@linkplain ReleaseOptions#defaults default steps}. */
@@ -202,13 +308,14 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   }
 
   /**
-   * Gives a version to a growing share of the users, and then to all. The first version of a model
-   * gets all users once it is loaded. The release continues if this node dies; the same call on
-   * another node waits for it. Is refused while another version is on trial.
+   * Tries a version on one replica and then on waves of others, gives it to a growing share of the
+   * users, and then to all. The first version of a model gets all users once it is loaded. The
+   * release continues if this node dies; the same call on another node waits for it. Is refused
+   * while another version is on trial.
    *
-   * @return completes when the version is the main one. Fails with a {@link RolledBackException} if
-   *     most replicas cannot load the version, or if it fails more often or is slower than the main
-   *     version
+   * @return completes when the version is the main one, and its probation begins. Fails with a
+   *     {@link RolledBackException} if replicas cannot load the version or crash with it, if its
+   *     signature differs, or if it fails more often or is slower than the main version
    */
   public CompletableFuture<Void> release(String name, String version, ReleaseOptions plan) {
     return reach(name, version, Objects.requireNonNull(plan, "plan"), false);
@@ -236,18 +343,17 @@ public final class ModelRegistry<I, O> implements Lifecycle {
             begin(name, version, plan, stays)
                 .thenComposeAsync(
                     begun ->
-                        when(
-                            name,
-                            model ->
-                                model.entry().hasReached(begun.releases(), version, stays)
-                                    && model.hasTriedMain()),
+                        replica.when(
+                            () ->
+                                replica.entry(name).hasReached(begun.releases(), version, stays)
+                                    && replica.hasTriedMain(name)),
                     scope));
   }
 
   CompletableFuture<ModelEntry> begin(
       String name, String version, ReleaseOptions plan, boolean stays) {
     Names.check(name, version);
-    return seen(catalog.update(name, entry -> entry.releasing(version, plan, stays)));
+    return member().update(name, entry -> entry.releasing(version, plan, stays));
   }
 
   /**
@@ -261,23 +367,35 @@ public final class ModelRegistry<I, O> implements Lifecycle {
     return reply(
         () ->
             takeBack(name, version, "rolled back on " + environment.self())
-                .thenComposeAsync(stored -> when(name, ServedModel::hasTriedMain), scope));
+                .thenComposeAsync(stored -> replica.when(() -> replica.hasTriedMain(name)), scope));
   }
 
   CompletableFuture<ModelEntry> takeBack(String name, String version, String reason) {
     Names.check(name, version);
-    return seen(
-        catalog.update(
-            name, entry -> entry.rolledBack(version, reason, environment.clock().wallMillis())));
+    return member()
+        .update(name, entry -> entry.rolledBack(version, reason, environment.clock().wallMillis()));
   }
 
-  /** Waits until this node's copy of the catalog has the change. */
-  private <T> CompletableFuture<T> seen(CompletableFuture<T> change) {
-    return change.thenCompose(result -> replica.copy().refresh().thenApply(fresh -> result));
+  /**
+   * Deletes a model with all its versions, even if it has users. Changes nothing if there is no
+   * such model.
+   *
+   * @since 0.2.0
+   */
+  public CompletableFuture<Void> delete(String name) {
+    Names.require("name", name);
+    return reply(() -> member().update(name, ModelEntry::deleted).thenRun(() -> {}));
   }
 
-  private CompletableFuture<Void> when(String name, Predicate<ServedModel> condition) {
-    return replica.when(() -> replica.model(name).filter(condition).isPresent());
+  /**
+   * Deletes a version. Is refused for the main version, a candidate, and the version that a
+   * probation may return to. Its name can be published again with the same content only.
+   *
+   * @since 0.2.0
+   */
+  public CompletableFuture<Void> delete(String name, String version) {
+    Names.check(name, version);
+    return reply(() -> member().update(name, entry -> entry.without(version)).thenRun(() -> {}));
   }
 
   private CompletableFuture<Void> reply(Supplier<CompletableFuture<Void>> work) {
@@ -307,8 +425,9 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   }
 
   /**
-   * Computes an answer on this node, with the version of {@code user}. If a candidate fails, or
-   * uses half of the remaining time, the main version answers.
+   * Computes an answer on this node, with the version of {@code user}. If a version on trial fails,
+   * or uses half of the remaining time, the stable version answers. Trials compute some inputs
+   * again, even after their answer, so do not change {@code input}.
    *
    * @param user gets the same version on every replica; if empty, each call counts as another user
    * @return fails with a {@link NoSuchElementException} if the model has no released version, with
@@ -342,13 +461,62 @@ public final class ModelRegistry<I, O> implements Lifecycle {
   /** The version that {@code user} gets on this node now; empty if the node has none. */
   public Optional<String> versionOf(String name, String user) {
     Objects.requireNonNull(user, "user");
+    return route(name).flatMap(route -> route.versionOf(user));
+  }
+
+  /**
+   * Keeps a version loaded on this node for ten more minutes, for callers that name it through the
+   * {@link #server}.
+   *
+   * @return false if the version is not loaded here, or was rolled back
+   * @since 0.2.0
+   */
+  public boolean retain(String name, String version) {
+    Objects.requireNonNull(version, "version");
     return route(name)
-        .flatMap(
-            route ->
-                route
-                    .trial()
-                    .map(trial -> trial.router().versionOf(user))
-                    .or(route.status()::serving));
+        .map(route -> route.loaded().get(version))
+        .filter(loaded -> loaded.retain(scope.nowNanos()))
+        .isPresent();
+  }
+
+  /**
+   * Sets the text that each {@link ReplicaResolver} returns for this node once it is ready.
+   *
+   * @param target an address such as {@code http://10.0.0.7:8000}; 1 to 1,000 characters
+   * @since 0.2.0
+   */
+  public void advertise(String target) {
+    if (Objects.requireNonNull(target, "target").isEmpty() || target.length() > 1_000) {
+      throw new IllegalArgumentException(
+          "target must have 1 to 1000 characters, was " + Text.quote(target));
+    }
+    scope.execute(() -> replica.advertise(target));
+  }
+
+  /**
+   * Announces an orderly stop, withdraws the {@linkplain #advertise advertised} address, and keeps
+   * serving. Close the registry afterwards.
+   *
+   * @return completes after 5 s, in which callers move to other replicas
+   * @since 0.2.0
+   */
+  public CompletableFuture<Void> drain() {
+    return reply(
+        () -> {
+          CompletableFuture<Void> drained = new CompletableFuture<>();
+          replica.leave();
+          scope.later(DRAIN_NANOS, () -> drained.complete(null));
+          return drained;
+        });
+  }
+
+  /**
+   * The environment of this node, for its name and metrics.
+   *
+   * @since 0.2.0
+   */
+  public Environment environment() {
+    return environment;
   }
 
   /** The models as this node knows them, sorted by name. Asks no other node. */
@@ -369,12 +537,13 @@ public final class ModelRegistry<I, O> implements Lifecycle {
 
   /**
    * Completes when this node has a version of each released model that it serves, and has tried to
-   * load the candidates that have users. After a restart it needs no other node, and the versions
-   * may be out of date; {@link Cluster#ready} also waits for the present state.
+   * load the candidates that have users. A model that fails to load three times does not hold up
+   * the others. A restarted member waits 3 s for the cluster, and then serves the last state that
+   * it has seen; {@link Cluster#ready} always waits for the present state.
    */
   @Override
   public CompletableFuture<Void> ready() {
-    return reply(() -> replica.when(replica::isReady));
+    return reply(() -> replica.when(replica::hasModels));
   }
 
   @Override
@@ -387,21 +556,27 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    */
   @Override
   public void close() {
+    stop();
+  }
+
+  /** Completes before an own environment closes, which may be waiting for it. */
+  private CompletableFuture<Void> stop() {
     if (closed.compareAndSet(false, true)) {
       registrations.forEach(Registration::close);
       scope.close();
-      releases.close();
-      scope.finish(replica::close);
-      scope.then(
-          CompletableFuture.allOf(server.shutdown(), checkpoints.shutdown()),
-          (done, failure) -> {
-            if (failure == null) {
-              ended.complete(null);
-            } else {
-              ended.completeExceptionally(failure);
-            }
-          });
+      Futures.pipe(
+          CompletableFuture.allOf(
+              replica.close(),
+              server.shutdown(),
+              member.map(Member::close).orElse(CompletableFuture.allOf())),
+          stopped);
+      Futures.pipe(
+          ownNode
+              .map(node -> stopped.whenCompleteAsync((done, failure) -> node.close()))
+              .orElse(stopped),
+          ended);
     }
+    return stopped;
   }
 
   /** The registry as a part of its node. Its store and checkpoints follow the list themselves. */
@@ -413,7 +588,7 @@ public final class ModelRegistry<I, O> implements Lifecycle {
 
     @Override
     public CompletableFuture<Void> ready() {
-      return replica.copy().refresh().thenCompose(fresh -> ModelRegistry.this.ready());
+      return member().reader.refresh().thenCompose(fresh -> ModelRegistry.this.ready());
     }
 
     @Override

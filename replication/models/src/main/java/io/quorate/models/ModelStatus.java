@@ -13,7 +13,8 @@ import java.util.Optional;
  * @param serving the version that this node gives in place of {@code main}; differs from it only
  *     until {@code main} is loaded here
  * @param loaded the versions that are loaded on this node
- * @param problem the reason why this node lacks a version that it should have
+ * @param problem the reason why this node lacks a version that it should have, or the failures that
+ *     its callers see
  */
 public record ModelStatus(
     String name,

@@ -17,7 +17,7 @@ final class Names {
     require("version", version);
   }
 
-  private static void require(String argument, String value) {
+  static void require(String argument, String value) {
     if (!NAME.matcher(Objects.requireNonNull(value, argument)).matches()) {
       throw new IllegalArgumentException(
           argument

@@ -44,11 +44,21 @@ final class NodeTimer implements io.quorate.resilience.Timer {
             try {
               task.run();
             } finally {
-              idle.push(lane);
+              // A simulated task takes its time after it has returned, so this must be a second
+              // task.
+              release(lane);
             }
           });
     } catch (RejectedExecutionException closed) {
       task.run();
+    }
+  }
+
+  private void release(Executor lane) {
+    try {
+      lane.execute(() -> idle.push(lane));
+    } catch (RejectedExecutionException closed) {
+      idle.push(lane);
     }
   }
 }

@@ -4,84 +4,105 @@ import io.quorate.core.callback.Failures;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.Verdict;
 import io.quorate.resilience.serving.ModelServer;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 
 /** Takes each call to the version of its user, and checks and counts the answer. Thread-safe. */
 final class Predictions<I, O> {
+  private static final long REPLAY_NANOS = 60_000_000_000L;
+
   private final ModelServer<I, O> server;
   private final Predicate<? super O> check;
-  private final NodeTimer timer;
-  private final LongSupplier clock;
+  private final Host host;
 
-  Predictions(
-      ModelServer<I, O> server, Predicate<? super O> check, NodeTimer timer, LongSupplier clock) {
+  Predictions(ModelServer<I, O> server, Predicate<? super O> check, Host host) {
     this.server = server;
     this.check = check;
-    this.timer = timer;
-    this.clock = clock;
+    this.host = host;
   }
 
   /** Calls a route that has a serving version. */
   CompletableFuture<ModelRegistry.Answer<O>> answer(
       Route route, String user, I input, Deadline deadline) {
-    if (route.trial().isEmpty()) {
-      return attempt(route, route.status().serving().orElseThrow(), input, deadline);
-    }
-    Trial trial = route.trial().get();
-    long beganNanos = clock.getAsLong();
-    // The router calls the user's version at once, and later the main version if that fails.
-    AtomicReference<Map.Entry<String, CompletableFuture<?>>> first = new AtomicReference<>();
+    Call call = new Call(route, user, input, deadline);
     CompletableFuture<ModelRegistry.Answer<O>> answer =
-        trial
-            .router()
-            .call(
-                user,
-                version -> {
-                  CompletableFuture<ModelRegistry.Answer<O>> attempt =
-                      attempt(route, version, input, deadline);
-                  first.compareAndSet(null, Map.entry(version, attempt));
-                  return version.equals(trial.candidate())
-                      ? within(trial.limitNanos(deadline), attempt)
-                      : attempt;
-                });
+        route
+            .candidate()
+            .map(trial -> call.during(trial, call::main, false))
+            .orElseGet(() -> call.main(false));
     answer.whenComplete(
         (value, failure) -> {
-          String version = first.get().getKey();
-          CompletableFuture<?> attempt = first.get().getValue();
-          long nowNanos = clock.getAsLong();
-          if (failure == null && value.version().equals(version)) {
-            trial.answered(version, nowNanos - beganNanos);
-          } else if (failure == null || attempt.isDone() && Verdict.of(attempt).isAgainstTarget()) {
-            trial.failed(version, nowNanos);
+          Verdict verdict = Verdict.of(answer);
+          if (verdict.isAgainstTarget()) {
+            route.traffic().failed(failure);
+          }
+          if (verdict.isAgainstTarget() || verdict == Verdict.ANSWERED) {
+            route.traffic().ended(call, host.scope().nowNanos());
           }
         });
     return answer;
   }
 
-  private <T> CompletableFuture<T> within(long nanos, CompletableFuture<T> attempt) {
-    Runnable cancel =
-        timer.schedule(
-            nanos,
-            () -> attempt.completeExceptionally(new TimeoutException("the candidate is too slow")));
-    attempt.whenComplete((value, failure) -> cancel.run());
-    return attempt;
+  /** One input on its way through the trial of the candidate, and then that of the main version. */
+  private final class Call implements Traffic.Sample {
+    final Route route;
+    final String user;
+    final I input;
+    final Deadline deadline;
+
+    Call(Route route, String user, I input, Deadline deadline) {
+      this.route = route;
+      this.user = user;
+      this.input = input;
+      this.deadline = deadline;
+    }
+
+    CompletableFuture<ModelRegistry.Answer<O>> main(boolean isCopy) {
+      return route
+          .probation()
+          .map(trial -> during(trial, version(trial.id.stable()), isCopy))
+          .orElseGet(() -> attempt(this, route.status().serving().orElseThrow(), isCopy));
+    }
+
+    CompletableFuture<ModelRegistry.Answer<O>> during(
+        Trial trial, TrialCall.Version<ModelRegistry.Answer<O>> stable, boolean isCopy) {
+      TrialCall<ModelRegistry.Answer<O>> call =
+          new TrialCall<>(host, trial, version(trial.id.version()), stable);
+      return route.hasStable(trial)
+          ? call.answer(trial.takes(user), isCopy, deadline)
+          : call.answerAlone(isCopy);
+    }
+
+    TrialCall.Version<ModelRegistry.Answer<O>> version(String version) {
+      return isCopy -> attempt(this, version, isCopy);
+    }
+
+    @Override
+    public CompletableFuture<Void> compare(Trial trial) {
+      Call again =
+          new Call(route, user, input, Deadline.afterNanos(REPLAY_NANOS, host.scope()::nowNanos));
+      return new TrialCall<>(
+              host, trial, again.version(trial.id.version()), again.version(trial.id.stable()))
+          .compare();
+    }
   }
 
   private CompletableFuture<ModelRegistry.Answer<O>> attempt(
-      Route route, String version, I input, Deadline deadline) {
-    String name = route.status().name();
-    long beganNanos = clock.getAsLong();
-    CompletableFuture<O> request = server.predict(name, version, input, deadline);
+      Call call, String version, boolean isCopy) {
+    String name = call.route.status().name();
+    long beganNanos = host.scope().nowNanos();
+    CompletableFuture<O> request = server.predict(name, version, call.input, call.deadline);
     CompletableFuture<ModelRegistry.Answer<O>> attempt = new CompletableFuture<>();
     attempt.whenComplete(
         (value, failure) -> {
           request.cancel(false);
-          route.loaded().get(version).record(Verdict.of(attempt), clock.getAsLong() - beganNanos);
+          if (!isCopy) {
+            call.route
+                .loaded()
+                .get(version)
+                .meters
+                .record(Verdict.of(attempt), host.scope().nowNanos() - beganNanos);
+          }
         });
     request
         .thenApply(value -> checked(name, version, value))

@@ -5,6 +5,7 @@ import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Scope;
 import java.io.InputStream;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -12,12 +13,13 @@ import java.util.concurrent.CompletableFuture;
  *
  * <ul>
  *   <li>{@code release}: {@code version}, and optionally {@code steps}, {@code stays}, {@code
- *       stepMillis}, {@code minCalls} and {@code maxSlowdown}. Answers at once with {@code
- *       release};
+ *       stepMillis}, {@code minCalls}, {@code maxSlowdown}, {@code probationCalls}, {@code
+ *       probationMillis} and {@code signatureChange}. Answers at once with {@code release};
  *   <li>{@code outcome}: {@code version}, {@code release} and {@code stays}. Answers with {@code
  *       reached}, or with the reason in {@code rolledBack}; and with {@code step}, the elected node
  *       in {@code releasing}, and that node's {@code progress};
  *   <li>{@code rollback}: {@code version};
+ *   <li>{@code delete}: optionally {@code version};
  *   <li>{@code history}.
  * </ul>
  *
@@ -28,22 +30,18 @@ final class RegistryOperations implements Operable {
   private final ModelRegistry<?, ?> registry;
   private final Scope scope;
   private final Replica replica;
-  private final ReleaseDriver releases;
+  private final Optional<Member> member;
 
-  RegistryOperations(
-      ModelRegistry<?, ?> registry, Scope scope, Replica replica, ReleaseDriver releases) {
+  RegistryOperations(ModelRegistry<?, ?> registry, Replica replica, Optional<Member> member) {
     this.registry = registry;
-    this.scope = scope;
+    this.scope = replica.host.scope();
     this.replica = replica;
-    this.releases = releases;
+    this.member = member;
   }
 
   @Override
   public CompletableFuture<Report> report() {
-    return scope.call(
-        () ->
-            CompletableFuture.completedFuture(
-                replica.report().with("releasing", releases.elected())));
+    return scope.call(() -> CompletableFuture.completedFuture(RegistryReport.of(replica, member)));
   }
 
   @Override
@@ -62,20 +60,21 @@ final class RegistryOperations implements Operable {
           registry
               .takeBack(name, version, "rolled back by " + arguments.text("operator"))
               .thenApply(entry -> Report.of("main", entry.main()));
+      case "delete" ->
+          (arguments.has("version") ? registry.delete(name, version) : registry.delete(name))
+              .thenApply(deleted -> Report.EMPTY);
       case "history" -> current(name).thenApply(RegistryOperations::history);
       default -> Operable.super.act(action, arguments);
     };
   }
 
   private CompletableFuture<ModelEntry> current(String name) {
-    return scope.call(
-        () ->
-            CompletableFuture.completedFuture(
-                replica.copy().entries().getOrDefault(name, ModelEntry.empty(name))));
+    return scope.call(() -> CompletableFuture.completedFuture(replica.entry(name)));
   }
 
   private static ReleaseOptions optionsOf(Report arguments) {
-    ReleaseOptions options = ReleaseOptions.defaults();
+    ReleaseOptions options =
+        ReleaseOptions.defaults().withSignatureChange(arguments.flag("signatureChange"));
     if (arguments.has("steps")) {
       options =
           options.withSteps(
@@ -90,6 +89,16 @@ final class RegistryOperations implements Operable {
     }
     if (arguments.has("maxSlowdown")) {
       options = options.withMaxSlowdown(Double.parseDouble(arguments.text("maxSlowdown")));
+    }
+    if (arguments.has("probationCalls")) {
+      options =
+          options.withProbation(
+              Math.toIntExact(arguments.number("probationCalls")), options.probationTime());
+    }
+    if (arguments.has("probationMillis")) {
+      options =
+          options.withProbation(
+              options.probationCalls(), Duration.ofMillis(arguments.number("probationMillis")));
     }
     if (arguments.flag("stays") && options.steps().size() != 1) {
       throw new IllegalArgumentException("a split must have one step, had " + options.steps());
@@ -116,8 +125,8 @@ final class RegistryOperations implements Operable {
             .map(release -> Release.text(release.percent()) + " % of the users")
             .orElse("loading");
     return Report.of("step", step)
-        .with("releasing", releases.elected())
-        .with("progress", releases.progress(entry.name()));
+        .with("releasing", member.flatMap(own -> own.driver.elected()))
+        .with("progress", member.flatMap(own -> own.driver.progress(entry.name())));
   }
 
   private static Report history(ModelEntry entry) {

@@ -14,7 +14,7 @@ import java.util.function.Predicate;
  *     publishes selects none
  */
 public record RegistryOptions(ServingOptions serving, int keep, Predicate<String> served) {
-  private static final long UNLIMITED_BYTES = 1L << 60;
+  static final long UNLIMITED_BYTES = 1L << 60;
 
   public RegistryOptions {
     Objects.requireNonNull(serving, "serving");

@@ -10,6 +10,7 @@ import java.util.Optional;
  * @param stays true if the version remains at its only step
  * @param loading true until the replicas have loaded the version
  * @param percent the present share of the users
+ * @param wave the replicas that may load the version
  */
 record Release(
     long id,
@@ -17,9 +18,14 @@ record Release(
     ReleaseOptions options,
     boolean stays,
     boolean loading,
-    double percent) {
+    double percent,
+    Wave wave) {
   Release at(double share) {
-    return new Release(id, version, options, stays, false, share);
+    return new Release(id, version, options, stays, false, share, Wave.ALL);
+  }
+
+  Release with(ReleaseOptions plan, Wave next) {
+    return new Release(id, version, plan, stays, loading, percent, next);
   }
 
   /** Empty if all users come next. */

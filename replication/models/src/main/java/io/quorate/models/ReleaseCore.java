@@ -1,170 +1,163 @@
 package io.quorate.models;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.admin.Report;
-import io.quorate.resilience.judge.Comparison;
+import io.quorate.models.Tally.Count;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.SortedMap;
-import java.util.TreeMap;
 
 /**
- * Decides one release from the reports of the replicas. A successor begins with a new core, and
- * repeats only the present step's wait. Not thread-safe.
+ * Decides one trial from the roster: its waves, its steps and its probation. A new driver begins
+ * with a new core, and repeats the wait of the present phase. Pure, and not thread-safe.
  */
 final class ReleaseCore {
-  /** The answers of each version that a comparison of latencies needs. */
-  private static final int MIN_TIMED_ANSWERS = 50;
+  /** The recent evidence has between one and two times this number of pairs. */
+  private static final int RECENT_PAIRS = 2_000;
 
-  sealed interface Decision {}
+  /** A wave awaits this fraction of the calls of a step. */
+  private static final int WAVES_PER_STEP = 4;
 
-  record Wait(String progress) implements Decision {}
+  private final String name;
+  private final TrialId id;
+  private final NodeId driver;
+  private final Crashes crashes;
+  private final long beganNanos;
 
-  record Advance() implements Decision {}
+  /** The tally of each process that {@link #total} includes. */
+  private final Map<Long, Tally> counted = new HashMap<>();
 
-  record RollBack(String reason) implements Decision {}
+  private Tally total = Tally.NONE;
 
-  /** The last report of each replica, so that the evidence of a replica that dies still counts. */
-  private final SortedMap<NodeId, Report> evidence = new TreeMap<>();
+  // The total at the start of the last two windows.
+  private Tally older = Tally.NONE;
+  private Tally newer = Tally.NONE;
 
-  // The calls that replicas counted before they restarted.
-  private Tally formerMain = Tally.NONE;
-  private Tally formerCandidate = Tally.NONE;
+  /** The release in its present wave or step; empty during the probation. */
+  private Optional<Release> phase = Optional.empty();
 
-  /** The release in its present step; null before the first report. */
-  private Release step;
-
-  private long stepNanos;
-  private long calls;
+  private Tally beforePhase = Tally.NONE;
+  private long phaseNanos;
+  private long loadingNanos;
   private long calledNanos;
 
-  /**
-   * Judges one round of reports.
-   *
-   * @param replicas the model's report from each node that has answered and serves the model
-   */
-  Decision decide(Release release, SortedMap<NodeId, Report> replicas, long nowNanos) {
-    if (!release.equals(step)) {
-      step = release;
-      stepNanos = nowNanos;
+  ReleaseCore(String name, TrialId id, NodeId driver, Roster roster) {
+    this.name = name;
+    this.id = id;
+    this.driver = driver;
+    this.crashes = new Crashes(name, id, roster);
+    this.beganNanos = roster.nowNanos();
+    this.phaseNanos = beganNanos;
+  }
+
+  /** Decides for an entry that has this trial. */
+  Decision decide(ModelEntry entry, Roster roster) {
+    long nowNanos = roster.nowNanos();
+    Optional<Release> release = entry.release().filter(now -> now.version().equals(id.version()));
+    if (!release.equals(phase)) {
+      phase = release;
+      beforePhase = total;
+      phaseNanos = nowNanos;
+      loadingNanos = nowNanos;
       calledNanos = nowNanos;
     }
-    SortedMap<NodeId, Report> current = new TreeMap<>(replicas);
-    current.values().removeIf(report -> report.number("release") != release.id());
-    current.forEach(
-        (node, report) -> {
-          if (report.has("candidateCalls")) {
-            record(node, report);
-          }
-        });
-    boolean isOverdue = nowNanos - stepNanos >= release.options().patience().toNanos();
-    return release.loading()
-        ? whileLoading(current, replicas.size(), isOverdue)
-        : whileServing(nowNanos, isOverdue);
-  }
-
-  private void record(NodeId node, Report report) {
-    Report last = evidence.put(node, report);
-    if (last != null
-        && (mainOf(report).calls() < mainOf(last).calls()
-            || candidateOf(report).calls() < candidateOf(last).calls())) {
-      formerMain = formerMain.plus(mainOf(last));
-      formerCandidate = formerCandidate.plus(candidateOf(last));
-    }
-  }
-
-  private Decision whileLoading(
-      SortedMap<NodeId, Report> current, int replicas, boolean isOverdue) {
-    long loaded =
-        current.values().stream()
-            .filter(report -> report.texts("loaded").contains(step.version()))
-            .count();
-    List<String> failures =
-        current.entrySet().stream()
-            .filter(each -> each.getValue().has("candidateFailure"))
-            .map(each -> each.getKey() + ": " + each.getValue().text("candidateFailure"))
-            .toList();
-    String progress = "loaded on " + loaded + " of " + replicas + " replicas";
-    if (!isOverdue && (replicas == 0 || loaded + failures.size() < replicas)) {
-      return new Wait(progress);
-    }
-    return 2 * loaded > replicas
-        ? new Advance()
-        : new RollBack(
-            progress
-                + (failures.isEmpty()
-                    ? " after " + step.options().patience().toSeconds() + " s"
-                    : "; " + failures.get(0)));
-  }
-
-  private Decision whileServing(long nowNanos, boolean isOverdue) {
-    Tally main =
-        evidence.values().stream().map(ReleaseCore::mainOf).reduce(formerMain, Tally::plus);
-    Tally candidate =
-        evidence.values().stream()
-            .map(ReleaseCore::candidateOf)
-            .reduce(formerCandidate, Tally::plus);
-    Optional<String> objection = objection(main, candidate);
+    collect(roster);
+    Optional<String> objection =
+        Judge.objection(total, Judge.ODDS)
+            .or(() -> Judge.objection(total.since(older), Judge.RECENT_ODDS))
+            .or(
+                () ->
+                    crashes.objection(
+                        roster,
+                        release.map(now -> now.wave().pilots()).orElse(List.of()),
+                        fewestCrashes(roster)));
     if (objection.isPresent()) {
-      return new RollBack(objection.get());
+      return new Decision.RollBack(objection.get());
+    } else if (release.isEmpty()) {
+      return onProbation(entry.probation().orElseThrow(), roster);
     }
-    if (main.calls() + candidate.calls() != calls) {
-      calls = main.calls() + candidate.calls();
-      calledNanos = nowNanos;
+    Release now = release.get();
+    boolean isOverdue = nowNanos - phaseNanos >= now.options().patience().toNanos();
+    // A few calls prove nothing, but are no reason to go on either.
+    if (!now.isSettled() && Judge.failsMostly(total)) {
+      return isOverdue
+          ? new Decision.RollBack(Judge.failures(total))
+          : new Decision.Wait(Judge.failures(total));
     }
-    // A few calls prove nothing, but no other version would answer once this one is the main one.
-    if (!step.stays() && candidate.failsMostly() && !main.failsMostly()) {
-      String failures = failuresOf(main, candidate);
-      return isOverdue ? new RollBack(failures) : new Wait(failures);
+    return now.loading()
+        ? inWave(new Waves(entry, roster), now.options(), nowNanos)
+        : inStep(now, roster, isOverdue);
+  }
+
+  private void collect(Roster roster) {
+    if (total.since(newer).get(Count.PAIRS) >= RECENT_PAIRS) {
+      older = newer;
+      newer = total;
     }
+    for (Roster.Lease lease : roster.all()) {
+      Tally last = counted.getOrDefault(lease.process, Tally.NONE);
+      Tally now = lease.state.trial(name, id).map(ReplicaState.OfTrial::tally).orElse(last);
+      if (!now.equals(last)) {
+        counted.put(lease.process, now);
+        total = total.plus(now.since(last));
+        calledNanos = roster.nowNanos();
+      }
+    }
+    counted.keySet().removeIf(process -> roster.find(process).isEmpty());
+  }
+
+  /** A split may stay for weeks, in which some machines are bound to fail together. */
+  private int fewestCrashes(Roster roster) {
+    boolean isProven =
+        phase
+            .filter(
+                now ->
+                    now.isSettled()
+                        && hasServed(now.options(), total, roster.nowNanos() - beganNanos))
+            .isPresent();
+    return isProven ? Math.max(3, roster.running().size() / 20) : 2;
+  }
+
+  private static boolean hasServed(ReleaseOptions options, Tally tally, long nanos) {
+    return tally.answers() >= options.probationCalls()
+        && nanos >= options.probationTime().toNanos();
+  }
+
+  private Decision inWave(Waves waves, ReleaseOptions options, long nowNanos) {
+    if (!waves.isLoaded()) {
+      loadingNanos = nowNanos;
+    }
+    long pairs = total.since(beforePhase).get(Count.PAIRS);
+    boolean isTried =
+        !waves.hasCalls()
+            || pairs >= options.minCalls() / WAVES_PER_STEP
+            || (pairs > 0 && nowNanos - loadingNanos >= options.stepTime().toNanos());
+    return waves.decide(isTried, nowNanos - phaseNanos, driver);
+  }
+
+  private Decision inStep(Release step, Roster roster, boolean isOverdue) {
+    long nowNanos = roster.nowNanos();
     long shortestNanos = step.options().stepTime().toNanos();
-    boolean hasEvidence =
-        candidate.calls() >= step.neededCalls()
+    // A step without calls proves nothing. It ends all the same, since the probation awaits them.
+    boolean isOver =
+        total.get(Count.CALLS) >= step.neededCalls()
             || nowNanos - calledNanos >= shortestNanos
             || isOverdue;
-    return !step.stays() && hasEvidence && nowNanos - stepNanos >= shortestNanos
-        ? new Advance()
-        : new Wait(candidate.calls() + " calls, " + candidate.failures() + " failed");
+    return !step.stays() && isOver && roster.isComplete() && nowNanos - phaseNanos >= shortestNanos
+        ? new Decision.Advance()
+        : new Decision.Wait(
+            total.get(Count.CALLS) + " calls, " + total.get(Count.FAILED_ALONE) + " failed");
   }
 
-  private Optional<String> objection(Tally main, Tally candidate) {
-    if (Comparison.evidence(candidate.failures(), candidate.calls(), main.failures(), main.calls())
-        >= Comparison.DECISIVE) {
-      return Optional.of(failuresOf(main, candidate));
+  private Decision onProbation(Probation probation, Roster roster) {
+    Tally own = total.since(beforePhase);
+    if (roster.isComplete()
+        && hasServed(probation.options(), own, roster.nowNanos() - phaseNanos)) {
+      return new Decision.Pass();
     }
-    if (Math.min(main.answers(), candidate.answers()) >= MIN_TIMED_ANSWERS
-        && candidate.paddedNanos() > step.options().maxSlowdown() * main.paddedNanos()) {
-      return Optional.of(
-          "its answers take "
-              + candidate.typicalMillis()
-              + " ms, against "
-              + main.typicalMillis()
-              + " ms of the main version");
-    }
-    return evidence.entrySet().stream()
-        .filter(each -> each.getValue().flag("worse"))
-        .findFirst()
-        .map(
-            each ->
-                "its calls failed more often than those of the main version on " + each.getKey());
-  }
-
-  private static String failuresOf(Tally main, Tally candidate) {
-    return candidate.failures()
-        + " of "
-        + candidate.calls()
-        + " calls failed, against "
-        + main.failures()
-        + " of "
-        + main.calls()
-        + " of the main version";
-  }
-
-  private static Tally mainOf(Report report) {
-    return Tally.of(report.report("mainCalls"));
-  }
-
-  private static Tally candidateOf(Report report) {
-    return Tally.of(report.report("candidateCalls"));
+    return !probation.tried() && total.answers() > 0 && !Judge.failsMostly(total)
+        ? new Decision.Tried()
+        : new Decision.Wait(
+            own.answers() + " of " + probation.options().probationCalls() + " calls answered");
   }
 }

@@ -2,184 +2,245 @@ package io.quorate.models;
 
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.Environment;
+import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
-import io.quorate.core.admin.Admin;
-import io.quorate.core.admin.Report;
+import io.quorate.core.Text;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
+import io.quorate.core.transport.Address;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.SortedMap;
+import java.util.OptionalLong;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentSkipListMap;
-import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Steps all releases forward while this node is elected. It reads the replicas' reports, and stores
- * each step on condition that the release has not changed. Owned by the scope.
+ * Leads the fleet and all trials while this member is elected. It stores each decision on condition
+ * that the trial has not changed. Owned by the scope.
  */
 final class ReleaseDriver {
   private static final Logger log = LoggerFactory.getLogger(ModelRegistry.class);
-  private static final Duration TIMEOUT = Duration.ofSeconds(3);
+
+  /** Nodes of {@code 0f55ed9e} cannot lead a fleet, so they keep an election of their own. */
+  private static final String ELECTION = "quorate-models-driver";
 
   /** Short, since a bad version keeps its share while no node is elected. */
   private static final Duration LEASE = Duration.ofSeconds(4);
 
-  private static final long MIN_PAUSE_NANOS = 250_000_000L;
+  private static final long ROUND_NANOS = 250_000_000L;
 
-  /** Limits the reports to a hundred a second. */
-  private static final long NANOS_PER_NODE = 10_000_000L;
+  /** Splits and probations may last for weeks, and are judged once in this number of rounds. */
+  private static final int CALM_ROUNDS = 4;
+
+  private static final String REPLICAS = "model_replicas";
+  private static final String ROLLBACKS = "model_rollbacks_total";
+
+  private record Key(String name, TrialId trial) {}
 
   private final Environment environment;
   private final Scope scope;
   private final Catalog catalog;
   private final CatalogCopy copy;
+  private final CatalogReader reader;
   private final ClusterNode.Election election;
   private final List<Registration> registrations = new ArrayList<>();
-
-  /** By {@code NAME/ID} of the release. */
-  private final Map<String, ReleaseCore> cores = new TreeMap<>();
-
+  private final Map<Key, ReleaseCore> cores = new HashMap<>();
   private final Map<String, String> progress = new TreeMap<>();
-  private List<NodeId> nodes = List.of();
-  private boolean leads;
 
-  ReleaseDriver(Cluster cluster, Scope scope, Catalog catalog, CatalogCopy copy) {
+  /** The models whose last decision is being stored. */
+  private final Set<String> storing = new TreeSet<>();
+
+  private List<ListedNode> members = List.of();
+
+  /** Present while this member is elected and has read the catalog. */
+  private Optional<Fleet> fleet = Optional.empty();
+
+  private OptionalLong term = OptionalLong.empty();
+  private long rounds;
+  private volatile int replicas;
+
+  ReleaseDriver(Cluster cluster, Scope scope, Catalog catalog, CatalogReader reader) {
     this.environment = cluster.environment();
     this.scope = scope;
     this.catalog = catalog;
-    this.copy = copy;
-    this.election = cluster.coordination().election(ModelRegistry.NAME, LEASE);
-    registrations.add(election.listen(token -> scope.execute(() -> leads = token.isPresent())));
-    registrations.add(
-        cluster.watchNodes(
-            list -> scope.execute(() -> nodes = list.stream().map(ListedNode::id).toList())));
-    scope.later(MIN_PAUSE_NANOS, this::round);
+    this.reader = reader;
+    this.copy = reader.copy();
+    this.election = cluster.coordination().election(ELECTION, LEASE);
+    registrations.add(election.listen(token -> scope.execute(() -> begin(token))));
+    registrations.add(cluster.watchNodes(list -> scope.execute(() -> use(list))));
+    Metrics metrics = environment.metrics();
+    metrics.describe(
+        REPLICAS, "Processes that hold a lease with this member; 0 unless it is elected.");
+    metrics.describe(ROLLBACKS, "Versions that this member has rolled back by itself.");
+    metrics.gauge(REPLICAS, () -> replicas);
+    scope.execute(() -> copy.listen(() -> fleet.ifPresent(Fleet::onCatalogChanged)));
+    scope.every(ROUND_NANOS, () -> fleet.ifPresent(this::round));
   }
 
-  private void round() {
-    List<ModelEntry> running =
-        copy.entries().values().stream()
-            .filter(entry -> leads && entry.release().isPresent())
-            .toList();
-    cores.keySet().retainAll(running.stream().map(ReleaseDriver::keyOf).toList());
-    progress.keySet().retainAll(running.stream().map(ModelEntry::name).toList());
-    if (running.isEmpty()) {
-      scope.later(MIN_PAUSE_NANOS, this::round);
+  private void use(List<ListedNode> list) {
+    members = list;
+    fleet.ifPresent(own -> own.useMembers(list));
+  }
+
+  private void begin(OptionalLong token) {
+    term = token;
+    fleet.ifPresent(Fleet::close);
+    fleet = Optional.empty();
+    cores.clear();
+    progress.clear();
+    replicas = 0;
+    if (token.isPresent()) {
+      // Replicas take the driver's catalog as it is, so it must not be older than the last
+      // driver's.
+      scope.then(
+          reader.refresh(),
+          (fresh, closed) -> {
+            if (closed == null && term.equals(token) && fleet.isEmpty()) {
+              fleet = Optional.of(new Fleet(copy, scope.nowNanos()));
+              use(members);
+            }
+          });
+    }
+  }
+
+  /** Answers a request for the driver, or names the member that is elected. */
+  CompletableFuture<Message> answer(NodeId from, Message request) {
+    if (fleet.isPresent()) {
+      return fleet.get().answer(from, request);
+    }
+    NodeId driver =
+        elected()
+            .filter(node -> !node.equals(environment.self()))
+            .orElseThrow(() -> new RefusedException("the members have not elected a driver"));
+    Optional<Address> address =
+        members.stream()
+            .filter(member -> member.id().equals(driver))
+            .findAny()
+            .flatMap(ListedNode::address);
+    return CompletableFuture.completedFuture(new Message.Redirect(driver, address));
+  }
+
+  private void round(Fleet own) {
+    List<ModelEntry> entries = copy.entries();
+    own.tick(scope.nowNanos(), entries.stream().anyMatch(ReleaseDriver::isReleasing));
+    replicas = own.roster().running().size();
+    boolean judgesAll = rounds++ % CALM_ROUNDS == 0;
+    Set<Key> running = new HashSet<>();
+    for (ModelEntry entry : entries) {
+      for (TrialId trial : entry.trials().keySet()) {
+        Key key = new Key(entry.name(), trial);
+        running.add(key);
+        if (!storing.contains(key.name) && (judgesAll || isReleasing(entry))) {
+          act(
+              entry,
+              trial,
+              cores
+                  .computeIfAbsent(key, first -> open(key, own.roster()))
+                  .decide(entry, own.roster()));
+        }
+      }
+    }
+    cores.keySet().retainAll(running);
+    progress.keySet().retainAll(running.stream().map(Key::name).collect(Collectors.toSet()));
+  }
+
+  private ReleaseCore open(Key key, Roster roster) {
+    // An alert on an increase needs the series before its first increment.
+    environment.metrics().counter(ROLLBACKS, "model", key.name);
+    return new ReleaseCore(key.name, key.trial, environment.self(), roster);
+  }
+
+  private static boolean isReleasing(ModelEntry entry) {
+    return entry.release().filter(release -> !release.isSettled()).isPresent();
+  }
+
+  private void act(ModelEntry entry, TrialId trial, Decision decision) {
+    String name = entry.name();
+    if (decision instanceof Decision.Wait waiting) {
+      progress.put(name, waiting.progress());
       return;
     }
-    scope.then(
-        survey().thenComposeAsync(reports -> decide(running, reports), scope),
-        (done, failure) -> {
-          if (failure != null && !scope.isClosed()) {
-            log.info(
-                "step of a release not stored, will retry reason={}", Failures.reason(failure));
-          }
-          // A split may stay for weeks.
-          boolean isCalm =
-              running.stream().allMatch(entry -> entry.release().orElseThrow().isSettled());
-          long pauseNanos = Math.max(MIN_PAUSE_NANOS, nodes.size() * NANOS_PER_NODE);
-          scope.later(isCalm ? 4 * pauseNanos : pauseNanos, this::round);
-        });
-  }
-
-  private static String keyOf(ModelEntry entry) {
-    return entry.name() + "/" + entry.releases();
-  }
-
-  /** The registry's report of each listed node. That of a silent node is empty. */
-  private CompletableFuture<Map<NodeId, Report>> survey() {
-    Map<NodeId, Report> reports = new ConcurrentSkipListMap<>();
-    Report request = Report.of("kind", ModelRegistry.KIND);
-    return CompletableFuture.allOf(
-            nodes.stream()
-                .map(
-                    node ->
-                        Admin.of(environment)
-                            .ask(node, "report", request, TIMEOUT)
-                            .exceptionally(silent -> Report.EMPTY)
-                            .thenAccept(report -> reports.put(node, registryOf(report))))
-                .toArray(CompletableFuture<?>[]::new))
-        .thenApply(all -> reports);
-  }
-
-  private static Report registryOf(Report node) {
-    return node.reports("components").stream()
-        .filter(part -> part.text("kind").equals(ModelRegistry.KIND))
-        .findFirst()
-        .orElse(Report.EMPTY);
-  }
-
-  private CompletableFuture<Void> decide(List<ModelEntry> running, Map<NodeId, Report> reports) {
-    return CompletableFuture.allOf(
-        running.stream().map(entry -> decide(entry, reports)).toArray(CompletableFuture<?>[]::new));
-  }
-
-  private CompletableFuture<?> decide(ModelEntry entry, Map<NodeId, Report> reports) {
-    String name = entry.name();
-    Release release = entry.release().orElseThrow();
-    SortedMap<NodeId, Report> replicas = new TreeMap<>();
-    reports.forEach(
-        (node, registry) -> {
-          // A node that does not know the model yet may have to serve it.
-          Report model =
-              registry.reports("models").stream()
-                  .filter(part -> part.text("name").equals(name))
-                  .findFirst()
-                  .orElse(Report.of("served", registry.flag("ready")));
-          if (model.flag("served")) {
-            replicas.put(node, model);
-          }
-        });
-    ReleaseCore.Decision decision =
-        cores
-            .computeIfAbsent(keyOf(entry), first -> new ReleaseCore())
-            .decide(release, replicas, scope.nowNanos());
-    long wallMillis = environment.clock().wallMillis();
-    UnaryOperator<ModelEntry> change;
-    if (decision instanceof ReleaseCore.Wait waiting) {
-      progress.put(name, waiting.progress());
-      return CompletableFuture.allOf();
-    } else if (decision instanceof ReleaseCore.RollBack back) {
-      log.warn(
-          "release rolls back name={} version={} reason={}",
-          name,
-          release.version(),
-          back.reason());
-      change = now -> now.rolledBack(release.version(), back.reason(), wallMillis);
-    } else {
-      log.info(
-          "release advances name={} version={} fromPercent={}",
-          name,
-          release.version(),
-          release.percent());
-      change = now -> now.advanced(wallMillis);
-    }
     progress.remove(name);
-    return catalog.update(
-        name, now -> now.release().equals(entry.release()) ? change.apply(now) : now);
+    storing.add(name);
+    CompletableFuture<ModelEntry> stored =
+        catalog.update(
+            name,
+            now ->
+                now.release().equals(entry.release()) && now.trials().containsKey(trial)
+                    ? apply(now, trial, decision)
+                    : now);
+    scope.then(
+        stored.thenCompose(next -> reader.refresh().thenApply(seen -> next)),
+        (next, failure) -> {
+          storing.remove(name);
+          if (failure != null) {
+            log.info(
+                "step of a release not stored name={} reason={}", name, Failures.reason(failure));
+          } else if (decision instanceof Decision.RollBack back
+              && !next.trials().containsKey(trial)) {
+            environment.metrics().counter(ROLLBACKS, "model", name).increment();
+            log.warn(
+                "release rolls back name={} version={} reason={}",
+                name,
+                trial.version(),
+                Text.excerpt(back.reason(), 400));
+          } else {
+            log.info(
+                "release advances name={} version={} step={}", name, trial.version(), decision);
+          }
+        });
+  }
+
+  private ModelEntry apply(ModelEntry entry, TrialId trial, Decision decision) {
+    long wallMillis = environment.clock().wallMillis();
+    if (decision instanceof Decision.RollBack back) {
+      return entry.failed(trial, back.reason(), wallMillis);
+    } else if (decision instanceof Decision.Widen widen) {
+      Release release = entry.release().orElseThrow();
+      return entry.withRelease(release.with(release.options(), widen.wave()));
+    } else if (decision instanceof Decision.Advance) {
+      return entry.advanced(wallMillis);
+    } else if (decision instanceof Decision.Tried) {
+      return entry.withProbation(entry.probation().map(Probation::asTried));
+    } else if (decision instanceof Decision.Pass) {
+      return entry.withProbation(Optional.empty());
+    }
+    throw new AssertionError("unhandled decision " + decision);
   }
 
   Optional<NodeId> elected() {
     return election.leader();
   }
 
-  /** The progress of a model's present step; known only to the elected node. */
+  /** The fleet, if this member leads it. */
+  Optional<Fleet> fleet() {
+    return fleet;
+  }
+
+  /** The progress of a model's present phase; known only to the elected member. */
   Optional<String> progress(String name) {
     return Optional.ofNullable(progress.get(name));
   }
 
+  /** Any thread: resigns. */
   void close() {
     registrations.forEach(Registration::close);
     election.close();
+    environment.metrics().remove(REPLICAS);
+    scope.finish(() -> begin(OptionalLong.empty()));
   }
 }

@@ -12,12 +12,25 @@ import java.util.List;
  * @param stepTime the shortest duration of a step
  * @param minCalls the calls to the version that each step awaits, on all replicas together. A step
  *     ends without them if the model had no call for {@code stepTime}, or after {@code patience}
- * @param maxSlowdown the factor by which the version's typical latency may exceed that of the main
- *     version, with 5 ms added to both; at least 1
+ * @param maxSlowdown the factor by which the version may be slower than the main version on the
+ *     same input; at least 1. Differences of up to 5 ms do not count, and neither does one slow
+ *     call in a hundred
  * @param patience the longest wait for replicas that are loading, and for the calls of a step
+ * @param probationCalls the compared calls that the version must answer after it has got all users.
+ *     Until then the previous version stays loaded, and can return by itself
+ * @param probationTime the shortest probation. There is none if this and {@code probationCalls} are
+ *     0
+ * @param allowsSignatureChange true if inputs and outputs may differ from those of the main version
  */
 public record ReleaseOptions(
-    List<Double> steps, Duration stepTime, int minCalls, double maxSlowdown, Duration patience) {
+    List<Double> steps,
+    Duration stepTime,
+    int minCalls,
+    double maxSlowdown,
+    Duration patience,
+    int probationCalls,
+    Duration probationTime,
+    boolean allowsSignatureChange) {
   private static final Duration LONGEST = Duration.ofDays(365);
 
   public ReleaseOptions {
@@ -38,6 +51,19 @@ public record ReleaseOptions(
     if (!(maxSlowdown >= 1)) {
       throw new IllegalArgumentException("maxSlowdown must be at least 1, was " + maxSlowdown);
     }
+    if (probationCalls < 0) {
+      throw new IllegalArgumentException(
+          "probationCalls must be at least 0, was " + probationCalls);
+    }
+    if (!probationTime.isZero()) {
+      requireSpan("probationTime", probationTime);
+    }
+  }
+
+  /** A plan with a probation of 10,000 calls and ten minutes, which allows no other signature. */
+  public ReleaseOptions(
+      List<Double> steps, Duration stepTime, int minCalls, double maxSlowdown, Duration patience) {
+    this(steps, stepTime, minCalls, maxSlowdown, patience, 10_000, Duration.ofMinutes(10), false);
   }
 
   private static void requireSpan(String name, Duration span) {
@@ -55,22 +81,86 @@ public record ReleaseOptions(
 
   public ReleaseOptions withSteps(double... percents) {
     List<Double> next = Arrays.stream(percents).boxed().toList();
-    return new ReleaseOptions(next, stepTime, minCalls, maxSlowdown, patience);
+    return new ReleaseOptions(
+        next,
+        stepTime,
+        minCalls,
+        maxSlowdown,
+        patience,
+        probationCalls,
+        probationTime,
+        allowsSignatureChange);
   }
 
   public ReleaseOptions withStepTime(Duration stepTime) {
-    return new ReleaseOptions(steps, stepTime, minCalls, maxSlowdown, patience);
+    return new ReleaseOptions(
+        steps,
+        stepTime,
+        minCalls,
+        maxSlowdown,
+        patience,
+        probationCalls,
+        probationTime,
+        allowsSignatureChange);
   }
 
   public ReleaseOptions withMinCalls(int minCalls) {
-    return new ReleaseOptions(steps, stepTime, minCalls, maxSlowdown, patience);
+    return new ReleaseOptions(
+        steps,
+        stepTime,
+        minCalls,
+        maxSlowdown,
+        patience,
+        probationCalls,
+        probationTime,
+        allowsSignatureChange);
   }
 
   public ReleaseOptions withMaxSlowdown(double maxSlowdown) {
-    return new ReleaseOptions(steps, stepTime, minCalls, maxSlowdown, patience);
+    return new ReleaseOptions(
+        steps,
+        stepTime,
+        minCalls,
+        maxSlowdown,
+        patience,
+        probationCalls,
+        probationTime,
+        allowsSignatureChange);
   }
 
   public ReleaseOptions withPatience(Duration patience) {
-    return new ReleaseOptions(steps, stepTime, minCalls, maxSlowdown, patience);
+    return new ReleaseOptions(
+        steps,
+        stepTime,
+        minCalls,
+        maxSlowdown,
+        patience,
+        probationCalls,
+        probationTime,
+        allowsSignatureChange);
+  }
+
+  /**
+   * Sets the calls and the time that end the probation together.
+   *
+   * @since 0.2.0
+   */
+  public ReleaseOptions withProbation(int calls, Duration time) {
+    return new ReleaseOptions(
+        steps, stepTime, minCalls, maxSlowdown, patience, calls, time, allowsSignatureChange);
+  }
+
+  /**
+   * Allows or refuses a version whose signature would break callers of the main version.
+   *
+   * @since 0.2.0
+   */
+  public ReleaseOptions withSignatureChange(boolean allowed) {
+    return new ReleaseOptions(
+        steps, stepTime, minCalls, maxSlowdown, patience, probationCalls, probationTime, allowed);
+  }
+
+  boolean hasProbation() {
+    return probationCalls > 0 || !probationTime.isZero();
   }
 }

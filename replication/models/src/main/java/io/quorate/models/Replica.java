@@ -1,7 +1,9 @@
 package io.quorate.models;
 
+import io.quorate.core.Environment;
 import io.quorate.core.Metrics;
-import io.quorate.core.admin.Report;
+import io.quorate.core.transport.Address;
+import io.quorate.resilience.serving.ModelServer;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -10,46 +12,105 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
-import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** All models on this node. Owned by the scope, unless stated otherwise. */
+/**
+ * All models on this node, be it a member or a client. Owned by the scope, unless stated otherwise.
+ */
 final class Replica {
   private static final Logger log = LoggerFactory.getLogger(ModelRegistry.class);
   private static final String MISSING = "model_versions_missing";
   private static final long TICK_NANOS = 1_000_000_000L;
-  private static final long SWEEP_NANOS = 60_000_000_000L;
+  static final long SWEEP_NANOS = 60_000_000_000L;
 
-  private final ServedModel.Host host;
-  private final CatalogCopy copy;
+  /** The wait of a restarted node for the present catalog, before it serves the last known one. */
+  private static final long CATALOG_NANOS = 3_000_000_000L;
+
+  /**
+   * The models of a node.
+   *
+   * @param served selects those that the node loads
+   */
+  record Models(ModelServer<?, ?> server, Loadable<?, ?> loadable, Predicate<String> served) {}
+
+  /**
+   * The sources of a node. A member has checkpoints, and a client has addresses.
+   *
+   * @param peers addresses of other replicas
+   */
+  record Supply(
+      LocalFiles files,
+      Optional<VersionFiles> checkpoints,
+      List<Address> members,
+      List<Address> peers) {}
+
+  final Host host;
+  final ModelServer<?, ?> server;
+  final Loadable<?, ?> loadable;
+  final LocalFiles files;
+  final Downloads downloads;
+  final CrashMarks marks;
+  final Heartbeats heartbeats;
+  private final DriverClient client;
+  private final Neighbours neighbours;
   private final Predicate<String> served;
   private final SortedMap<String, ServedModel> models = new TreeMap<>();
   private final Map<CompletableFuture<Void>, BooleanSupplier> waiting = new LinkedHashMap<>();
+  private final long beganNanos;
+  private boolean hasBegun;
+
+  /** Stays true, so that the first release of another model takes no replica out of service. */
+  private boolean isReady;
+
+  private String target = "";
 
   /** Null until the entries are known. Also read by other threads, as is the next field. */
   private volatile SortedMap<String, Route> routes;
 
   private volatile long missing;
 
-  Replica(Function<Runnable, ServedModel.Host> hostOf, Catalog catalog, Predicate<String> served) {
-    this.host = hostOf.apply(this::follow);
-    this.copy = new CatalogCopy(host.environment(), host.scope(), catalog, this::follow);
-    this.served = served;
+  Replica(Host host, Models own, Supply supply) {
+    this.host = host;
+    this.server = own.server;
+    this.loadable = own.loadable;
+    this.served = own.served;
+    this.files = supply.files;
+    this.beganNanos = host.scope().nowNanos();
+    this.marks = new CrashMarks(host);
+    this.client = new DriverClient(host.environment(), host.scope(), supply.members);
+    this.neighbours = new Neighbours(host, client, supply.peers);
+    this.downloads = new Downloads(host, files, supply.checkpoints, this::report);
+    this.heartbeats = new Heartbeats(host, client, this::state, downloads::begin);
   }
 
   void begin() {
     Metrics metrics = host.environment().metrics();
     metrics.describe(MISSING, "Versions that have users, and are not loaded on this node.");
     metrics.gauge(MISSING, () -> missing);
-    copy.begin();
-    host.scope().every(TICK_NANOS, this::follow);
-    host.scope().every(SWEEP_NANOS, () -> host.files().sweep(copy.entries().values()));
+    host.copy().listen(this::onChange);
+    host.scope()
+        .then(
+            marks.read(),
+            (read, never) -> {
+              hasBegun = true;
+              follow();
+              heartbeats.send();
+            });
+    host.scope().every(TICK_NANOS, this::tick);
+    host.scope().every(SWEEP_NANOS, this::sweep);
   }
 
-  CatalogCopy copy() {
-    return copy;
+  boolean isMember() {
+    return client.isMember();
+  }
+
+  /** Returns whether the catalog is the present one, or the best that the node can get. */
+  boolean trustsCatalog() {
+    return host.copy().isCurrent() || host.scope().nowNanos() - beganNanos >= CATALOG_NANOS;
   }
 
   /** Any thread: empty until the entries are known. */
@@ -57,32 +118,79 @@ final class Replica {
     return Optional.ofNullable(routes);
   }
 
+  /** Sets the address that callers get once this node is ready. */
+  void advertise(String next) {
+    target = next;
+    report();
+  }
+
+  void onChange() {
+    follow();
+    report();
+  }
+
+  private void report() {
+    heartbeats.sendSoon();
+  }
+
+  private void tick() {
+    models.values().forEach(model -> model.traffic().tick());
+    marks.sweep();
+    if (heartbeats.outage().isPresent()) {
+      if (!isMember()) {
+        neighbours.consult(!host.copy().isKnown() || !downloads.isIdle());
+      }
+      downloads.beginAlone(neighbours::any);
+    } else {
+      neighbours.dismiss();
+    }
+    follow();
+  }
+
+  private void sweep() {
+    if (routes != null) {
+      files.sweep(
+          models.values().stream()
+              .flatMap(model -> model.slots().stream())
+              .map(slot -> slot.files)
+              .collect(Collectors.toSet()));
+    }
+  }
+
   private void follow() {
-    if (!copy.isKnown() || host.scope().isClosed()) {
+    if (!hasBegun || !host.copy().isKnown() || host.scope().isClosed()) {
       return;
     }
-    SortedMap<String, ModelEntry> entries = copy.entries();
-    entries.keySet().forEach(name -> models.computeIfAbsent(name, this::open));
+    for (Listing listing : host.copy().listings()) {
+      String name = listing.name();
+      if (!listing.entry().isDeleted() || models.containsKey(name)) {
+        ServedModel model = models.computeIfAbsent(name, this::open);
+        model.follow(listing);
+        if (listing.entry().isDeleted() && model.slots().isEmpty()) {
+          models.remove(name).close();
+        }
+      }
+    }
     SortedMap<String, Route> next = new TreeMap<>();
-    models.forEach(
-        (name, model) -> {
-          model.follow(entries.getOrDefault(name, ModelEntry.empty(name)));
-          if (entries.containsKey(name)) {
-            next.put(name, model.route());
-          }
-        });
+    models().forEach(model -> next.put(model.entry().name(), model.route()));
     routes = next;
     missing = models.values().stream().mapToLong(model -> model.missing().size()).sum();
+    isReady |= hasModels();
     List.copyOf(waiting.keySet()).forEach(this::settle);
   }
 
   private ServedModel open(String name) {
     try {
-      return new ServedModel(host, name, served.test(name));
+      return new ServedModel(this, name, served.test(name));
     } catch (RuntimeException e) {
       log.error("model not served, since the option served has failed name={}", name, e);
-      return new ServedModel(host, name, false);
+      return new ServedModel(this, name, false);
     }
+  }
+
+  /** The loaded versions of all models that have no users. */
+  Stream<Slot> spares() {
+    return models.values().stream().flatMap(ServedModel::spares);
   }
 
   /** Completes once {@code condition} holds, and fails if it throws. */
@@ -95,7 +203,7 @@ final class Replica {
 
   private void settle(CompletableFuture<Void> result) {
     try {
-      if (!result.isDone() && waiting.get(result).getAsBoolean()) {
+      if (!result.isDone() && routes != null && waiting.get(result).getAsBoolean()) {
         result.complete(null);
       }
     } catch (RolledBackException e) {
@@ -106,31 +214,74 @@ final class Replica {
     }
   }
 
-  Optional<ServedModel> model(String name) {
-    return Optional.ofNullable(models.get(name));
+  Stream<ServedModel> models() {
+    return models.values().stream().filter(model -> !model.entry().isDeleted());
+  }
+
+  ModelEntry entry(String name) {
+    return host.copy().find(name).map(Listing::entry).orElse(ModelEntry.empty(name));
+  }
+
+  boolean hasTriedMain(String name) {
+    return !models.containsKey(name) || models.get(name).hasTriedMain();
+  }
+
+  /**
+   * Returns whether the node serves its models now. One that cannot be loaded does not hold up
+   * others.
+   */
+  boolean hasModels() {
+    List<ServedModel> expected = models().filter(ServedModel::isExpected).toList();
+    return trustsCatalog()
+        && expected.stream().allMatch(model -> model.isServing() || model.isHopeless())
+        && (expected.isEmpty() || expected.stream().anyMatch(ServedModel::isServing));
   }
 
   boolean isReady() {
-    return copy.isKnown() && models.values().stream().allMatch(ServedModel::isReady);
+    return isReady;
   }
 
-  Report report() {
-    List<Report> parts =
-        copy.entries().keySet().stream().map(name -> models.get(name).report()).toList();
-    Optional<String> problem =
-        !copy.isKnown()
-            ? Optional.of("the node has not read the list of models yet")
-            : parts.stream()
-                .filter(part -> !part.texts("missing").isEmpty())
-                .map(part -> part.text("problem"))
-                .findFirst()
-                .or(copy::problem);
-    return Report.of("ready", isReady()).with("problem", problem).with("models", parts);
+  private ReplicaState state() {
+    Environment environment = host.environment();
+    SortedMap<String, ReplicaState.OfModel> states = new TreeMap<>();
+    models().forEach(model -> states.put(model.entry().name(), model.state()));
+    return new ReplicaState(
+        environment.zone().orElse(""),
+        environment.transport().advertised(),
+        isReady ? target : "",
+        files.held(),
+        downloads.wants(),
+        states);
   }
 
-  void close() {
-    copy.close();
-    models.values().forEach(ServedModel::close);
-    host.environment().metrics().remove(MISSING);
+  /** Answers the requests that every replica serves; empty for those that need the driver. */
+  Optional<CompletableFuture<Message>> answer(Message request) {
+    if (request instanceof Message.ReadCatalog read) {
+      return Optional.of(CompletableFuture.completedFuture(host.copy().pageAfter(read.cursor())));
+    } else if (request instanceof Message.ReadManifest read) {
+      return Optional.of(
+          CompletableFuture.completedFuture(
+              new Message.Bytes(files.manifest(read.files()).encode().toByteArray())));
+    } else if (request instanceof Message.ReadChunk read) {
+      return Optional.of(files.read(read).thenApply(Message.Bytes::new));
+    }
+    return Optional.empty();
+  }
+
+  /** Any thread: ends the lease, after the scope has closed. */
+  CompletableFuture<?> close() {
+    host.scope()
+        .finish(
+            () -> {
+              models.values().forEach(ServedModel::close);
+              host.environment().metrics().remove(MISSING);
+            });
+    return leave();
+  }
+
+  /** Any thread: announces an orderly stop. The replica keeps serving, but gets no new callers. */
+  CompletableFuture<?> leave() {
+    host.scope().execute(() -> target = "");
+    return CompletableFuture.allOf(heartbeats.leave(), marks.close());
   }
 }

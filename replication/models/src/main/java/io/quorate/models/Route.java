@@ -7,6 +7,28 @@ import java.util.Optional;
  * The versions that calls to one model reach on this node. Immutable.
  *
  * @param loaded the loaded versions; contains the serving one
- * @param trial present while the main version and the candidate are both loaded
+ * @param probation present while the serving version is on probation
+ * @param candidate present while the main version and the candidate are both loaded
  */
-record Route(ModelStatus status, Map<String, Meters> loaded, Optional<Trial> trial) {}
+record Route(
+    ModelStatus status,
+    Map<String, LoadedVersion> loaded,
+    Optional<Trial> probation,
+    Optional<Trial> candidate,
+    Traffic traffic) {
+  boolean hasStable(Trial trial) {
+    return loaded.containsKey(trial.id.stable());
+  }
+
+  Optional<String> versionOf(String user) {
+    return candidate
+        .filter(trial -> trial.takes(user))
+        .map(trial -> trial.id.version())
+        .or(
+            () ->
+                probation
+                    .filter(trial -> hasStable(trial) && !trial.takes(user))
+                    .map(trial -> trial.id.stable()))
+        .or(status::serving);
+  }
+}

@@ -1,24 +1,20 @@
 package io.quorate.models;
 
-import io.quorate.core.Environment;
-import io.quorate.core.RefusedException;
-import io.quorate.core.Text;
-import io.quorate.core.admin.Report;
-import io.quorate.core.callback.Failures;
-import io.quorate.core.callback.Scope;
-import io.quorate.replication.checkpoint.CheckpointId;
-import io.quorate.replication.checkpoint.CheckpointInfo;
-import io.quorate.resilience.serving.ModelServer;
+import io.quorate.core.Metrics;
+import io.quorate.models.ReplicaState.Stage;
+import io.quorate.resilience.serving.Signature;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,240 +25,306 @@ import org.slf4j.LoggerFactory;
  */
 final class ServedModel {
   private static final Logger log = LoggerFactory.getLogger(ModelRegistry.class);
-  private static final long SECOND_NANOS = 1_000_000_000L;
+  private static final String FAILING = "model_failing";
 
-  /** The time for which calls that have chosen a version may still arrive at it. */
-  private static final long LINGER_NANOS = 5 * SECOND_NANOS;
+  /** A single crash may have had another cause. */
+  private static final int MAX_CRASHES = 2;
 
-  private static final int MAX_DOUBLINGS = 5;
-
-  /** The number of failed loads after which a release no longer waits for this node. */
-  private static final int ATTEMPTS = 3;
-
-  /** The parts of a node that all its models share. */
-  record Host(
-      Environment environment,
-      Scope scope,
-      NodeTimer timer,
-      VersionFiles files,
-      LoadMarks marks,
-      ModelServer<?, ?> server,
-      long memoryBytes,
-      Loadable<?, ?> loadable,
-      Runnable onChange) {}
-
-  /** A version that this node wants, or has not closed yet. */
-  private static final class Slot {
-    boolean isBusy;
-    int failures;
-    String problem = "it is loading";
-    long retryNanos;
-    long wantedNanos;
-
-    /** The checkpoint that this node has; null before the first. Publishing again changes it. */
-    CheckpointId files;
-
-    /** Null unless the version is loaded. */
-    Meters meters;
-  }
-
+  private final Replica replica;
   private final Host host;
   private final String name;
 
   /** False if this node only keeps the files, which other nodes of its zone may fetch. */
   private final boolean isServed;
 
+  private final Traffic traffic;
   private final SortedMap<String, Slot> slots = new TreeMap<>();
+  private final Map<TrialId, Trial> trials = new LinkedHashMap<>();
+
+  /** The first call of each candidate, which repeats a recent one. */
+  private final Map<TrialId, CompletableFuture<?>> replays = new HashMap<>();
+
   private ModelEntry entry;
   private Optional<String> serving = Optional.empty();
-  private Optional<Trial> trial = Optional.empty();
 
   /** True once the node has served, and has tried to load each version that had users then. */
   private boolean hasStarted;
 
-  ServedModel(Host host, String name, boolean isServed) {
-    this.host = host;
+  ServedModel(Replica replica, String name, boolean isServed) {
+    this.replica = replica;
+    this.host = replica.host;
     this.name = name;
     this.isServed = isServed;
     this.entry = ModelEntry.empty(name);
+    this.traffic = new Traffic(host.scope().nowNanos());
+    Metrics metrics = host.environment().metrics();
+    metrics.describe(
+        FAILING, "1 while callers of a model on this node see more than a few failures.");
+    metrics.gauge(FAILING, () -> traffic.failing().isPresent() ? 1 : 0, "model", name);
   }
 
   ModelEntry entry() {
     return entry;
   }
 
-  /** Takes the steps that are due. Call this after each change, and every second. */
-  void follow(ModelEntry next) {
-    long nowNanos = host.scope().nowNanos();
-    if (next.releases() != entry.releases()) {
-      next.candidate().map(slots::get).ifPresent(slot -> slot.failures = 0);
-    }
-    entry = next;
-    choose();
-    hasStarted |=
-        serving.isPresent() && missing().stream().allMatch(version -> failuresOf(version) > 0);
-    Set<String> wanted = wanted();
-    for (String version : wanted) {
-      Slot slot = slots.computeIfAbsent(version, first -> new Slot());
-      slot.wantedNanos = nowNanos;
-      CheckpointId files = entry.versions().getOrDefault(version, slot.files);
-      boolean isDue = slot.failures == 0 || nowNanos - slot.retryNanos >= 0;
-      if (!slot.isBusy && !Objects.equals(files, slot.files) && isDue) {
-        load(version, files, slot);
-      }
-    }
-    slots.forEach(
-        (version, slot) -> {
-          if (!slot.isBusy
-              && !wanted.contains(version)
-              && nowNanos - slot.wantedNanos > LINGER_NANOS) {
-            unload(version, slot);
-          }
-        });
+  Traffic traffic() {
+    return traffic;
   }
 
+  Collection<Slot> slots() {
+    return slots.values();
+  }
+
+  /** Takes the steps that are due. Call this after each change, and every second. */
+  void follow(Listing listing) {
+    adopt(listing.entry());
+    choose();
+    Set<String> wanted = wanted();
+    for (String version : wanted) {
+      Slot slot = slots.computeIfAbsent(version, first -> new Slot(replica, name, version));
+      if (slot.want(listing) && mayLoad(version)) {
+        load(slot);
+      }
+    }
+    slots.values().removeIf(slot -> !wanted.contains(slot.version) && slot.retire());
+    entry
+        .candidateTrial()
+        .filter(id -> isLoaded(id.version()) && incompatibility().isEmpty())
+        .ifPresent(id -> replays.computeIfAbsent(id, this::replay));
+  }
+
+  private void adopt(ModelEntry next) {
+    if (next.releases() != entry.releases()) {
+      next.candidate().map(slots::get).ifPresent(Slot::resetFailures);
+    }
+    if (!next.main().equals(entry.main()) && !next.main().equals(entry.candidate())) {
+      next.main().map(slots::get).ifPresent(Slot::resetFailures);
+    }
+    // A version that loses its users without becoming the previous one was rolled back.
+    Stream.of(entry.main(), entry.candidate())
+        .flatMap(Optional::stream)
+        .filter(version -> !next.inUse().contains(version))
+        .forEach(version -> offer(version, false));
+    entry = next;
+    Map<TrialId, ReleaseOptions> running = isServed ? entry.trials() : Map.of();
+    trials.keySet().retainAll(running.keySet());
+    replays.keySet().retainAll(running.keySet());
+    running.forEach(
+        (id, options) ->
+            trials
+                .computeIfAbsent(id, first -> open(id, options))
+                .share(entry.isMain(id.version()) ? 100 : percent()));
+    entry.inUse().forEach(version -> offer(version, true));
+  }
+
+  private void offer(String version, boolean isOffered) {
+    loaded(version).ifPresent(own -> own.isOffered = isOffered);
+  }
+
+  private Trial open(TrialId id, ReleaseOptions options) {
+    Activity activity =
+        new Activity(
+            host.scope(),
+            isRunning -> replica.marks.set(name, id.release(), isRunning),
+            replica.heartbeats::sendSoon);
+    return new Trial(name, id, options, activity, host.scope().nowNanos());
+  }
+
+  private double percent() {
+    return entry.release().map(Release::percent).orElse(0.0);
+  }
+
+  /**
+   * A node that has not served yet waits for the main version: its own may have been rolled back.
+   */
   private void choose() {
     Optional<String> chosen =
-        Stream.of(entry.main(), serving, entry.previous())
+        Stream.of(
+                entry.main(),
+                serving.filter(any -> hasStarted),
+                entry.fallback(),
+                entry.previous(),
+                replacement())
             .flatMap(Optional::stream)
-            .filter(version -> entry.main().isPresent() && isLoaded(version))
+            .filter(
+                version ->
+                    entry.main().isPresent() && isLoaded(version) && (hasStarted || hasTriedMain()))
             .findFirst();
     if (!chosen.equals(serving)) {
       serving = chosen;
+      traffic.reset();
       log.info("model serves name={} version={}", name, chosen.orElse("none"));
     }
-    trial = trial.filter(running -> running.isFor(entry));
-    if (trial.isEmpty()
-        && entry.main().filter(this::isLoaded).isPresent()
-        && entry.candidate().filter(this::isLoaded).isPresent()) {
-      trial = Optional.of(new Trial(entry, host.scope()::nowNanos, host.timer().executor()));
-    }
-    trial.ifPresent(running -> running.share(entry.release().orElseThrow().percent()));
+    hasStarted |=
+        serving.isPresent()
+            && replica.trustsCatalog()
+            && Stream.concat(missing().stream(), entry.fallback().stream()).allMatch(this::isTried);
   }
 
+  /** The candidate of a release without steps, which need not fit beside the main version. */
+  private Optional<String> replacement() {
+    return entry
+        .release()
+        .filter(release -> release.options().steps().isEmpty())
+        .map(Release::version);
+  }
+
+  /** The versions whose files this node needs. A candidate's files travel ahead of its waves. */
   private Set<String> wanted() {
-    Set<String> wanted = new TreeSet<>();
-    Stream.of(entry.main(), entry.candidate(), serving)
-        .flatMap(Optional::stream)
-        .forEach(wanted::add);
-    if (serving.isEmpty() && entry.main().filter(main -> failuresOf(main) > 0).isPresent()) {
-      entry.previous().ifPresent(wanted::add);
+    Set<String> wanted = new LinkedHashSet<>();
+    if (isServed || replica.isMember()) {
+      boolean needsPrevious =
+          entry.probation().isPresent() || (isServed && serving.isEmpty() && hasTriedMain());
+      Stream.of(
+              entry.main(),
+              serving,
+              entry.candidate(),
+              entry.fallback(),
+              entry.previous().filter(any -> needsPrevious))
+          .flatMap(Optional::stream)
+          .forEach(wanted::add);
+      slots.keySet().stream().filter(this::isRetained).forEach(wanted::add);
     }
     return wanted;
   }
 
-  private boolean isLoaded(String version) {
-    return slots.containsKey(version) && slots.get(version).meters != null;
+  private boolean isRetained(String version) {
+    return entry.versions().containsKey(version)
+        && loaded(version).filter(own -> own.isRetained(host.scope().nowNanos())).isPresent();
   }
 
-  private int failuresOf(String version) {
-    return slots.containsKey(version) ? slots.get(version).failures : 0;
+  private boolean mayLoad(String version) {
+    boolean isAdmitted =
+        entry
+            .release()
+            .filter(release -> release.version().equals(version) && release.percent() == 0)
+            .map(
+                release ->
+                    replica.heartbeats.isHeard()
+                        && release
+                            .wave()
+                            .admits(host.environment().self(), host.process(), version))
+            .orElse(true);
+    // The file of the last known models may name a version that has just ended this process.
+    boolean isSafe = replica.trustsCatalog() || trialOf(version).isEmpty();
+    return isServed && isAdmitted && isSafe && (entry.isMain(version) || hasTriedMain());
   }
 
-  private void load(String version, CheckpointId id, Slot slot) {
-    slot.isBusy = true;
-    CompletableFuture<CheckpointInfo> fetched = host.files().fetch(name, version, id);
-    CompletableFuture<?> done =
-        !isServed || slot.meters != null
-            ? fetched
-            : fetched
-                .thenCompose(info -> host.files().open(name, version, info))
-                .thenComposeAsync(this::load, host.scope());
-    host.scope().then(done, (value, failure) -> loaded(version, id, slot, failure));
+  private Optional<Trial> trialOf(String version) {
+    return trials.values().stream().filter(trial -> trial.id.version().equals(version)).findAny();
   }
 
-  private CompletableFuture<Void> load(ModelFiles files) {
-    host.loadable().add(files);
-    Supplier<CompletableFuture<Void>> load = () -> host.server().load(name, files.version());
-    Optional<Release> release =
-        entry.release().filter(now -> now.version().equals(files.version()));
-    if (release.isEmpty()) {
-      return load.get();
-    }
-    if (!release.get().options().steps().isEmpty()) {
-      requireRoomBesideMain(files.bytes());
-    }
-    return host.marks().around(name, release.get().id(), load);
-  }
-
-  /** Two versions that share the users would otherwise displace each other, while calls wait. */
-  private void requireRoomBesideMain(long bytes) {
-    for (ModelServer.Loaded other : host.server().loaded()) {
-      if (other.name().equals(name)
-          && entry.isMain(other.version())
-          && other.bytes() + bytes > host.memoryBytes()) {
-        throw new RefusedException(
-            "it needs "
-                + (other.bytes() + bytes)
-                + " bytes together with version "
-                + other.version()
-                + ", but the limit is "
-                + host.memoryBytes()
-                + "; give the models more memory");
-      }
-    }
-  }
-
-  private void loaded(String version, CheckpointId id, Slot slot, Throwable failure) {
-    if (host.scope().isClosed()) {
+  private void load(Slot slot) {
+    Optional<Trial> trial = trialOf(slot.version);
+    if (trial
+        .filter(own -> replica.marks.crashes(name, own.id.release()).size() >= MAX_CRASHES)
+        .isPresent()) {
+      slot.refuse("the process ended " + MAX_CRASHES + " times while it ran this version");
       return;
     }
-    slot.isBusy = false;
-    if (failure != null) {
-      slot.problem =
-          Text.excerpt(host.files().withoutFolder(Failures.reason(failure), name, version), 300);
-      slot.retryNanos =
-          host.scope().nowNanos() + (SECOND_NANOS << Math.min(slot.failures, MAX_DOUBLINGS));
-      if (slot.failures++ == 0) {
-        log.warn(
-            "model not loaded, will retry name={} version={} reason={}",
-            name,
-            version,
-            slot.problem);
-      }
-    } else {
-      slot.files = id;
-      if (isServed && slot.meters == null) {
-        slot.meters = new Meters(host.environment().metrics(), name, version);
-      }
-    }
-    host.onChange().run();
+    boolean isNeeded =
+        entry.isMain(slot.version) || entry.candidate().equals(Optional.of(slot.version));
+    Stream<Slot> succeeded =
+        serving.filter(version -> succeeds(slot.version, version)).map(slots::get).stream();
+    slot.load(isNeeded ? Stream.concat(replica.spares(), succeeded).toList() : List.of(), trial);
   }
 
-  private void unload(String version, Slot slot) {
-    slot.isBusy = true;
-    Optional.ofNullable(slot.meters).ifPresent(Meters::close);
-    slot.meters = null;
-    host.loadable().remove(name, version);
-    // The server logs a model that fails to close.
-    host.scope()
-        .then(
-            host.server().unload(name, version),
-            (closed, logged) -> {
-              host.files().close(name, version);
-              slots.remove(version);
-              host.onChange().run();
-            });
+  /**
+   * Returns whether {@code next} may take the memory of the serving version, with a gap in service.
+   */
+  private boolean succeeds(String next, String present) {
+    return entry.isMain(next)
+        ? !entry.candidate().equals(Optional.of(present))
+        : replacement().isPresent() && !traffic.isBusy(host.scope().nowNanos());
   }
 
-  /** Returns whether this node has a version for the model's users, or needs none. */
-  boolean isReady() {
-    return !isServed || entry.main().isEmpty() || hasStarted && serving.isPresent();
+  /** The loaded versions that have no users. */
+  Stream<Slot> spares() {
+    List<String> used =
+        Stream.of(entry.main(), entry.candidate(), serving).flatMap(Optional::stream).toList();
+    return slots.values().stream()
+        .filter(
+            slot ->
+                isLoaded(slot.version) && !used.contains(slot.version) && !isRetained(slot.version))
+        .sorted(Comparator.comparing(slot -> entry.fallback().equals(Optional.of(slot.version))));
+  }
+
+  private CompletableFuture<?> replay(TrialId id) {
+    CompletableFuture<?> done =
+        traffic
+            .sample()
+            .filter(any -> isLoaded(id.stable()))
+            .map(sample -> replay(sample, trials.get(id)))
+            .orElse(CompletableFuture.allOf());
+    host.scope().then(done, (ended, never) -> replica.onChange());
+    return done;
+  }
+
+  private CompletableFuture<Void> replay(Traffic.Sample sample, Trial trial) {
+    return CompletableFuture.allOf()
+        .thenComposeAsync(now -> sample.compare(trial), host.timer().executor());
+  }
+
+  /**
+   * The difference between the signatures of the candidate and the main version, unless it is
+   * allowed.
+   */
+  private Optional<String> incompatibility() {
+    Optional<Signature> before = entry.main().map(slots::get).flatMap(Slot::signature);
+    return entry
+        .release()
+        .filter(release -> release.loading() && !release.options().allowsSignatureChange())
+        .map(release -> slots.get(release.version()))
+        .flatMap(Slot::signature)
+        .flatMap(next -> before.flatMap(stable -> Judge.difference(stable, next)));
+  }
+
+  private Optional<LoadedVersion> loaded(String version) {
+    return Optional.ofNullable(slots.get(version)).flatMap(Slot::loaded);
+  }
+
+  private boolean isLoaded(String version) {
+    return loaded(version).isPresent();
+  }
+
+  private boolean isTried(String version) {
+    return slots.containsKey(version) && slots.get(version).isTried();
+  }
+
+  /** Returns whether this node should give the model to users. */
+  boolean isExpected() {
+    return isServed && entry.main().isPresent();
+  }
+
+  boolean isServing() {
+    return hasStarted && serving.isPresent();
+  }
+
+  /**
+   * Returns whether the main version has failed so often that other models should not wait for it.
+   */
+  boolean isHopeless() {
+    return entry.main().map(slots::get).filter(Slot::isHopeless).isPresent();
   }
 
   /** Returns whether this node serves the main version, or has failed to load it. */
   boolean hasTriedMain() {
-    return !isServed
-        || entry.main().filter(main -> !isLoaded(main) && failuresOf(main) == 0).isEmpty();
+    return !isServed || entry.main().filter(main -> !isTried(main)).isEmpty();
   }
 
   /** The versions that have users, and that this node cannot give them. */
   List<String> missing() {
-    return Stream.of(
-            entry.main(), entry.release().filter(now -> now.percent() > 0).map(Release::version))
+    return Stream.of(entry.main(), entry.candidate().filter(any -> percent() > 0))
         .flatMap(Optional::stream)
         .filter(version -> isServed && !isLoaded(version))
         .toList();
+  }
+
+  /** The failures that callers see. */
+  Optional<String> failing() {
+    return serving.flatMap(
+        version ->
+            traffic.failing().map(text -> "version " + version + " of " + name + " " + text));
   }
 
   private Optional<String> problem() {
@@ -270,7 +332,7 @@ final class ServedModel {
             missing().stream(),
             entry
                 .candidate()
-                .filter(version -> isServed && !isLoaded(version) && failuresOf(version) > 0)
+                .filter(version -> isServed && !isLoaded(version) && isTried(version))
                 .stream())
         .findFirst()
         .map(
@@ -280,49 +342,81 @@ final class ServedModel {
                     + " of "
                     + name
                     + " is not loaded: "
-                    + slots.get(version).problem);
+                    + slots.get(version).problem())
+        .or(this::failing);
   }
 
+  /** Call this after all models have followed, since one may have closed a version of another. */
   Route route() {
-    Map<String, Meters> loaded = new TreeMap<>();
-    slots.keySet().stream()
-        .filter(this::isLoaded)
-        .forEach(version -> loaded.put(version, slots.get(version).meters));
+    choose();
+    Map<String, LoadedVersion> loaded = new TreeMap<>();
+    slots.forEach((version, slot) -> slot.loaded().ifPresent(own -> loaded.put(version, own)));
     ModelStatus status =
         new ModelStatus(
             name,
             List.copyOf(entry.versions().keySet()),
             entry.main(),
             entry.candidate(),
-            entry.release().map(Release::percent).orElse(0.0),
+            percent(),
             serving,
             List.copyOf(loaded.keySet()),
             problem());
-    return new Route(status, loaded, trial);
+    boolean servesMain = serving.isPresent() && serving.equals(entry.main());
+    return new Route(
+        status,
+        loaded,
+        entry.main().filter(any -> servesMain).flatMap(this::trialOf),
+        entry
+            .candidate()
+            .flatMap(this::trialOf)
+            .filter(
+                trial ->
+                    servesMain
+                        && isLoaded(trial.id.version())
+                        && (percent() > 0 || stageOf(trial) == Stage.LOADED)),
+        traffic);
   }
 
-  Report report() {
-    ModelStatus status = route().status();
-    Optional<String> failed =
-        entry.candidate().filter(version -> !isLoaded(version) && failuresOf(version) >= ATTEMPTS);
-    return Report.of("name", name)
-        .with("served", isServed)
-        .with("versions", status.versions())
-        .with("main", entry.main())
-        .with("previous", entry.previous())
-        .with("candidate", entry.candidate())
-        .with("percent", Release.text(status.percent()))
-        .with("stays", entry.release().filter(Release::isSettled).isPresent())
-        .with("release", entry.releases())
-        .with("serving", serving)
-        .with("loaded", status.loaded())
-        .with("missing", missing())
-        .with("problem", status.problem())
-        .with("candidateFailure", failed.map(version -> slots.get(version).problem))
-        .with(trial.map(Trial::report).orElse(Report.EMPTY));
+  private Stage stageOf(Trial trial) {
+    String version = trial.id.version();
+    if (!isLoaded(version)) {
+      return slots.get(version).isHopeless() ? Stage.FAILED : Stage.PENDING;
+    } else if (entry.isMain(version)) {
+      return Stage.LOADED;
+    } else if (incompatibility().isPresent()) {
+      return Stage.INCOMPATIBLE;
+    }
+    return replays.containsKey(trial.id) && replays.get(trial.id).isDone()
+        ? Stage.LOADED
+        : Stage.PENDING;
+  }
+
+  ReplicaState.OfModel state() {
+    return new ReplicaState.OfModel(
+        isServed,
+        serving.orElse(""),
+        entry.release().isPresent() && traffic.isBusy(host.scope().nowNanos()),
+        problem().filter(any -> hasStarted || hasTriedMain()).orElse(""),
+        trials.values().stream().map(this::stateOf).toList());
+  }
+
+  private ReplicaState.OfTrial stateOf(Trial trial) {
+    Stage stage = stageOf(trial);
+    String reason =
+        stage == Stage.FAILED
+            ? slots.get(trial.id.version()).problem()
+            : incompatibility().orElse("");
+    return new ReplicaState.OfTrial(
+        trial.id,
+        stage,
+        reason,
+        trial.activity.isActive(),
+        trial.tally(),
+        replica.marks.crashes(name, trial.id.release()));
   }
 
   void close() {
-    slots.values().stream().flatMap(slot -> Stream.ofNullable(slot.meters)).forEach(Meters::close);
+    slots.values().forEach(Slot::close);
+    host.environment().metrics().remove(FAILING, "model", name);
   }
 }

@@ -66,6 +66,17 @@ final class StorageStreams {
     };
   }
 
+  /** Makes a file and the folders above it survive a power failure. */
+  static void force(Storage storage, String path) {
+    try (StorageFile file = storage.open(path)) {
+      file.force(true);
+    }
+    for (String folder = path; !folder.isEmpty(); ) {
+      folder = folder.substring(0, Math.max(0, folder.lastIndexOf('/')));
+      storage.syncDirectory(folder);
+    }
+  }
+
   /** Deletes a file, or a folder with its content. */
   static void deleteAll(Storage storage, String path) {
     try {

@@ -1,50 +1,102 @@
 package io.quorate.models;
 
-import io.quorate.core.admin.Report;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import java.util.Arrays;
+import java.util.List;
+import java.util.function.IntToLongFunction;
 
 /**
- * The calls of one version during a release. Tallies of several replicas add up.
- *
- * @param logLatency the sum of {@code 1000 ln(latency + 5 ms)} over the answers, in nanoseconds. A
- *     few pauses hardly move the mean of logarithms, and the 5 ms hide the noise of fast models
+ * The evidence of one trial. A <i>pair</i> is one input that both versions have computed at the
+ * same time on one replica. Tallies of several replicas add up. Immutable.
  */
-record Tally(long answers, long failures, long logLatency) {
-  static final Tally NONE = new Tally(0, 0, 0);
-  static final Tally FAILURE = new Tally(0, 1, 0);
-  private static final double FLOOR_NANOS = 5e6;
-
-  static Tally answer(long nanos) {
-    return new Tally(1, 0, Math.round(1_000 * Math.log(nanos + FLOOR_NANOS)));
+final class Tally {
+  /** The order is sent; add new counts at the end. */
+  enum Count {
+    /** Calls of the users that the version has. */
+    CALLS,
+    /** All pairs. */
+    PAIRS,
+    /** Pairs that only the version on trial has failed. */
+    FAILED_ALONE,
+    /** Pairs that only the stable version has failed. */
+    STABLE_FAILED_ALONE,
+    /** Pairs that both have failed. The input or the replica is at fault. */
+    FAILED_BOTH,
+    /** Pairs whose latencies are comparable. */
+    TIMED,
+    /** Timed pairs in which the version was slower than the plan allows. */
+    SLOWER,
+    /** Timed pairs in which the stable version was slower by the same factor. */
+    FASTER,
+    /** The version's total time in the slower pairs. */
+    SLOWER_MICROS,
+    /** The stable version's total time in those pairs. */
+    STABLE_MICROS,
+    /** Answers on replicas that do not have the stable version. */
+    UNPAIRED_ANSWERS,
+    /** Failures on those replicas. */
+    UNPAIRED_FAILURES
   }
 
-  static Tally of(Report report) {
-    return new Tally(
-        report.number("answers"), report.number("failures"), report.number("logLatency"));
+  private static final int SIZE = Count.values().length;
+  static final Tally NONE = new Tally(new long[SIZE]);
+
+  private final long[] counts;
+
+  private Tally(long[] counts) {
+    this.counts = counts;
+  }
+
+  private static Tally of(IntToLongFunction count) {
+    long[] counts = new long[SIZE];
+    Arrays.setAll(counts, count);
+    return new Tally(counts);
+  }
+
+  long get(Count count) {
+    return counts[count.ordinal()];
+  }
+
+  Tally plus(Count count, long amount) {
+    long[] next = counts.clone();
+    next[count.ordinal()] += amount;
+    return new Tally(next);
   }
 
   Tally plus(Tally other) {
-    return new Tally(
-        answers + other.answers, failures + other.failures, logLatency + other.logLatency);
+    return of(i -> counts[i] + other.counts[i]);
   }
 
-  long calls() {
-    return answers + failures;
+  Tally since(Tally earlier) {
+    return of(i -> Math.max(0, counts[i] - earlier.counts[i]));
   }
 
-  boolean failsMostly() {
-    return failures > answers;
+  /** The answers that prove the version: those of pairs, and those that had no stable version. */
+  long answers() {
+    return get(Count.PAIRS)
+        - get(Count.FAILED_ALONE)
+        - get(Count.FAILED_BOTH)
+        + get(Count.UNPAIRED_ANSWERS);
   }
 
-  /** The geometric mean of the latencies plus 5 ms. */
-  double paddedNanos() {
-    return Math.exp(logLatency / 1_000.0 / answers);
+  void write(ByteWriter out) {
+    out.varint(SIZE);
+    Arrays.stream(counts).forEach(out::varint);
   }
 
-  long typicalMillis() {
-    return Math.round((paddedNanos() - FLOOR_NANOS) / 1e6);
+  static Tally read(ByteReader in) {
+    List<Long> sent = Lists.read(in, in::varint);
+    return of(i -> i < sent.size() ? sent.get(i) : 0);
   }
 
-  Report report() {
-    return Report.of("answers", answers).with("failures", failures).with("logLatency", logLatency);
+  @Override
+  public boolean equals(Object other) {
+    return other instanceof Tally tally && Arrays.equals(counts, tally.counts);
+  }
+
+  @Override
+  public int hashCode() {
+    return Arrays.hashCode(counts);
   }
 }

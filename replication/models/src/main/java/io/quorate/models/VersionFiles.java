@@ -3,9 +3,7 @@ package io.quorate.models;
 import io.quorate.consensus.raft.Read;
 import io.quorate.core.Environment;
 import io.quorate.core.RefusedException;
-import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
-import io.quorate.core.codec.Codec;
 import io.quorate.core.storage.Storage;
 import io.quorate.replication.checkpoint.CheckpointId;
 import io.quorate.replication.checkpoint.CheckpointInfo;
@@ -18,15 +16,11 @@ import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -34,27 +28,26 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
-import java.util.stream.Collectors;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The files of all versions. Each version is one checkpoint, in which the shard {@code N} is the
- * file that the metadata {@code file.N} names. A loader gets a verified copy with the original
- * names. Owned by the scope.
+ * The durable files of all versions, which only members keep. Each version is one checkpoint. Owned
+ * by the scope.
  */
 final class VersionFiles {
   private static final Logger log = LoggerFactory.getLogger(ModelRegistry.class);
 
-  /** Has only copies, so it is emptied at each start. */
-  private static final String WORK = "quorate-models-work";
+  /** Has the files of running publications, so it is emptied at each start. */
+  private static final String INCOMING = LocalFiles.WORK + "/incoming";
 
   /** The time for a publication or a restore to name its files in the catalog. */
   private static final long UNNAMED_NANOS = 3_600_000_000_000L;
 
   private final Scope scope;
+  private final LocalFiles local;
   private final Storage storage;
   private final Executor disk;
   private final Executor uploads;
@@ -68,20 +61,22 @@ final class VersionFiles {
   private long stagings;
   private CompletableFuture<?> sweep = CompletableFuture.allOf();
 
-  VersionFiles(
-      Environment environment,
-      Scope scope,
-      NodeTimer timer,
-      CheckpointStore checkpoints,
-      Catalog catalog) {
-    this.uploads = timer.executor();
-    this.scope = scope;
+  /**
+   * The latest save. Saves follow each other, since the checkpoint store takes only a few at once.
+   */
+  private CompletableFuture<?> lastSave = CompletableFuture.allOf();
+
+  VersionFiles(Host host, LocalFiles local, CheckpointStore checkpoints, Catalog catalog) {
+    Environment environment = host.environment();
+    this.uploads = host.timer().executor();
+    this.scope = host.scope();
+    this.local = local;
     this.storage = environment.storage();
-    this.disk = environment.blockingExecutor(WORK);
+    this.disk = environment.blockingExecutor(LocalFiles.WORK);
     this.checkpoints = checkpoints;
     this.catalog = catalog;
     this.random = environment.random("publications");
-    deleteSoon(WORK);
+    deleteSoon(INCOMING);
   }
 
   /** Stores the files on several nodes, and then adds the version to the catalog. */
@@ -97,34 +92,19 @@ final class VersionFiles {
               metadata.put("file." + shards.size(), file);
               shards.put(String.valueOf(shards.size()), source);
             });
-    return checkpoints
-        .save(0, metadata, shards, SaveProgress.NONE)
+    CompletableFuture<CheckpointInfo> saved =
+        lastSave.thenComposeAsync(
+            turn -> checkpoints.save(0, metadata, shards, SaveProgress.NONE), scope);
+    lastSave = saved.exceptionally(reportedBelow -> null);
+    return saved
         .thenCompose(
             info ->
                 catalog.add(
-                    name, version, new Catalog.Content(digestOf(info), info.id(), false), keep))
+                    name,
+                    version,
+                    new Catalog.Content(Manifest.of(info).digest(), info.id(), false),
+                    keep))
         .thenRun(() -> log.info("model published name={} version={}", name, version));
-  }
-
-  /** The name of a single file is no part of the content. */
-  private static String digestOf(CheckpointInfo info) {
-    if (info.shards().size() == 1) {
-      return info.shards().get(0).sha256();
-    }
-    String list =
-        info.shards().stream()
-            .map(shard -> shard.sha256() + " " + fileOf(info, shard.name()))
-            .collect(Collectors.joining("\n"));
-    try {
-      return HexFormat.of()
-          .formatHex(MessageDigest.getInstance("SHA-256").digest(Codec.STRING.encode(list)));
-    } catch (NoSuchAlgorithmException e) {
-      throw new AssertionError("every JVM has SHA-256", e);
-    }
-  }
-
-  private static String fileOf(CheckpointInfo info, String shard) {
-    return info.metadata().get("file." + shard);
   }
 
   /** Copies files into a folder of this node's storage, and completes with their names. */
@@ -134,7 +114,7 @@ final class VersionFiles {
 
   /** Publishes files that can be read only once, in their own order, or only asynchronously. */
   CompletableFuture<Void> publish(String name, String version, Staging staging, int keep) {
-    String folder = WORK + "/incoming/" + stagings++;
+    String folder = INCOMING + "/" + stagings++;
     return deleteAll(folder)
         .thenCompose(empty -> staging.into(folder))
         .thenComposeAsync(
@@ -183,45 +163,28 @@ final class VersionFiles {
     return names;
   }
 
-  /** Brings a version to this node, or repairs this node's copy. */
-  CompletableFuture<CheckpointInfo> fetch(String name, String version, CheckpointId id) {
+  /** Completes with true if this node has the checkpoint. */
+  CompletableFuture<Boolean> has(CheckpointId id) {
+    return checkpoints.list().thenApply(all -> all.stream().anyMatch(info -> info.id().equals(id)));
+  }
+
+  /** Fetches or repairs the checkpoint of {@code NAME/VERSION}, and makes the copy for a loader. */
+  CompletableFuture<Manifest> extract(String files, CheckpointId id) {
+    String folder = LocalFiles.folderOf(files);
     return checkpoints
         .fetch(id)
-        .thenApply(
+        .thenCompose(
             info -> {
               String job = info.metadata().get("job");
-              if (!(job + "/").startsWith(name + "/" + version + "/")) {
+              if (!(job + "/").startsWith(files + "/")) {
                 throw new RefusedException("checkpoint " + id + " has the files of " + job);
               }
-              return info;
+              return deleteAll(folder)
+                  .thenCompose(
+                      empty ->
+                          extract(checkpoints, info, folder, shard -> Manifest.fileOf(info, shard)))
+                  .thenApply(names -> Manifest.of(info));
             });
-  }
-
-  /** Makes the copy for a loader. */
-  CompletableFuture<ModelFiles> open(String name, String version, CheckpointInfo info) {
-    String folder = folderOf(name, version);
-    SortedMap<String, Long> sizes = new TreeMap<>();
-    info.shards().forEach(shard -> sizes.put(fileOf(info, shard.name()), shard.bytes()));
-    return deleteAll(folder)
-        .thenCompose(empty -> extract(checkpoints, info, folder, shard -> fileOf(info, shard)))
-        .thenApply(names -> new ModelFiles(storage, folder, name, version, sizes));
-  }
-
-  /** Deletes the copy of {@link #open}. */
-  void close(String name, String version) {
-    deleteSoon(folderOf(name, version));
-  }
-
-  /** Removes the folder of {@link #open} from a loader's message, to leave room for the cause. */
-  String withoutFolder(String message, String name, String version) {
-    return storage
-        .locate(folderOf(name, version))
-        .map(folder -> message.replace(folder + folder.getFileSystem().getSeparator(), ""))
-        .orElse(message);
-  }
-
-  private static String folderOf(String name, String version) {
-    return WORK + "/open/" + name + "/" + version;
   }
 
   private CompletableFuture<List<String>> extract(
@@ -259,16 +222,7 @@ final class VersionFiles {
   }
 
   private void deleteSoon(String folder) {
-    scope.then(
-        deleteAll(folder),
-        (done, failure) -> {
-          if (failure != null && !scope.isClosed()) {
-            log.warn(
-                "copies of models not deleted folder={} reason={}",
-                folder,
-                Failures.reason(failure));
-          }
-        });
+    local.tidy(() -> StorageStreams.deleteAll(storage, folder));
   }
 
   /**

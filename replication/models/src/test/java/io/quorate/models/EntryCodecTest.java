@@ -28,9 +28,10 @@ class EntryCodecTest {
             Map.of("2", FILES),
             Optional.of("1"),
             Optional.empty(),
-            Optional.of(new Release(7, "2", plan, true, false, 2)),
+            Optional.of(new Release(7, "2", plan, true, false, 2, Wave.ALL)),
             7,
-            List.of(new ModelEntry.Event(0, ModelEntry.Kind.ROLLED_BACK, "3", "x")));
+            List.of(new ModelEntry.Event(0, ModelEntry.Kind.ROLLED_BACK, "3", "x")),
+            Optional.empty());
     String two = HexFormat.of().formatHex(new ByteWriter().float64(2).toByteArray());
     String golden =
         "01016d01310007"

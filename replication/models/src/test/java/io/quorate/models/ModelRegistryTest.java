@@ -100,7 +100,7 @@ class ModelRegistryTest {
       }
       assertThat(reasons.get("broken")).contains("loaded on 0 of 3", "not a model");
       assertThat(reasons.get("slow")).contains("its answers take");
-      assertThat(all.answers).containsOnlyKeys("one", "flaky", "slow");
+      assertThat(all.answers).containsKey("one").doesNotContainKeys("failed", "NaN", "slow");
       all.run(7);
       assertThat(all.status("c").loaded()).containsExactly("one");
     }
@@ -262,6 +262,10 @@ class ModelRegistryTest {
     try (Replicas all = Replicas.of("a", "b", "c")) {
       all.release("one");
       all.running().forEach(name -> all.node(name).disk().flipBit(all.shards(name).get(0), 1));
+      all.running()
+          .forEach(
+              name ->
+                  all.node(name).disk().flipBit(LocalFiles.folderOf("ranker/one/model.bin"), 1));
       all.node("b").crash();
       all.node("b").restart();
       all.run(5);

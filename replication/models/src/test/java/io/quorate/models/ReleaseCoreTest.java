@@ -3,96 +3,229 @@ package io.quorate.models;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.admin.Report;
+import io.quorate.core.transport.Address;
+import io.quorate.models.ReplicaState.Stage;
+import io.quorate.models.Tally.Count;
+import io.quorate.replication.checkpoint.CheckpointId;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.SortedMap;
+import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ReleaseCoreTest {
   private static final long SECOND = 1_000_000_000L;
-  private static final Release LOADING =
-      new Release(1, "2", ReleaseOptions.defaults(), false, true, 0);
-  private static final Release CANARY = LOADING.at(5);
+  private static final CheckpointId FILES = new CheckpointId(1, NodeId.of("a"));
+  private static final ModelEntry LOADING =
+      ModelEntry.empty("m")
+          .published("1", FILES, 5, 0)
+          .published("2", FILES, 5, 0)
+          .releasing("1", ReleaseOptions.defaults(), false)
+          .advanced(0)
+          .releasing("2", ReleaseOptions.defaults(), false);
+  private static final ModelEntry CANARY = LOADING.advanced(0);
+  private static final ModelEntry PROBATION = CANARY.advanced(0).advanced(0).advanced(0);
+  private static final TrialId TRIAL = LOADING.candidateTrial().orElseThrow();
 
-  private final ReleaseCore core = new ReleaseCore();
+  private final Roster roster = new Roster(-600 * SECOND);
+  private final Map<Integer, ReplicaState> replicas = new TreeMap<>();
+  private final Map<Integer, Long> restarts = new TreeMap<>();
+  private ReleaseCore core;
+  private long second;
 
-  private static SortedMap<NodeId, Report> replicas(int count, IntFunction<Report> report) {
-    SortedMap<NodeId, Report> all = new TreeMap<>();
-    IntStream.range(0, count)
-        .forEach(i -> all.put(NodeId.of("n" + i), report.apply(i).with("release", 1)));
-    return all;
+  private void set(int replica, Stage stage, boolean active, Tally tally) {
+    ReplicaState.OfTrial trial =
+        new ReplicaState.OfTrial(TRIAL, stage, "", active, tally, List.of());
+    ReplicaState.OfModel model = new ReplicaState.OfModel(true, "1", false, "", List.of(trial));
+    replicas.put(
+        replica,
+        new ReplicaState(
+            "zone" + replica % 3,
+            new Address("n" + replica, 1),
+            "",
+            List.of(),
+            List.of(),
+            new TreeMap<>(Map.of("m", model))));
   }
 
-  private static Report calls(long ofMain, long mainFailures, long answers, long failures) {
-    return Report.of("mainCalls", new Tally(ofMain, mainFailures, 0).report())
-        .with("candidateCalls", new Tally(answers, failures, 0).report());
+  private void all(int count, IntFunction<Tally> tally) {
+    IntStream.range(0, count).forEach(i -> set(i, Stage.LOADED, true, tally.apply(i)));
+  }
+
+  private static Tally pairs(long count, long failedAlone, long stableFailedAlone) {
+    return Tally.NONE
+        .plus(Count.CALLS, count)
+        .plus(Count.PAIRS, count)
+        .plus(Count.FAILED_ALONE, failedAlone)
+        .plus(Count.STABLE_FAILED_ALONE, stableFailedAlone);
+  }
+
+  /**
+   * Lets the replicas report each second, and returns the first decision that is no wait, or the
+   * last one.
+   */
+  private Decision run(ModelEntry entry, int seconds) {
+    Decision decision;
+    long end = second + seconds;
+    do {
+      roster.tick(second++ * SECOND);
+      replicas.forEach(
+          (i, state) ->
+              roster.renew(
+                  NodeId.of("n" + i),
+                  i + 10_000 * restarts.getOrDefault(i, 0L),
+                  Optional.of(state)));
+      core = core == null ? new ReleaseCore("m", TRIAL, NodeId.of("a"), roster) : core;
+      decision = core.decide(entry, roster);
+    } while (second < end && decision instanceof Decision.Wait);
+    return decision;
+  }
+
+  private static ModelEntry in(Wave wave) {
+    return LOADING.withRelease(
+        LOADING.release().orElseThrow().with(ReleaseOptions.defaults(), wave));
   }
 
   @Test
   void failures_that_no_replica_could_judge_alone_add_up() {
-    assertThat(new ReleaseCore().decide(CANARY, replicas(1, i -> calls(19, 0, 0, 1)), 0))
-        .isInstanceOf(ReleaseCore.Wait.class);
-    assertThat(
-            core.decide(
-                CANARY,
-                replicas(200, i -> i % 20 == 0 ? calls(19, 0, 0, 1) : calls(19, 0, 1, 0)),
-                0))
+    all(1, i -> pairs(20, 1, 0));
+    assertThat(run(CANARY, 1)).isInstanceOf(Decision.Wait.class);
+    all(200, i -> pairs(20, i % 10 == 0 ? 1 : 0, 0));
+    assertThat(run(CANARY, 1))
         .isEqualTo(
-            new ReleaseCore.RollBack(
-                "10 of 200 calls failed, against 0 of 3800 of the main version"));
+            new Decision.RollBack(
+                "20 of 4000 calls failed, against 0 of 4000 of the stable version"));
   }
 
   @Test
   void a_version_that_fails_as_often_as_the_main_one_advances_after_the_step_time() {
-    SortedMap<NodeId, Report> reports = replicas(10, i -> calls(380, 20, 19, 1));
-    assertThat(core.decide(CANARY, reports, 0)).isInstanceOf(ReleaseCore.Wait.class);
-    assertThat(core.decide(CANARY, reports, 10 * SECOND)).isInstanceOf(ReleaseCore.Advance.class);
+    all(10, i -> pairs(400, 20, 20).plus(Count.FAILED_BOTH, 100));
+    assertThat(run(CANARY, 10)).isInstanceOf(Decision.Wait.class);
+    assertThat(run(CANARY, 1)).isInstanceOf(Decision.Advance.class);
   }
 
   @Test
   void a_step_awaits_its_calls_while_the_model_is_in_use_but_not_for_ever() {
-    for (int second = 0; second < 600; second += 5) {
-      int calls = second;
-      assertThat(core.decide(CANARY, replicas(1, i -> calls(calls, 0, 1, 0)), second * SECOND))
-          .isInstanceOf(ReleaseCore.Wait.class);
+    while (second < 600) {
+      all(1, i -> Tally.NONE.plus(Count.PAIRS, second + 1));
+      assertThat(run(CANARY, 5)).isInstanceOf(Decision.Wait.class);
     }
-    assertThat(core.decide(CANARY, replicas(1, i -> calls(600, 0, 1, 0)), 600 * SECOND))
-        .isInstanceOf(ReleaseCore.Advance.class);
+    assertThat(run(CANARY, 1)).isInstanceOf(Decision.Advance.class);
   }
 
   @Test
   void a_rarely_called_version_that_fails_most_calls_gets_no_further_users() {
-    SortedMap<NodeId, Report> reports = replicas(1, i -> calls(30, 0, 0, 2));
-    for (int second = 0; second < 600; second += 5) {
-      assertThat(core.decide(CANARY, reports, second * SECOND))
-          .isInstanceOf(ReleaseCore.Wait.class);
-    }
-    assertThat(core.decide(CANARY, reports, 600 * SECOND))
+    all(1, i -> pairs(2, 2, 0));
+    assertThat(run(CANARY, 600)).isInstanceOf(Decision.Wait.class);
+    assertThat(run(CANARY, 1))
         .isEqualTo(
-            new ReleaseCore.RollBack("2 of 2 calls failed, against 0 of 30 of the main version"));
+            new Decision.RollBack("2 of 2 calls failed, against 0 of 2 of the stable version"));
   }
 
   @Test
   void users_wait_for_a_replica_that_is_loading_but_not_for_ever() {
-    SortedMap<NodeId, Report> reports =
-        replicas(3, i -> Report.of("loaded", i == 0 ? List.of() : List.of("2")));
-    assertThat(core.decide(LOADING, reports, 0))
-        .isEqualTo(new ReleaseCore.Wait("loaded on 2 of 3 replicas"));
-    assertThat(core.decide(LOADING, reports, 600 * SECOND)).isInstanceOf(ReleaseCore.Advance.class);
+    all(3, i -> Tally.NONE);
+    set(0, Stage.PENDING, true, Tally.NONE);
+    assertThat(run(in(Wave.ALL), 600)).isEqualTo(new Decision.Wait("loaded on 2 of 3 replicas"));
+    assertThat(run(in(Wave.ALL), 1)).isInstanceOf(Decision.Advance.class);
   }
 
   @Test
   void the_calls_before_the_restart_of_a_replica_still_count() {
-    assertThat(core.decide(CANARY, replicas(1, i -> calls(1_900, 0, 97, 3)), 0))
-        .isInstanceOf(ReleaseCore.Wait.class);
-    core.decide(CANARY, replicas(1, i -> calls(0, 0, 0, 0)), SECOND);
-
-    assertThat(core.decide(CANARY, replicas(1, i -> calls(1_900, 0, 97, 3)), 2 * SECOND))
+    all(1, i -> pairs(100, 8, 0));
+    assertThat(run(CANARY, 1)).isInstanceOf(Decision.Wait.class);
+    restarts.put(0, 1L);
+    assertThat(run(CANARY, 1))
         .isEqualTo(
-            new ReleaseCore.RollBack(
-                "6 of 200 calls failed, against 0 of 3800 of the main version"));
+            new Decision.RollBack(
+                "16 of 200 calls failed, against 0 of 200 of the stable version"));
+  }
+
+  @Test
+  void waves_begin_with_one_replica_and_add_at_most_a_quarter() {
+    all(1_000, i -> Tally.NONE);
+    List<Long> sizes = new ArrayList<>();
+    Decision decision = run(LOADING, 1);
+    while (decision instanceof Decision.Widen next) {
+      sizes.add(
+          roster.running().stream()
+              .filter(lease -> next.wave().admits(lease.node, lease.process, "2"))
+              .count());
+      decision = run(in(next.wave()), 1);
+    }
+    assertThat(sizes).containsExactly(1L, 10L, 100L, 250L, 500L, 750L, 1_000L);
+    assertThat(decision).isInstanceOf(Decision.Advance.class);
+  }
+
+  @Test
+  void pilots_that_a_new_driver_never_hears_of_have_crashed() {
+    all(3, i -> Tally.NONE);
+    Wave lost =
+        new Wave(
+            List.of(new Wave.Pilot(NodeId.of("x"), 77), new Wave.Pilot(NodeId.of("y"), 78)), 0);
+    assertThat(run(in(lost), 1))
+        .isEqualTo(new Decision.RollBack("2 processes ended while they ran it, such as on x"));
+  }
+
+  @Test
+  void calls_end_a_probation_and_silence_never_does() {
+    all(3, i -> Tally.NONE);
+    assertThat(run(PROBATION, 20_000)).isEqualTo(new Decision.Wait("0 of 10000 calls answered"));
+    all(3, i -> pairs(3_333, 0, 0));
+    assertThat(run(PROBATION, 1)).isInstanceOf(Decision.Tried.class);
+    all(3, i -> pairs(3_334, 0, 0));
+    assertThat(run(PROBATION, 1)).isInstanceOf(Decision.Pass.class);
+  }
+
+  @Test
+  void recent_slowness_counts_after_a_long_good_time() {
+    Tally good = pairs(1_000_000, 0, 0).plus(Count.TIMED, 1_000_000);
+    ModelEntry tried = PROBATION.withProbation(PROBATION.probation().map(Probation::asTried));
+    for (int window = 1; window <= 2; window++) {
+      int more = 2_000 * window;
+      all(1, i -> good.plus(Count.PAIRS, more));
+      assertThat(run(tried, 1)).isInstanceOf(Decision.Wait.class);
+    }
+    all(1, i -> good.plus(Count.PAIRS, 6_000).plus(Count.TIMED, 2_000).plus(Count.SLOWER, 80));
+    assertThat(run(tried, 1).toString()).contains("its answers take", "80 of 2000 inputs");
+  }
+
+  @Test
+  void one_sick_machine_is_no_reason_for_a_rollback_but_a_second_one_is() {
+    all(9, i -> Tally.NONE);
+    for (long crash = 0; crash < 5; crash++) {
+      restarts.put(0, crash);
+      assertThat(run(PROBATION, 20)).isInstanceOf(Decision.Wait.class);
+    }
+    replicas.remove(1);
+    assertThat(run(PROBATION, 20).toString()).contains("5 processes ended");
+  }
+
+  @Test
+  void an_outage_of_a_zone_and_crashes_of_idle_replicas_are_not_held_against_the_version() {
+    all(30, i -> Tally.NONE);
+    set(1, Stage.LOADED, false, Tally.NONE);
+    set(2, Stage.LOADED, false, Tally.NONE);
+    run(PROBATION, 5);
+    replicas.keySet().removeIf(i -> i < 3 || i % 3 == 0);
+    assertThat(run(PROBATION, 60)).isInstanceOf(Decision.Wait.class);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void crashes_count_only_beyond_the_rate_of_the_other_replicas(boolean othersCrash) {
+    IntStream.range(0, 100).forEach(i -> set(i, Stage.LOADED, i < 30, Tally.NONE));
+    for (int i = 90; i < 100; i++) {
+      run(PROBATION, 20);
+      restarts.put(i, othersCrash ? 1L : 0L);
+    }
+    restarts.putAll(Map.of(0, 1L, 1, 1L));
+    assertThat(run(PROBATION, 1))
+        .isInstanceOf(othersCrash ? Decision.Wait.class : Decision.RollBack.class);
   }
 }

@@ -1,7 +1,10 @@
 package io.quorate.models;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
@@ -12,6 +15,7 @@ import io.quorate.core.sim.SimulationOptions;
 import io.quorate.replication.checkpoint.ShardSource;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.serving.Model;
+import io.quorate.resilience.serving.Signature;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -21,12 +25,17 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import java.util.function.ToLongFunction;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * A simulated cluster with a registry on each node. A name such as eu-1 has a zone. The file of a
@@ -35,8 +44,39 @@ import java.util.stream.Collectors;
 final class Replicas implements AutoCloseable {
   static final Duration LIMIT = Duration.ofMinutes(20);
   static final String MODEL = "ranker";
+  static final List<String> MEMBERS = List.of("ap-member", "eu-member", "us-member");
 
-  private record Service(Cluster cluster, ModelRegistry<Integer, String> registry) {}
+  /** The DNS name of the remote replicas. */
+  static final String PEERS = "replicas";
+
+  /** A remote replica has no cluster. */
+  private record Service(
+      Optional<Cluster> cluster,
+      ModelRegistry<Integer, String> registry,
+      CompletableFuture<Void> ready) {}
+
+  /** Code that runs in a model, for each input. */
+  interface Behaviour {
+    void run(String node, String word, int input);
+  }
+
+  Behaviour onCall = (node, word, input) -> {};
+  Function<String, Optional<Signature>> signatures = word -> Optional.empty();
+
+  /** The memory that a model states; 0 for none. */
+  ToLongFunction<String> memory = word -> 0;
+
+  /** True while the callers pause. */
+  boolean paused;
+
+  /** The processes that a model has ended. */
+  int crashes;
+
+  /** The nodes to which {@link #traffic} goes while they are ready. */
+  private final List<String> targets = new ArrayList<>();
+
+  private final Set<String> dying = new TreeSet<>();
+  private int joined;
 
   final Simulation sim;
 
@@ -46,10 +86,10 @@ final class Replicas implements AutoCloseable {
   /** The answers that callers have received, and {@code failed}, with their numbers. */
   final Map<String, Integer> answers = new TreeMap<>();
 
-  private final String founders;
+  final String founders;
   private final RegistryOptions options;
   private final Map<String, SimNode<Service>> nodes = new TreeMap<>();
-  private final RandomGenerator random;
+  final RandomGenerator random;
 
   Replicas(long seed, List<String> names, RegistryOptions options) {
     this.sim =
@@ -74,23 +114,113 @@ final class Replicas implements AutoCloseable {
   }
 
   void start(String name) {
+    start(
+        name,
+        environment -> {
+          Cluster cluster = Cluster.open(environment, ClusterOptions.of(entry(name), founders));
+          var registry =
+              ModelRegistry.open(cluster, files -> load(name, files), options, Replicas::isNumber);
+          return new Service(Optional.of(cluster), registry, registry.ready());
+        });
+  }
+
+  private static boolean isNumber(String answer) {
+    return !answer.equals("NaN");
+  }
+
+  private void start(String name, Function<Environment, Service> boot) {
     if (name.contains("-")) {
       sim.network().zone(name.split("-")[0], NodeId.of(name));
     }
-    nodes.put(
-        name,
-        sim.node(
-            NodeId.of(name),
-            environment -> {
-              Cluster cluster = Cluster.open(environment, ClusterOptions.of(entry(name), founders));
-              return new Service(
-                  cluster,
-                  ModelRegistry.open(
-                      cluster,
-                      files -> load(name, files),
-                      options,
-                      answer -> !answer.equals("NaN")));
-            }));
+    nodes.put(name, sim.node(NodeId.of(name), boot::apply));
+    targets.add(name);
+  }
+
+  /** Three members in three zones that serve no model, with remote replicas. */
+  static Replicas fleet(long seed, int count) {
+    Replicas all =
+        new Replicas(seed, MEMBERS, RegistryOptions.defaults().withServed(name -> false));
+    all.join(count);
+    return all;
+  }
+
+  /** Starts remote replicas with new names, in the zones of the {@link #MEMBERS}. */
+  List<String> join(int count) {
+    ReplicaOptions remote =
+        ReplicaOptions.of(founders)
+            .withPeers(PEERS + ":" + SimNode.addressOf(NodeId.of("a")).port());
+    List<String> names =
+        Stream.generate(() -> MEMBERS.get(joined % 3).replace("member", "pod" + joined++))
+            .limit(count)
+            .toList();
+    for (String name : names) {
+      start(
+          name,
+          environment -> {
+            var registry =
+                ModelRegistry.remote(
+                    environment,
+                    remote,
+                    files -> load(name, files),
+                    options.withServed(any -> true),
+                    Replicas::isNumber);
+            registry.advertise(name);
+            return new Service(Optional.empty(), registry, registry.ready());
+          });
+      node(name).closeGradually();
+    }
+    return names;
+  }
+
+  /** The remote replicas that have not been retired. */
+  List<String> pods() {
+    return targets.stream().filter(name -> name.contains("-pod")).toList();
+  }
+
+  /** Stops a remote replica as an autoscaler does. */
+  void retire(String name) {
+    targets.remove(name);
+    on(name).drain().thenRun(() -> sim.at(Duration.ofMillis(1), node(name)::stop));
+  }
+
+  boolean isReady(String name) {
+    return node(name).isRunning()
+        && nodes.get(name).service().ready().isDone()
+        && on(name).versionOf(MODEL, "").isPresent();
+  }
+
+  /**
+   * Ends a process from within a model. A supervisor restarts a member, and replaces a remote
+   * replica.
+   */
+  void die(String name) {
+    if (dying.add(name)) {
+      crashes++;
+      sim.at(Duration.ofMillis(1), node(name)::kill);
+      sim.at(
+          Duration.ofSeconds(1),
+          () -> {
+            dying.remove(name);
+            if (!name.contains("-pod")) {
+              node(name).restart();
+            } else if (targets.remove(name)) {
+              join(1);
+            }
+          });
+    }
+    sim.takeTime(Duration.ofSeconds(3));
+  }
+
+  /**
+   * Runs until {@code condition} holds, which is checked four times a second; returns the seconds.
+   */
+  double until(BooleanSupplier condition) {
+    int steps = 0;
+    for (; !condition.getAsBoolean(); steps++) {
+      assertThat(steps).as("quarters of a second").isLessThan(4_800);
+      sim.run(Duration.ofMillis(250));
+    }
+    return steps / 4.0;
   }
 
   private Model<Integer, String> load(String node, ModelFiles files) throws IOException {
@@ -99,26 +229,43 @@ final class Replicas implements AutoCloseable {
       word = new String(in.readNBytes(16), StandardCharsets.ISO_8859_1).split(" ")[0];
     }
     if (word.equals("fatal")) {
-      // As a native library that runs out of memory, under a supervisor.
-      sim.at(Duration.ofMillis(1), node(node)::kill);
-      sim.at(Duration.ofSeconds(1), node(node)::restart);
-    }
-    if (word.equals("fatal") || word.equals("vast")) {
+      die(node);
+    } else if (word.equals("vast")) {
       sim.takeTime(Duration.ofSeconds(3));
     }
     if (word.equals("broken") || unable.contains(node)) {
       throw new IOException("not a model");
     }
-    return inputs -> {
-      if (word.equals("slow")) {
-        sim.takeTime(Duration.ofMillis(40));
-      } else if (word.equals("flaky") && inputs.stream().anyMatch(input -> input % 20 == 0)) {
-        throw new IllegalStateException("one input in twenty fails");
-      } else if (word.equals("picky")) {
-        throw new IllegalArgumentException("the input has another shape");
+    return new Model<>() {
+      @Override
+      public List<String> predict(List<Integer> inputs) {
+        return compute(node, word, inputs);
       }
-      return Collections.nCopies(inputs.size(), word);
+
+      @Override
+      public Optional<Signature> signature() {
+        return signatures.apply(word);
+      }
+
+      @Override
+      public long bytes() {
+        return memory.applyAsLong(word);
+      }
     };
+  }
+
+  private List<String> compute(String node, String word, List<Integer> inputs) {
+    inputs.forEach(input -> onCall.run(node, word, input));
+    if (word.equals("deadly")) {
+      die(node);
+    } else if (word.equals("slow")) {
+      sim.takeTime(Duration.ofMillis(40));
+    } else if (word.equals("flaky") && inputs.stream().anyMatch(input -> input % 20 == 0)) {
+      throw new IllegalStateException("one input in twenty fails");
+    } else if (word.equals("picky")) {
+      throw new IllegalArgumentException("the input has another shape");
+    }
+    return Collections.nCopies(inputs.size(), word);
   }
 
   static Map<String, ShardSource> content(String word, int bytes) {
@@ -138,7 +285,11 @@ final class Replicas implements AutoCloseable {
   }
 
   ModelRegistry<Integer, String> first() {
-    return on(running().get(0));
+    return on(
+        nodes.keySet().stream()
+            .filter(name -> !name.contains("-pod") && node(name).isRunning())
+            .findFirst()
+            .orElseThrow());
   }
 
   List<String> running() {
@@ -150,7 +301,7 @@ final class Replicas implements AutoCloseable {
   }
 
   Cluster cluster(String name) {
-    return nodes.get(name).service().cluster();
+    return nodes.get(name).service().cluster().orElseThrow();
   }
 
   ModelRegistry<Integer, String> on(String name) {
@@ -172,13 +323,12 @@ final class Replicas implements AutoCloseable {
   }
 
   /** From now on, random users call random running nodes that serve the model. */
-  void traffic(int callsPerSecond) {
-    List<String> names = List.copyOf(nodes.keySet());
+  void traffic(double callsPerSecond) {
     sim.every(
-        Duration.ofSeconds(1).dividedBy(callsPerSecond),
+        Duration.ofNanos((long) (1e9 / callsPerSecond)),
         () -> {
-          String name = names.get(random.nextInt(names.size()));
-          if (node(name).isRunning() && on(name).versionOf(MODEL, "").isPresent()) {
+          String name = targets.get(random.nextInt(targets.size()));
+          if (!paused && isReady(name)) {
             call(name, "user " + random.nextInt(100_000))
                 .whenComplete(
                     (word, failure) ->

@@ -1,0 +1,22 @@
+package io.quorate.models;
+
+/** The next move of a trial. */
+sealed interface Decision {
+  /** Changes nothing. */
+  record Wait(String progress) implements Decision {}
+
+  /** Lets other replicas load the candidate. */
+  record Widen(Wave wave) implements Decision {}
+
+  /** Gives the candidate its next share of the users. */
+  record Advance() implements Decision {}
+
+  /** Records that a version on probation has answered calls. */
+  record Tried() implements Decision {}
+
+  /** Ends the probation. */
+  record Pass() implements Decision {}
+
+  /** Takes all users away from the version. */
+  record RollBack(String reason) implements Decision {}
+}

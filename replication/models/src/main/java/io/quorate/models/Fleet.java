@@ -1,0 +1,167 @@
+package io.quorate.models;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.admin.Report;
+import io.quorate.core.cluster.ListedNode;
+import io.quorate.core.transport.Address;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+
+/**
+ * Answers the replicas and their callers during one term of the driver. A heartbeat is held until
+ * there is news for its replica, so a change reaches all replicas within a round trip. Owned by the
+ * scope.
+ */
+final class Fleet {
+  /** The longest time for which a heartbeat is held. */
+  static final long HOLD_NANOS = 2_000_000_000L;
+
+  /** Limits the heartbeats during a release to 500 a second. */
+  private static final long NANOS_PER_REPLICA = 2_000_000L;
+
+  /** The replicas that one caller gets. */
+  private static final int SUBSET = 20;
+
+  private static final int CONTACTS = 5;
+
+  private record Held(Optional<Message.Cursor> cursor, CompletableFuture<Message> answer) {}
+
+  private final CatalogCopy copy;
+  private final Roster roster;
+  private final Sources sources = new Sources();
+  private final Map<Roster.Lease, Held> held = new LinkedHashMap<>();
+  private List<Address> contacts = List.of();
+
+  Fleet(CatalogCopy copy, long nowNanos) {
+    this.copy = copy;
+    this.roster = new Roster(nowNanos);
+  }
+
+  Roster roster() {
+    return roster;
+  }
+
+  void useMembers(List<ListedNode> members) {
+    roster.useMembers(members.stream().map(ListedNode::id).collect(Collectors.toSet()));
+    contacts =
+        members.stream().flatMap(member -> member.address().stream()).limit(CONTACTS).toList();
+  }
+
+  CompletableFuture<Message> answer(NodeId from, Message request) {
+    if (request instanceof Message.Heartbeat beat) {
+      return hold(from, beat);
+    } else if (request instanceof Message.Resolve resolve) {
+      return CompletableFuture.completedFuture(targets(from, resolve));
+    } else if (request instanceof Message.Leave leave) {
+      roster.leave(from, leave.process());
+      return CompletableFuture.completedFuture(leave);
+    }
+    throw new RefusedException(request.getClass().getSimpleName() + " is no request");
+  }
+
+  private CompletableFuture<Message> hold(NodeId from, Message.Heartbeat beat) {
+    boolean isNew = roster.find(beat.process()).filter(known -> !known.hasCrashed()).isEmpty();
+    Roster.Lease lease = roster.renew(from, beat.process(), beat.state());
+    Held next = new Held(beat.cursor(), new CompletableFuture<>());
+    release(lease, List.of());
+    held.put(lease, next);
+    if (isNew || isBehind(next)) {
+      release(lease, isNew ? contacts : List.of());
+    }
+    return next.answer;
+  }
+
+  private boolean isBehind(Held beat) {
+    return beat.cursor.filter(cursor -> !cursor.equals(copy.cursor())).isPresent();
+  }
+
+  private void release(Roster.Lease lease, List<Address> members) {
+    Held beat = held.remove(lease);
+    if (beat != null) {
+      beat.answer.complete(
+          new Message.Orders(
+              beat.cursor.filter(any -> isBehind(beat)).map(copy::pageAfter),
+              sources.of(lease, roster),
+              members));
+    }
+  }
+
+  private void releaseIf(Predicate<Roster.Lease> isDue) {
+    held.keySet().stream().filter(isDue).toList().forEach(lease -> release(lease, List.of()));
+  }
+
+  void onCatalogChanged() {
+    releaseIf(lease -> isBehind(held.get(lease)));
+  }
+
+  /**
+   * Ends leases, begins transfers, and asks for new heartbeats: more often if {@code isReleasing}.
+   */
+  void tick(long nowNanos, boolean isReleasing) {
+    roster.tick(nowNanos);
+    long holdNanos =
+        isReleasing ? Math.min(HOLD_NANOS, held.size() * NANOS_PER_REPLICA) : HOLD_NANOS;
+    sources.match(roster).forEach(lease -> release(lease, List.of()));
+    releaseIf(lease -> nowNanos - lease.heardNanos >= holdNanos);
+  }
+
+  /** Chooses by rendezvous hashing, so that callers spread evenly and keep their replicas. */
+  private Message.Targets targets(NodeId caller, Message.Resolve resolve) {
+    TreeMap<Double, Message.Target> best = new TreeMap<>();
+    for (Roster.Lease lease : roster.running()) {
+      ReplicaState state = lease.state;
+      if (!state.target().isEmpty()
+          && state.model(resolve.model()).filter(model -> !model.serving().isEmpty()).isPresent()) {
+        double distance = state.zone().equals(resolve.zone()) ? 0 : 1;
+        best.put(
+            distance + Wave.rank(lease.node, caller.value()),
+            new Message.Target(state.target(), state.zone()));
+        if (best.size() > SUBSET) {
+          best.pollLastEntry();
+        }
+      }
+    }
+    return new Message.Targets(roster.isComplete(), List.copyOf(best.values()), contacts);
+  }
+
+  /** Sums up the replicas of a model that are not members, and so are in no survey. */
+  Report report(ModelEntry entry) {
+    String name = entry.name();
+    List<Roster.Lease> clients =
+        roster.running().stream()
+            .filter(
+                lease ->
+                    !roster.isMember(lease.node)
+                        && lease.state.model(name).filter(ReplicaState.OfModel::served).isPresent())
+            .toList();
+    List<String> problems =
+        clients.stream()
+            .filter(lease -> !lease.state.models().get(name).problem().isEmpty())
+            .map(lease -> "On " + lease.node + ", " + lease.state.models().get(name).problem())
+            .toList();
+    return Report.of("replicas", clients.size())
+        .with(
+            "serving",
+            clients.stream()
+                .filter(lease -> entry.isMain(lease.state.models().get(name).serving()))
+                .count())
+        .with("troubled", problems.size())
+        .with("problem", problems.stream().findFirst());
+  }
+
+  void close() {
+    List.copyOf(held.values())
+        .forEach(
+            beat ->
+                beat.answer.completeExceptionally(
+                    new RefusedException("this member is no longer the driver")));
+    held.clear();
+  }
+}

@@ -1,0 +1,30 @@
+package io.quorate.models;
+
+import java.util.OptionalLong;
+
+/** A version that can take calls. Thread-safe. */
+final class LoadedVersion {
+  private static final long RETENTION_NANOS = 600_000_000_000L;
+
+  final Meters meters;
+
+  /** False after a rollback. */
+  volatile boolean isOffered;
+
+  private volatile OptionalLong namedNanos = OptionalLong.empty();
+
+  LoadedVersion(Meters meters) {
+    this.meters = meters;
+  }
+
+  /** Records a caller that asks for this version by name; false if it must not get the version. */
+  boolean retain(long nowNanos) {
+    namedNanos = OptionalLong.of(nowNanos);
+    return isOffered;
+  }
+
+  boolean isRetained(long nowNanos) {
+    OptionalLong last = namedNanos;
+    return isOffered && last.isPresent() && nowNanos - last.getAsLong() < RETENTION_NANOS;
+  }
+}

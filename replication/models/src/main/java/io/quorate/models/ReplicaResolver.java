@@ -1,0 +1,131 @@
+package io.quorate.models;
+
+import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
+import io.quorate.core.RefusedException;
+import io.quorate.core.Registration;
+import io.quorate.core.callback.ClosingStage;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Reply;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.transport.Address;
+import io.quorate.resilience.balance.Replica;
+import io.quorate.resilience.balance.Resolver;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Finds the replicas of a model for a {@link io.quorate.resilience.balance.LoadBalancer}. The
+ * targets are the texts that they have {@linkplain ModelRegistry#advertise advertised}.
+ *
+ * <p>Each caller gets up to 20 ready replicas, those of its own zone first, and renews the list
+ * every second. It keeps its last list while no member answers. Thread-safe.
+ *
+ * @since 0.2.0
+ */
+public final class ReplicaResolver implements Resolver<String>, Lifecycle {
+  private static final long PERIOD_NANOS = 1_000_000_000L;
+
+  private final Environment environment;
+  private final Scope scope;
+  private final DriverClient client;
+  private final Message.Resolve request;
+  private final Registration registration;
+  private final CompletableFuture<Void> found = new CompletableFuture<>();
+  private final CompletableFuture<Void> ended = new CompletableFuture<>();
+  private volatile List<Replica<String>> replicas = List.of();
+  private volatile String problem = "no member has answered yet";
+
+  private ReplicaResolver(Environment environment, List<Address> members, String model) {
+    this.environment = environment;
+    this.scope =
+        new Scope(environment.eventLoop(ModelRegistry.KIND), environment.clock(), "the resolver");
+    this.client = new DriverClient(environment, scope, members);
+    this.request = new Message.Resolve(model, environment.zone().orElse(""));
+    this.registration = ClosingStage.COMPONENTS.add(environment, this::stop);
+  }
+
+  /**
+   * Begins to follow the replicas of {@code model}. The resolver closes with its environment.
+   *
+   * @param environment needs no data directory, but a name that no other process has
+   * @param members addresses of members, as for {@link ReplicaOptions#of}
+   */
+  public static ReplicaResolver open(Environment environment, String members, String model) {
+    Names.require("model", model);
+    ReplicaResolver resolver =
+        new ReplicaResolver(
+            Objects.requireNonNull(environment, "environment"),
+            ReplicaOptions.of(members).members(),
+            model);
+    resolver.scope.later(0, resolver::ask);
+    return resolver;
+  }
+
+  private void ask() {
+    scope.then(
+        client.ask(request).thenApply(Message.Targets.class::cast),
+        (answer, failure) -> {
+          if (failure == null) {
+            use(answer);
+          } else {
+            problem = Failures.reason(failure);
+          }
+          scope.later(failure == null ? PERIOD_NANOS : client.backOff(), this::ask);
+        });
+  }
+
+  /** A new driver knows few replicas at first, and these must not get all calls. */
+  private void use(Message.Targets answer) {
+    problem = "no ready replica advertises it";
+    client.learn(answer.members());
+    if (answer.isComplete() || answer.targets().size() >= replicas.size()) {
+      replicas =
+          answer.targets().stream()
+              .map(each -> Replica.of(each.target()).withZone(each.zone()))
+              .distinct()
+              .toList();
+    }
+    if (!replicas.isEmpty()) {
+      found.complete(null);
+    }
+  }
+
+  /**
+   * Returns the last list, without waiting.
+   *
+   * @throws RefusedException with the reason, if no replica is known
+   */
+  @Override
+  public List<Replica<String>> resolve() {
+    List<Replica<String>> last = replicas;
+    if (last.isEmpty()) {
+      throw new RefusedException("no replica of " + request.model() + " is known: " + problem);
+    }
+    return last;
+  }
+
+  /** Completes once a replica is known. */
+  @Override
+  public CompletableFuture<Void> ready() {
+    return Reply.of(environment, scope.call(() -> found));
+  }
+
+  @Override
+  public CompletableFuture<Void> ended() {
+    return Reply.ofEnd(environment, ended);
+  }
+
+  @Override
+  public void close() {
+    registration.close();
+    stop();
+  }
+
+  private CompletableFuture<Void> stop() {
+    scope.close();
+    ended.complete(null);
+    return ended;
+  }
+}

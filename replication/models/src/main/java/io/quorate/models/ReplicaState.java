@@ -1,0 +1,74 @@
+package io.quorate.models;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.transport.Address;
+import java.util.List;
+import java.util.Optional;
+import java.util.SortedMap;
+
+/**
+ * The state that a replica reports to the driver. An absent text is empty.
+ *
+ * @param address the replica's address for other nodes
+ * @param target its address for callers, while it is ready for them
+ * @param holds the versions whose files it has, as {@code NAME/VERSION}
+ */
+record ReplicaState(
+    String zone,
+    Address address,
+    String target,
+    List<String> holds,
+    List<Want> wants,
+    SortedMap<String, OfModel> models) {
+  /**
+   * A request for a source of files.
+   *
+   * @param ticket is new for each attempt
+   * @param failed the sources that have failed lately
+   */
+  record Want(long ticket, String files, List<NodeId> failed) {}
+
+  /**
+   * One model on the replica.
+   *
+   * @param busy true if the model has had a call in the last seconds
+   */
+  record OfModel(
+      boolean served, String serving, boolean busy, String problem, List<OfTrial> trials) {}
+
+  /** The progress of a version on trial. The order is sent. */
+  enum Stage {
+    PENDING,
+    LOADED,
+    FAILED,
+    INCOMPATIBLE
+  }
+
+  /**
+   * One trial on the replica.
+   *
+   * @param reason explains a stage that is a failure
+   * @param active true if the version's code has run in the last seconds
+   * @param crashes the earlier processes of this node that ended while that code ran
+   */
+  record OfTrial(
+      TrialId id, Stage stage, String reason, boolean active, Tally tally, List<Long> crashes) {}
+
+  Optional<OfModel> model(String name) {
+    return Optional.ofNullable(models.get(name));
+  }
+
+  Optional<OfTrial> trial(String name, TrialId id) {
+    for (OfTrial trial : model(name).map(OfModel::trials).orElse(List.of())) {
+      if (trial.id().equals(id)) {
+        return Optional.of(trial);
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** A replica that does not know the model yet may have to serve it. */
+  boolean mayServe(String name) {
+    return model(name).map(OfModel::served).orElse(true);
+  }
+}

@@ -1,0 +1,86 @@
+package io.quorate.models;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import java.time.Duration;
+
+/**
+ * The waves and the probation of a {@link ModelEntry}. They have a key of their own, so nodes of
+ * {@code 0f55ed9e} still read and change the entry. Parts that such a change has outdated are
+ * ignored.
+ *
+ * <pre>
+ * int8 version, 1
+ * bool, then if there is a release: varint id, options,
+ *   varint count, for each pilot: text node, int64 process; float64 reach
+ * bool, then if there is a probation: varint id, text version, text stable, options, bool tried
+ * options: as in the entry | varint probationCalls | varint probationTime (ns)
+ *   | bool allowsSignatureChange
+ * </pre>
+ */
+final class RolloutCodec {
+  private static final int VERSION = 1;
+
+  private RolloutCodec() {}
+
+  static ByteWriter write(ByteWriter out, ModelEntry entry) {
+    out.int8(VERSION);
+    Lists.write(
+        out,
+        entry.release(),
+        release -> {
+          writeOptions(out.varint(release.id()), release.options());
+          Lists.write(
+              out,
+              release.wave().pilots(),
+              pilot -> out.text(pilot.node().value()).int64(pilot.process()));
+          out.float64(release.wave().reach());
+        });
+    Lists.write(
+        out,
+        entry.probation(),
+        probation -> {
+          probation.trial().write(out);
+          writeOptions(out, probation.options());
+          out.bool(probation.tried());
+        });
+    return out;
+  }
+
+  /** Returns {@code entry} with the parts that {@code in} has. */
+  static ModelEntry read(ByteReader in, ModelEntry entry) {
+    in.expectVersion(VERSION, "rollout of a model");
+    ModelEntry whole = entry;
+    if (in.bool()) {
+      long id = in.varint();
+      ReleaseOptions options = readOptions(in);
+      Wave wave =
+          new Wave(
+              Lists.read(in, () -> new Wave.Pilot(NodeId.of(in.text()), in.int64())), in.float64());
+      whole =
+          entry
+              .release()
+              .filter(release -> release.id() == id)
+              .map(
+                  release ->
+                      entry.withRelease(release.with(options, release.loading() ? wave : Wave.ALL)))
+              .orElse(entry);
+    }
+    return whole.withProbation(
+        Lists.readOptional(in, () -> new Probation(TrialId.read(in), readOptions(in), in.bool())));
+  }
+
+  private static void writeOptions(ByteWriter out, ReleaseOptions options) {
+    EntryCodec.writeOptions(out, options);
+    out.varint(options.probationCalls()).varint(options.probationTime().toNanos());
+    out.bool(options.allowsSignatureChange());
+  }
+
+  private static ReleaseOptions readOptions(ByteReader in) {
+    return EntryCodec.readOptions(in)
+        .withProbation(
+            in.varint(Integer.MAX_VALUE, "probationCalls"), Duration.ofNanos(in.varint()))
+        .withSignatureChange(in.bool());
+  }
+}

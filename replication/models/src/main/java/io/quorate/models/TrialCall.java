@@ -1,0 +1,197 @@
+package io.quorate.models;
+
+import io.quorate.core.callback.Futures;
+import io.quorate.resilience.Deadline;
+import io.quorate.resilience.Verdict;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/**
+ * One call during a trial. If the user has the version on trial and that version fails or is late,
+ * the stable version answers. If the call is a pair, both versions compute it at once. Thread-safe.
+ */
+final class TrialCall<T> {
+  /** Once the caller has its answer, the rest of a pair gets this time, or ten times the call's. */
+  private static final long GRACE_NANOS = 1_000_000_000L;
+
+  /** Computes the call with one version. */
+  interface Version<T> {
+    /** {@code isCopy} is true for a computation that only the trial needs. */
+    CompletableFuture<T> call(boolean isCopy);
+  }
+
+  /** One version's part of the call. Completing its result ends the computation. */
+  private final class Leg {
+    final Version<T> version;
+    final CompletableFuture<T> result = new CompletableFuture<>();
+    final CompletableFuture<Trial.Outcome> outcome = new CompletableFuture<>();
+    final AtomicBoolean isBegun = new AtomicBoolean();
+    volatile long beganNanos = host.scope().nowNanos();
+
+    Leg(Version<T> version) {
+      this.version = version;
+    }
+
+    void begin(boolean isCopy) {
+      if (!result.isDone() && isBegun.compareAndSet(false, true)) {
+        beganNanos = host.scope().nowNanos();
+        CompletableFuture<T> call = Futures.begun(() -> version.call(isCopy));
+        result.whenComplete((value, failure) -> Futures.settle(call, value, failure));
+        call.whenComplete(
+            (value, failure) -> {
+              // Timed first, since completing the result runs the caller's code.
+              outcome.complete(
+                  new Trial.Outcome(Verdict.of(call), host.scope().nowNanos() - beganNanos));
+              Futures.settle(result, value, failure);
+            });
+      }
+    }
+
+    void abandon(Throwable reason) {
+      if (isBegun.compareAndSet(false, true)) {
+        outcome.complete(new Trial.Outcome(Verdict.CANCELLED, 0));
+      }
+      result.completeExceptionally(reason);
+    }
+  }
+
+  private final Host host;
+  private final Trial trial;
+  private final Leg own;
+  private final Leg stable;
+  private final CompletableFuture<T> answer = new CompletableFuture<>();
+
+  TrialCall(Host host, Trial trial, Version<T> own, Version<T> stable) {
+    this.host = host;
+    this.trial = trial;
+    this.own = new Leg(own);
+    this.stable = new Leg(stable);
+  }
+
+  /**
+   * Answers a call.
+   *
+   * @param isTaken true if the user has the version on trial
+   */
+  CompletableFuture<T> answer(boolean isTaken, boolean isCopy, Deadline deadline) {
+    boolean isPair = trial.beginPair(host.scope().nowNanos());
+    if (!isPair && !isTaken) {
+      return stable.version.call(isCopy);
+    }
+    if (isTaken) {
+      preferOwn(isCopy, deadline);
+    } else {
+      Futures.pipe(stable.result, answer);
+    }
+    if (isPair) {
+      pair(isCopy || !isTaken, isCopy || isTaken);
+    } else {
+      abandonWithCaller();
+      beginOwn(isCopy);
+    }
+    return answer;
+  }
+
+  /** Answers on a replica that does not have the stable version. */
+  CompletableFuture<T> answerAlone(boolean isCopy) {
+    own.outcome.thenAccept(outcome -> trial.countUnpaired(outcome.verdict()));
+    Futures.pipe(own.result, answer);
+    abandonWithCaller();
+    beginOwn(isCopy);
+    return answer;
+  }
+
+  /** Computes a pair that has no caller. */
+  CompletableFuture<Void> compare() {
+    Futures.pipe(stable.result, answer);
+    return pair(true, true);
+  }
+
+  private CompletableFuture<Void> pair(boolean isOwnCopy, boolean isStableCopy) {
+    boolean isComparable = trial.isComparable();
+    long beganNanos = host.scope().nowNanos();
+    CompletableFuture<Void> judged =
+        own.outcome.thenAcceptBoth(
+            stable.outcome,
+            (first, second) -> trial.endPair(first, second, isComparable, host.scope().nowNanos()));
+    answer.whenComplete(
+        (value, failure) -> {
+          if (!judged.isDone()) {
+            long graceNanos = Math.max(GRACE_NANOS, 10 * (host.scope().nowNanos() - beganNanos));
+            judged.thenRun(
+                host.timer()
+                    .schedule(
+                        graceNanos,
+                        () ->
+                            abandon(
+                                new TimeoutException("the other version has answered long ago"))));
+          }
+        });
+    if (isStableCopy) {
+      beginOwn(isOwnCopy);
+      stable.begin(true);
+    } else {
+      stable.begin(false);
+      beginOwn(true);
+    }
+    return judged;
+  }
+
+  private void beginOwn(boolean isCopy) {
+    CompletableFuture<Void> recorded = trial.activity.enter();
+    own.outcome.thenRun(trial.activity::exit);
+    // The model's check is users' code, which must not run on the event loop.
+    recorded.thenRunAsync(
+        () -> own.begin(isCopy), recorded.isDone() ? Runnable::run : host.timer().executor());
+  }
+
+  private void preferOwn(boolean isCopy, Deadline deadline) {
+    trial.countCall();
+    Runnable rescue =
+        () -> {
+          stable.begin(isCopy);
+          stable.result.thenAccept(value -> answerWith(value, true));
+        };
+    Runnable cancelHedge = host.timer().schedule(trial.hedgeNanos(deadline), rescue);
+    own.result.whenComplete(
+        (value, failure) -> {
+          cancelHedge.run();
+          if (failure == null) {
+            answerWith(value, false);
+          } else if (!answer.isDone()) {
+            rescue.run();
+            stable.result.whenComplete(
+                (answered, second) -> {
+                  if (second != null) {
+                    answer.completeExceptionally(second);
+                  }
+                });
+          }
+        });
+  }
+
+  private void answerWith(T value, boolean isStable) {
+    if (answer.complete(value)) {
+      trial.answeredBy(isStable);
+    }
+  }
+
+  private void abandonWithCaller() {
+    answer.whenComplete(
+        (value, failure) -> {
+          if (!own.result.isDone() || (stable.isBegun.get() && !stable.result.isDone())) {
+            abandon(
+                failure != null
+                    ? failure
+                    : new CancellationException("the other version has answered"));
+          }
+        });
+  }
+
+  private void abandon(Throwable reason) {
+    own.abandon(reason);
+    stable.abandon(reason);
+  }
+}

@@ -1,0 +1,21 @@
+package io.quorate.models;
+
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+
+/**
+ * Identifies the comparison of two versions of a model, from the first wave to the end of
+ * probation.
+ *
+ * @param version the version on trial
+ * @param stable the version that it is compared with; empty for the first version of a model
+ */
+record TrialId(long release, String version, String stable) {
+  void write(ByteWriter out) {
+    out.varint(release).text(version).text(stable);
+  }
+
+  static TrialId read(ByteReader in) {
+    return new TrialId(in.varint(), in.text(), in.text());
+  }
+}

@@ -1,0 +1,157 @@
+package io.quorate.models;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.core.codec.MalformedException;
+import io.quorate.core.transport.Address;
+import io.quorate.replication.checkpoint.CheckpointId;
+import java.time.Duration;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+
+class MessageCodecTest {
+  private static final NodeId NODE = NodeId.of("a");
+  private static final Address ADDRESS = new Address("h", 1);
+  private static final CheckpointId FILES = new CheckpointId(1, NODE);
+  private static final ReleaseOptions PLAN =
+      new ReleaseOptions(
+          List.of(), Duration.ofNanos(3), 4, 2, Duration.ofNanos(5), 6, Duration.ofNanos(7), true);
+  private static final ModelEntry ENTRY = entry();
+  private static final Message.Cursor CURSOR = new Message.Cursor(1, 2);
+  private static final Message.Page PAGE =
+      new Message.Page(CURSOR, true, List.of(new Listing(ENTRY, 3, Map.of("1", "d"))));
+
+  /** Version 2 is on probation, and version 3 has a pilot. */
+  private static ModelEntry entry() {
+    ModelEntry entry = ModelEntry.empty("m");
+    for (String version : List.of("1", "2", "3")) {
+      entry =
+          (entry.release().isPresent() ? entry.advanced(0) : entry)
+              .published(version, FILES, 5, 0)
+              .releasing(version, PLAN, false);
+    }
+    return entry
+        .withRelease(
+            entry.release().orElseThrow().with(PLAN, new Wave(List.of(new Wave.Pilot(NODE, 9)), 0)))
+        .withoutHistory();
+  }
+
+  private static List<Message> messages() {
+    var trial =
+        new ReplicaState.OfTrial(
+            new TrialId(1, "2", "1"),
+            ReplicaState.Stage.FAILED,
+            "r",
+            true,
+            Tally.NONE.plus(Tally.Count.PAIRS, 5),
+            List.of(7L));
+    var state =
+        new ReplicaState(
+            "z",
+            ADDRESS,
+            "t",
+            List.of("m/1"),
+            List.of(new ReplicaState.Want(1, "m/2", List.of(NODE))),
+            new TreeMap<>(
+                Map.of("m", new ReplicaState.OfModel(true, "1", true, "p", List.of(trial)))));
+    return List.of(
+        new Message.Heartbeat(1, Optional.of(CURSOR), Optional.of(state)),
+        new Message.Orders(
+            Optional.of(PAGE),
+            List.of(new Message.Source(1, new Message.Contact(NODE, ADDRESS), true)),
+            List.of(ADDRESS)),
+        new Message.Leave(1),
+        new Message.Redirect(NODE, Optional.of(ADDRESS)),
+        new Message.ReadCatalog(CURSOR),
+        PAGE,
+        new Message.ReadManifest("m/1"),
+        new Message.ReadChunk("m/1", 1, 2),
+        new Message.Bytes(
+            new Manifest(List.of(new Manifest.Item("f", 1, "s"))).encode().toByteArray()),
+        new Message.Resolve("m", "z"),
+        new Message.Targets(true, List.of(new Message.Target("t", "z")), List.of(ADDRESS)));
+  }
+
+  @Test
+  void each_message_has_its_golden_bytes() {
+    assertThat(messages())
+        .<Class<?>>map(Message::getClass)
+        .containsExactlyInAnyOrder(Message.class.getPermittedSubclasses());
+    StringBuilder all = new StringBuilder();
+    for (Message message : messages()) {
+      byte[] bytes = MessageCodec.INSTANCE.encode(message);
+      assertThat(MessageCodec.INSTANCE.decode(bytes)).usingRecursiveComparison().isEqualTo(message);
+      all.append(HexFormat.of().formatHex(bytes));
+    }
+    assertThat(all.toString())
+        .isEqualTo(
+            "010100000000000000010100000000000000010201017a03683a31017401036d2f310101036d2f"
+                + "3201016101016d010131010170010101320131020172010c000500000000000000000000010000"
+                + "000000000007010201000000000000000102010101016d01320131030301310e30303030303030"
+                + "30303030312d6101320e3030303030303030303030312d6101330e303030303030303030303031"
+                + "2d6101013300010000000000000000000304400000000000000005000101030003044000000000"
+                + "000000050607010101610000000000000009000000000000000001020132013100030440000000"
+                + "0000000005060701000301013101640101016103683a31010103683a3101030000000000000001"
+                + "010401610103683a3101050000000000000001020106000000000000000102010101016d013201"
+                + "31030301310e3030303030303030303030312d6101320e3030303030303030303030312d610133"
+                + "0e3030303030303030303030312d61010133000100000000000000000003044000000000000000"
+                + "050001010300030440000000000000000506070101016100000000000000090000000000000000"
+                + "010201320131000304400000000000000005060701000301013101640107036d2f310108036d2f"
+                + "31010201090701010166010173010a016d017a010b01010174017a0103683a31");
+  }
+
+  @Test
+  void damaged_messages_are_read_or_refused_as_malformed() {
+    Random random = new Random(1);
+    List<byte[]> whole = messages().stream().map(MessageCodec.INSTANCE::encode).toList();
+    int refused = 0;
+    for (int i = 0; i < 10_000; i++) {
+      byte[] bytes = whole.get(i % whole.size()).clone();
+      bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
+      try {
+        MessageCodec.INSTANCE.decode(bytes);
+      } catch (MalformedException e) {
+        refused++;
+      }
+    }
+    assertThat(refused).isBetween(1_000, 9_000);
+  }
+
+  @Test
+  void a_manifest_cannot_name_a_file_outside_its_folder() {
+    byte[] bytes = new Manifest(List.of(new Manifest.Item("../f", 1, "s"))).encode().toByteArray();
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> Manifest.read(new ByteReader(bytes)))
+        .withMessageContaining("../f");
+  }
+
+  @Test
+  void a_rollout_is_ignored_once_an_older_node_has_changed_the_entry() {
+    byte[] rollout = RolloutCodec.write(new ByteWriter(), ENTRY).toByteArray();
+    ModelEntry older = EntryCodec.INSTANCE.decode(EntryCodec.INSTANCE.encode(ENTRY));
+    ModelEntry changed =
+        older.rolledBack("2", "", 0).releasing("3", ReleaseOptions.defaults(), false);
+
+    assertThat(RolloutCodec.read(new ByteReader(rollout), older))
+        .isEqualTo(ENTRY)
+        .isNotEqualTo(older);
+    assertThat(RolloutCodec.read(new ByteReader(rollout), changed)).isEqualTo(changed);
+  }
+
+  @Test
+  void the_file_of_last_known_models_of_an_older_node_is_read() {
+    byte[] entry = EntryCodec.INSTANCE.encode(ENTRY);
+    byte[] file = new ByteWriter().varint(1).bytes(entry).toByteArray();
+    assertThat(CatalogReader.decode(new ByteReader(file)))
+        .containsExactly(new Listing(EntryCodec.INSTANCE.decode(entry), 0, Map.of()));
+  }
+}

@@ -1,0 +1,150 @@
+package io.quorate.models;
+
+import static io.quorate.models.Replicas.MODEL;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.core.NodeId;
+import io.quorate.resilience.serving.Signature;
+import io.quorate.resilience.serving.Tensor;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class ProbationTest {
+  private static final ReleaseOptions AT_ONCE = ReleaseOptions.defaults().withSteps();
+
+  private static void release(Replicas all, String word, ReleaseOptions plan) {
+    all.publish(word);
+    all.await(all.first().release(MODEL, word, plan));
+  }
+
+  @Test
+  void untried_versions_give_way_to_the_last_good_one_and_fail_no_call() {
+    try (Replicas all = Replicas.of("a", "b", "c")) {
+      List.of("one", "NaN", "picky").forEach(word -> release(all, word, AT_ONCE));
+      all.traffic(20);
+      all.run(10);
+      assertThat(all.status("a").main()).contains("one");
+      assertThat(all.answers).containsOnlyKeys("one");
+    }
+  }
+
+  @Test
+  void without_a_probation_callers_see_the_failures_and_so_do_operators() {
+    try (Replicas all = Replicas.of("a")) {
+      all.release("one");
+      release(all, "NaN", AT_ONCE.withProbation(0, Duration.ZERO));
+      all.traffic(20);
+      all.run(10);
+      assertThat(all.answers).containsOnlyKeys("failed");
+      assertThat(all.status("a").problem().orElseThrow()).contains("fails 100 % of its calls");
+      assertThat(all.page("a", "/metrics").body()).containsPattern("model_failing.* 1");
+    }
+  }
+
+  @Test
+  void the_previous_version_stays_loaded_until_calls_end_the_probation_and_none_names_it() {
+    try (Replicas all = Replicas.of("a", "b", "c")) {
+      all.release("one");
+      release(all, "two", AT_ONCE.withProbation(100, Duration.ofSeconds(10)));
+      all.run(60);
+      assertThat(all.status("a").loaded()).containsExactly("one", "two");
+      assertThat(all.on("b").retain(MODEL, "one")).isTrue();
+      all.traffic(20);
+      all.run(15);
+      assertThat(all.status("a").loaded()).containsExactly("two");
+      assertThat(all.status("b").loaded()).containsExactly("one", "two");
+
+      all.await(all.on("b").rollback(MODEL, "two"));
+      assertThat(all.on("b").retain(MODEL, "two")).isFalse();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"a", "a b c"})
+  void a_version_that_stops_all_members_at_once_is_rolled_back(String names) {
+    try (Replicas all = Replicas.of(names.split(" "))) {
+      all.release("one");
+      release(all, "deadly", AT_ONCE);
+      all.traffic(100);
+      all.run(40);
+      assertThat(all.status("a").main()).contains("one");
+      assertThat(all.crashes).isBetween(2, 2 * all.running().size());
+    }
+  }
+
+  @Test
+  void orderly_restarts_under_load_and_a_power_failure_at_rest_roll_nothing_back() {
+    try (Replicas all = Replicas.of("a", "b", "c")) {
+      all.release("one");
+      release(all, "two", AT_ONCE);
+      all.traffic(50);
+      List<String> names = all.running();
+      for (String name : names) {
+        all.run(10);
+        all.node(name).stop();
+        all.node(name).restart();
+      }
+      all.run(10);
+      all.paused = true;
+      all.run(10);
+      names.forEach(name -> all.node(name).crash());
+      names.forEach(name -> all.node(name).restart());
+      all.run(30);
+      assertThat(all.predict("a")).isEqualTo("two");
+    }
+  }
+
+  @Test
+  void a_replica_protects_its_users_while_it_is_cut_off() {
+    try (Replicas all = Replicas.of("a", "b", "c")) {
+      all.release("one");
+      release(all, "slow", AT_ONCE);
+      all.run(1);
+      all.running().forEach(name -> all.sim.network().isolate(NodeId.of(name)));
+      all.traffic(20);
+      all.run(20);
+      assertThat(all.status("a").main()).contains("slow");
+      assertThat(all.predict("a")).isEqualTo("one");
+    }
+  }
+
+  @Test
+  void a_replica_that_was_down_during_a_rollback_never_serves_the_bad_version() {
+    try (Replicas all = Replicas.of("a", "b", "c")) {
+      all.release("vast");
+      release(all, "two", AT_ONCE.withProbation(0, Duration.ZERO));
+      all.run(10);
+      all.node("c").stop();
+      all.await(all.first().rollback(MODEL, "two"));
+      all.node("c").restart();
+      all.await(all.on("c").ready());
+      assertThat(all.predict("c")).isEqualTo("vast");
+    }
+  }
+
+  @Test
+  void another_signature_reaches_no_user_unless_it_is_allowed() {
+    try (Replicas all = Replicas.of("a", "b", "c")) {
+      all.signatures =
+          word ->
+              Optional.of(
+                  new Signature(
+                      "test",
+                      List.of(),
+                      List.of(new Signature.Port(word, Tensor.Type.FP32, List.of(1L)))));
+      all.release("one");
+      all.traffic(20);
+      all.publish("two");
+      assertThat(all.failureOf(all.first().release(MODEL, "two", AT_ONCE)))
+          .hasMessageContaining("the outputs [two] instead of [one]");
+      assertThat(all.answers).containsOnlyKeys("one");
+
+      all.await(all.first().release(MODEL, "two", AT_ONCE.withSignatureChange(true)));
+      assertThat(all.predict("a")).isEqualTo("two");
+    }
+  }
+}

@@ -1,0 +1,174 @@
+package io.quorate.models;
+
+import static io.quorate.models.Replicas.MODEL;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.resilience.Deadline;
+import io.quorate.resilience.serving.Split;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.function.Consumer;
+import java.util.function.ToIntBiFunction;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Simulates whole releases with default options on three members, and counts the rollbacks. */
+@Tag("campaign")
+class ReleaseTableTest {
+  private static final int SEEDS = Integer.getInteger("releases.seeds", 5);
+
+  /** A rarely called model does not finish its probation within this time. */
+  private static final int LONGEST_SECONDS = 2_400;
+
+  /** One candidate, named "two", against the main version. */
+  private record Row(
+      String title, boolean isHarmful, double callsPerSecond, Consumer<Replicas> setUp) {
+    @Override
+    public String toString() {
+      return title;
+    }
+  }
+
+  static Stream<Row> rows() {
+    return Stream.of(
+        new Row("equal, 0.1 % failures", false, 100, all -> failing(all, 0.1, 0.1)),
+        new Row("equal, 2 % failures", false, 100, all -> failing(all, 2, 2)),
+        new Row(
+            "equal, each fails on another 2 % of the inputs",
+            false,
+            20,
+            all ->
+                all.onCall =
+                    (node, word, input) -> failIf(input % 50 == (word.equals("two") ? 1 : 0))),
+        new Row(
+            "equal, one replica fails 30 %",
+            false,
+            100,
+            all ->
+                all.onCall =
+                    (node, word, input) -> failIf(node.equals("b") && all.random.nextInt(10) < 3)),
+        new Row(
+            "equal, one replica pauses for 0.7 s every 5 s",
+            false,
+            100,
+            all -> {
+              taking(all, (word, input) -> 5);
+              all.sim.every(
+                  Duration.ofSeconds(5), () -> all.node("b").pause(Duration.ofMillis(700)));
+            }),
+        new Row("equal, 2 % failures, one call a second", false, 1, all -> failing(all, 2, 2)),
+        new Row("equal, one user's inputs fail on both", false, 100, ReleaseTableTest::oddUser),
+        new Row(
+            "equal, 4 % of the calls take 300 ms",
+            false, 20, all -> taking(all, (word, input) -> all.random.nextInt(25) == 0 ? 300 : 5)),
+        new Row("5 % failures against none", true, 100, all -> failing(all, 5, 0)),
+        new Row("5 % failures against 1 %", true, 100, all -> failing(all, 5, 1)),
+        new Row("5 % failures against 2 %", true, 100, all -> failing(all, 5, 2)),
+        new Row("1 % failures against none", true, 100, all -> failing(all, 1, 0)),
+        new Row("0.3 % failures against none", true, 100, all -> failing(all, 0.3, 0)),
+        new Row("all calls fail, one call in 20 s", true, 0.05, all -> failing(all, 100, 0)),
+        new Row(
+            "30 ms against 10",
+            true,
+            50,
+            all -> taking(all, (word, input) -> word.equals("two") ? 30 : 10)),
+        new Row(
+            "12 ms against 4",
+            true,
+            50,
+            all -> taking(all, (word, input) -> word.equals("two") ? 12 : 4)),
+        new Row(
+            "4 % of the inputs take 300 ms against 5",
+            true,
+            20,
+            all -> taking(all, (word, input) -> word.equals("two") && input < 40 ? 300 : 5)),
+        new Row(
+            "one call in 5,000 ends the process",
+            true,
+            100,
+            all ->
+                all.onCall =
+                    (node, word, input) -> {
+                      if (word.equals("two") && all.random.nextInt(5_000) == 0) {
+                        all.die(node);
+                      }
+                    }));
+  }
+
+  private static void failing(Replicas all, double percent, double mainPercent) {
+    all.onCall =
+        (node, word, input) ->
+            failIf(all.random.nextDouble(100) < (word.equals("two") ? percent : mainPercent));
+  }
+
+  private static void failIf(boolean fails) {
+    if (fails) {
+      throw new IllegalStateException("the model fails");
+    }
+  }
+
+  private static void taking(Replicas all, ToIntBiFunction<String, Integer> millis) {
+    all.onCall =
+        (node, word, input) -> all.sim.takeTime(Duration.ofMillis(millis.applyAsInt(word, input)));
+  }
+
+  /** The user is among the first to get the candidate. */
+  private static void oddUser(Replicas all) {
+    Split split = Split.all("one").withSalt(MODEL + "/two").with("two", 5);
+    String user =
+        IntStream.range(0, 1_000)
+            .mapToObj(i -> "user " + i)
+            .filter(name -> split.versionOf(name).equals("two"))
+            .findFirst()
+            .orElseThrow();
+    all.onCall = (node, word, input) -> failIf(input < 0);
+    all.sim.every(
+        Duration.ofSeconds(1), () -> all.on("b").predict(MODEL, user, -1, Deadline.none()));
+  }
+
+  @ParameterizedTest
+  @MethodSource("rows")
+  void equal_versions_stay_and_harmful_ones_are_rolled_back(Row row) {
+    int[] seconds =
+        IntStream.rangeClosed(1, SEEDS)
+            .flatMap(seed -> secondsUntilRollback(row, seed).stream())
+            .sorted()
+            .toArray();
+    System.out.printf(
+        "| %s | %s | %d of %d | %s |%n",
+        row,
+        Release.text(row.callsPerSecond),
+        seconds.length,
+        SEEDS,
+        seconds.length == 0 ? "" : seconds[seconds.length / 2] + " s");
+    assertThat(100.0 * seconds.length / SEEDS)
+        .isBetween(row.isHarmful ? 95.0 : 0, row.isHarmful ? 100.0 : 1);
+  }
+
+  private static OptionalInt secondsUntilRollback(Row row, long seed) {
+    try (Replicas all = new Replicas(seed, List.of("a", "b", "c"), RegistryOptions.defaults())) {
+      all.release("one");
+      row.setUp.accept(all);
+      all.traffic(row.callsPerSecond);
+      all.publish("two");
+      all.await(all.first().begin(MODEL, "two", ReleaseOptions.defaults(), false));
+      for (int second = 1; second <= LONGEST_SECONDS; second++) {
+        all.run(1);
+        if (all.isReady("a") && all.status("a").candidate().isEmpty()) {
+          if (all.status("a").main().equals(Optional.of("one"))) {
+            return OptionalInt.of(second);
+          } else if (all.status("a").loaded().equals(List.of("two"))) {
+            break;
+          }
+        }
+      }
+      assertThat(all.status("a").main()).as("the release has ended, seed %d", seed).contains("two");
+      return OptionalInt.empty();
+    }
+  }
+}
