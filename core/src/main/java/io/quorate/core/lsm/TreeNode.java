@@ -113,10 +113,15 @@ final class TreeNode {
     return place;
   }
 
-  /** As {@link #floor}, but reads no cell, and so may be wrong. The node must not be empty. */
+  /** As {@link #floor}, but rarely reads cells, and may be wrong. The node must not be empty. */
   int guess(ByteReader key) {
     long prefix = prefix(key.array(), key.position() + common, key.position() + key.remaining());
     int place = firstFrom(prefix);
+    if (!leaf && place < count && prefixes[place] == prefix) {
+      // All keys of one store of a cluster have the same prefix in the root.
+      return floor(
+          Arrays.copyOfRange(key.array(), key.position(), key.position() + key.remaining()));
+    }
     return place < count && prefixes[place] == prefix ? place : Math.max(0, place - 1);
   }
 

@@ -73,12 +73,13 @@ public final class ViewAccess implements Access {
   }
 
   private StoreCommand full(StoreCommand command) {
-    List<Condition> conditions =
-        command.conditions().stream()
-            .map(c -> new Condition(full(c.key()), c.kind(), c.version()))
-            .toList();
+    Condition[] conditions = new Condition[command.conditions().size()];
+    for (int i = 0; i < conditions.length; i++) {
+      Condition condition = command.conditions().get(i);
+      conditions[i] = new Condition(full(condition.key()), condition.kind(), condition.version());
+    }
     return new StoreCommand(
-        conditions,
+        List.of(conditions),
         full(command.changes()),
         full(command.otherwise()),
         command.logId(),
@@ -86,9 +87,12 @@ public final class ViewAccess implements Access {
   }
 
   private List<Change> full(List<Change> changes) {
-    return changes.stream()
-        .map(change -> new Change(full(change.key()), change.value(), change.ttlMillis()))
-        .toList();
+    Change[] full = new Change[changes.size()];
+    for (int i = 0; i < full.length; i++) {
+      Change change = changes.get(i);
+      full[i] = new Change(full(change.key()), change.value(), change.ttlMillis());
+    }
+    return List.of(full);
   }
 
   @Override

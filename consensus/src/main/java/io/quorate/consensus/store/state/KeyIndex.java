@@ -19,7 +19,20 @@ final class KeyIndex<T> {
   /** The number of different prefixes of each length in {@link #byPrefix}; none of them 0. */
   private final TreeMap<Integer, Integer> prefixLengths = new TreeMap<>();
 
+  /** One bit for each first byte, modulo 64, that a filter has had since this index was empty. */
+  private long firstBytes;
+
+  /** Returns false only if no party is interested in {@code key}. */
+  boolean mayConcern(byte[] key) {
+    return !isEmpty() && (firstBytes & bits(key)) != 0;
+  }
+
+  private static long bits(byte[] key) {
+    return key.length == 0 ? -1 : 1L << key[0];
+  }
+
   void add(KeyFilter filter, T party) {
+    firstBytes = (isEmpty() ? 0 : firstBytes) | bits(filter.bytes());
     Map<ByteBuffer, Set<T>> parties = filter.whole() ? byKey : byPrefix;
     ByteBuffer bytes = ByteBuffer.wrap(filter.bytes());
     Set<T> same = parties.get(bytes);

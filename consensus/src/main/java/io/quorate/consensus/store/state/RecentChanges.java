@@ -77,7 +77,7 @@ public final class RecentChanges {
         completeFrom = ring.index(ring.first()) + 1;
         ring.removeFirst();
       }
-      if (all.isEmpty()) {
+      if (!watchers.mayConcern(key)) {
         return;
       }
       woken = wake(index, key, position);
