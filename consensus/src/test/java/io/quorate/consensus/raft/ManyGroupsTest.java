@@ -77,7 +77,9 @@ class ManyGroupsTest {
 
     // Besides, the nodes send each other 120 signs of life a second.
     double ofGroups = received[0] - 120 * 20 * pauseMillis / 1_000.0;
-    assertThat(ofGroups / (20 * 30)).isLessThan(messages);
+    // An isolated commit is announced to both followers, which answer.
+    int announcements = 4;
+    assertThat(ofGroups / (20 * 30) - announcements).isLessThan(messages);
   }
 
   @Test

@@ -14,6 +14,9 @@ public sealed interface Input {
   /** Time has passed. */
   record Tick(long nowNanos) implements Input {}
 
+  /** A leader is to send its commit index to the peers that have not been sent it. */
+  record Announce(long nowNanos) implements Input {}
+
   /** A message has arrived. */
   record Receive(Member from, Message message, long nowNanos) implements Input {}
 

@@ -31,6 +31,9 @@ public final class Progress {
   /** The latest round of a message that the peer has accepted. */
   long matchedRound;
 
+  /** The commit index in the last message to the peer. */
+  long sentCommitIndex;
+
   boolean probing;
 
   /** True while entries for this peer are read from the log's files. */

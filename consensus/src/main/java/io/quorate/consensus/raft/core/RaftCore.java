@@ -244,6 +244,10 @@ public final class RaftCore {
       loaded(i.load(), i.entries());
     } else if (input instanceof Input.Tick) {
       tick();
+    } else if (input instanceof Input.Announce) {
+      if (leadership != null && !resting) {
+        leadership.replication().announce();
+      }
     } else if (input instanceof Input.Read i) {
       read(i.id(), i.lease());
     } else if (input instanceof Input.Change i) {
@@ -303,6 +307,7 @@ public final class RaftCore {
     boolean silent = input instanceof Input.Wake wake && wake.silent();
     boolean disturbs =
         !(input instanceof Input.Tick
+            || input instanceof Input.Announce
             || input instanceof Input.Stored
             || input instanceof Input.Applied
             || input instanceof Input.Loaded

@@ -233,6 +233,17 @@ public final class Replication {
     }
   }
 
+  /** Sends the commit index to the peers that are in step, unless they have been sent it. */
+  void announce() {
+    for (Progress peer : peers) {
+      if (peer.mode == Progress.Mode.REPLICATE
+          && peer.sentCommitIndex < state.commitIndex
+          && peer.nextIndex > state.log.lastIndex()) {
+        sendAppend(peer, peer.nextIndex - 1, List.of());
+      }
+    }
+  }
+
   void answered(Progress peer, AppendReply reply) {
     if (reply.success()) {
       peer.matchedRound = Math.max(peer.matchedRound, reply.round());
@@ -369,6 +380,7 @@ public final class Replication {
         && latest.commitIndex() == state.commitIndex
         && latest.round() == rounds.current()
         && prevIndex + latest.entries().size() == state.log.lastIndex()) {
+      peer.sentCommitIndex = state.commitIndex;
       state.out.sendNow(peer.peer, latest);
       return latest.entries();
     }
@@ -380,6 +392,7 @@ public final class Replication {
   }
 
   private void sendAppend(Progress peer, long prevIndex, List<Entry> entries) {
+    peer.sentCommitIndex = state.commitIndex;
     state.out.sendNow(peer.peer, message(prevIndex, entries));
   }
 

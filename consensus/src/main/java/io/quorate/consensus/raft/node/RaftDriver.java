@@ -46,6 +46,9 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
   /** The entry in which the first leader records the directories of the founders. */
   private static final long FOUNDING_INDEX = 2;
 
+  /** The time in which further entries may take a new commit index to the followers. */
+  private static final long ANNOUNCE_NANOS = 1_000_000;
+
   private static final Logger log = LoggerFactory.getLogger(RaftDriver.class);
 
   public final CompletableFuture<Void> started = new CompletableFuture<>();
@@ -81,6 +84,9 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
 
   /** True while the {@link Ticker} calls this group. */
   private boolean ticking;
+
+  /** True while {@link #announce} is scheduled. */
+  private boolean announcing;
 
   RaftDriver(NodeResources node, Group<C, R> group) {
     Environment environment = node.environment();
@@ -260,6 +266,29 @@ public final class RaftDriver<C, R> implements Journal.Durable, GroupState.Drive
         schedule.postpone(input.nowNanos(), core.calmNanos(), !ticking);
       }
       noteRest();
+      if (core.commitIndex() > committedBefore && !announcing && hasCommittedAll()) {
+        announceLater();
+      }
+    }
+  }
+
+  private boolean hasCommittedAll() {
+    return state.leads() && core.commitIndex() == core.log().lastIndex();
+  }
+
+  private void announceLater() {
+    long index = core.commitIndex();
+    announcing = true;
+    state.scope().later(ANNOUNCE_NANOS, () -> announce(index));
+  }
+
+  /** Without this, followers would apply the last entries only at the next heartbeat. */
+  private void announce(long index) {
+    announcing = false;
+    if (hasCommittedAll() && core.commitIndex() == index) {
+      step(new Input.Announce(state.nowNanos()));
+    } else if (hasCommittedAll()) {
+      announceLater();
     }
   }
 
