@@ -17,7 +17,8 @@ public record ShardOptions(int shards, int replicas, Optional<Character> separat
   /** The largest number of shards. */
   public static final int MAX_SHARDS = 1 << 14;
 
-  private static final int LEADERS_PER_NODE = 16;
+  private static final int LEADERS_PER_NODE = 4;
+  private static final int MAX_NODES = 1_024;
 
   public ShardOptions {
     if (shards < 2 || shards > MAX_SHARDS || Integer.bitCount(shards) != 1) {
@@ -31,9 +32,9 @@ public record ShardOptions(int shards, int replicas, Optional<Character> separat
     }
   }
 
-  /** The layout for clusters of up to {@code nodes}: 8 to 16 shards for each, with 3 replicas. */
+  /** The layout for clusters of up to {@code nodes}: 2 to 4 shards for each, with 3 replicas. */
   public static ShardOptions forNodes(int nodes) {
-    Bounds.requireRange("nodes", nodes, 1, MAX_SHARDS / LEADERS_PER_NODE);
+    Bounds.requireRange("nodes", nodes, 1, MAX_NODES);
     return new ShardOptions(Integer.highestOneBit(nodes * LEADERS_PER_NODE), 3, Optional.empty());
   }
 

@@ -34,7 +34,7 @@ class MovingShardsTest {
   @ParameterizedTest
   @ValueSource(longs = {2, 3})
   void no_acknowledged_write_is_lost_while_shards_move(long seed) {
-    try (ShardCluster cluster = new ShardCluster(seed, 7).form(5, ShardOptions.forNodes(1))) {
+    try (ShardCluster cluster = new ShardCluster(seed, 7).form(5, ShardOptions.forNodes(4))) {
       simulation = cluster.simulation;
       ids = cluster.ids;
       nodes = cluster.nodes;

@@ -332,7 +332,7 @@ class ShardHostTest {
 
   @Test
   void values_of_idle_shards_expire_in_time_although_their_leaders_change() {
-    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(1))) {
+    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(4))) {
       for (int i = 0; i < 20; i++) {
         three.await(three.store(0).put("k" + i, 1L, Duration.ofSeconds(200)));
       }
@@ -349,7 +349,7 @@ class ShardHostTest {
 
   @Test
   void a_dead_node_that_should_lead_shards_does_not_delay_their_writes() {
-    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(1))) {
+    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(4))) {
       three.nodes.get(2).crash();
       three.simulation.run(Duration.ofSeconds(5));
 
@@ -363,7 +363,7 @@ class ShardHostTest {
   @Tag("slow")
   @Test
   void a_node_with_a_full_disk_is_offered_no_shards_to_lead_until_it_has_room() {
-    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(1))) {
+    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(4))) {
       three.nodes.get(2).disk().freeBytes(0);
       // Long keys fill the files that the log has prepared.
       String key = "k".repeat(200_000);
@@ -388,7 +388,7 @@ class ShardHostTest {
 
   @Test
   void a_client_waits_for_a_silent_node_once_and_not_for_each_of_its_shards() {
-    try (ShardCluster four = new ShardCluster(2, 4).form(4, ShardOptions.forNodes(4))) {
+    try (ShardCluster four = new ShardCluster(2, 4).form(4, ShardOptions.forNodes(16))) {
       ShardedStore<String, Long> client = four.client("client").service();
       for (int i = 0; i < 200; i++) {
         four.await(client.put("k" + i, 1L));
@@ -410,7 +410,7 @@ class ShardHostTest {
 
   @Test
   void a_node_whose_shards_have_stopped_is_not_ready_and_names_the_cause() {
-    try (ShardCluster four = new ShardCluster(2, 4).form(4, ShardOptions.forNodes(1))) {
+    try (ShardCluster four = new ShardCluster(2, 4).form(4, ShardOptions.forNodes(4))) {
       four.await(four.store(3).ready());
       four.nodes.get(3).disk().failNextSync();
       for (int i = 0; i < 20; i++) {
@@ -426,13 +426,13 @@ class ShardHostTest {
 
   @Test
   void a_client_of_a_store_that_was_formed_again_with_other_shards_writes_nothing() {
-    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(1))) {
+    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(4))) {
       ShardedStore<String, Long> client = three.client("client").service();
       three.await(client.put("k", 1L));
       three.nodes.forEach(SimNode::crash);
       three.nodes.forEach(SimNode::wipe);
       three.nodes.forEach(SimNode::restart);
-      three.form(3, ShardOptions.forNodes(2));
+      three.form(3, ShardOptions.forNodes(8));
       three.simulation.run(Duration.ofSeconds(5));
 
       assertThatThrownBy(() -> three.await(client.put("k", 2L)))
@@ -442,7 +442,7 @@ class ShardHostTest {
 
   @Test
   void a_watch_fails_when_its_store_is_closed_or_formed_again_but_not_in_an_outage() {
-    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(1))) {
+    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(4))) {
       ShardedStore<String, Long> closed = three.client("closed").service();
       StoreWatch first = closed.watch(WatchOptions.all(), event -> {});
       StoreWatch second = three.client("open").service().watch(WatchOptions.all(), event -> {});
@@ -459,14 +459,14 @@ class ShardHostTest {
 
       three.nodes.forEach(SimNode::wipe);
       three.nodes.forEach(SimNode::restart);
-      three.form(3, ShardOptions.forNodes(2));
+      three.form(3, ShardOptions.forNodes(8));
       assertThat(three.await(failure)).hasMessageContaining("formed again with other options");
     }
   }
 
   @Test
   void a_store_that_is_opened_twice_on_a_node_says_so() {
-    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(1))) {
+    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(4))) {
       Environment environment = three.nodes.get(0).environment();
       var agreed =
           ConsistentStore.remote(environment, "agreed", three.ids, Codec.STRING, Codec.BYTES);
@@ -484,7 +484,7 @@ class ShardHostTest {
 
   @Test
   void a_layout_without_a_quorum_is_not_mistaken_for_a_store_that_is_not_formed() {
-    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(1))) {
+    try (ShardCluster three = new ShardCluster(2, 3).form(3, ShardOptions.forNodes(4))) {
       three.nodes.forEach(SimNode::crash);
       three.nodes.get(0).restart();
 
@@ -495,7 +495,7 @@ class ShardHostTest {
 
   @Test
   void the_removal_of_a_dead_node_with_the_only_replicas_names_that_node() {
-    ShardOptions options = ShardOptions.forNodes(1).withReplicas(1);
+    ShardOptions options = ShardOptions.forNodes(4).withReplicas(1);
     try (ShardCluster four = new ShardCluster(2, 4).form(4, options)) {
       four.nodes.get(3).crash();
 
@@ -507,7 +507,7 @@ class ShardHostTest {
 
   @Test
   void shards_stay_available_while_they_wait_to_move_to_owners_that_are_all_new() {
-    ShardOptions options = ShardOptions.forNodes(1).withReplicas(1);
+    ShardOptions options = ShardOptions.forNodes(4).withReplicas(1);
     try (ShardCluster four = new ShardCluster(2, 4).form(4, options)) {
       for (int i = 0; i < 50; i++) {
         four.await(four.store(0).put("k" + i, 1L));

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 class ShardLayoutTest {
   private static final List<NodeId> NODES = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
   private static final ShardLayout LAYOUT =
-      ShardLayout.of(NODES, ShardOptions.forNodes(1).withReplicas(2).groupedBy('/'));
+      ShardLayout.of(NODES, ShardOptions.forNodes(4).withReplicas(2).groupedBy('/'));
 
   @Test
   void golden_bytes() {

@@ -34,7 +34,7 @@ import org.junit.jupiter.api.Test;
 /** Tests a store that is spread over simulated nodes. */
 class ShardedStoreTest {
   private static final Duration LIMIT = ShardCluster.LIMIT;
-  private static final ShardOptions OPTIONS = ShardOptions.forNodes(2).groupedBy('/');
+  private static final ShardOptions OPTIONS = ShardOptions.forNodes(8).groupedBy('/');
 
   private final ShardCluster cluster = new ShardCluster(7, 6);
   private final Simulation simulation = cluster.simulation;

@@ -2,6 +2,7 @@ package io.quorate.consensus.raft.node;
 
 import io.quorate.consensus.raft.RaftStoppedException;
 import io.quorate.consensus.raft.apply.Completion;
+import io.quorate.consensus.raft.client.CommandRetries;
 import io.quorate.consensus.raft.core.Entry;
 import io.quorate.consensus.raft.core.Input;
 import io.quorate.consensus.raft.core.LogIds;
@@ -18,6 +19,8 @@ import java.util.List;
  * gets them. Owned by the group's loop.
  */
 final class Proposals<C, R> {
+  private static final int OVERHEAD_BYTES = 64;
+
   private final GroupState<C, R> state;
   private final JournalKeeper journal;
   private final Admission<C, R> admission;
@@ -27,6 +30,12 @@ final class Proposals<C, R> {
   /** The callers of the batch that the core is deciding on; null outside such a step. */
   private List<? extends Completion<R>> proposing;
 
+  /** The commands that have arrived in this turn of the loop, and their callers. */
+  private List<Proposal> gathered = new ArrayList<>();
+
+  private List<Completion<R>> callers = new ArrayList<>();
+  private long gatheredBytes;
+
   Proposals(GroupState<C, R> state, Admission<C, R> admission) {
     this.state = state;
     this.journal = state.journal();
@@ -35,7 +44,7 @@ final class Proposals<C, R> {
   }
 
   boolean isIdle() {
-    return awaiting.isEmpty();
+    return awaiting.isEmpty() && gathered.isEmpty();
   }
 
   /** The reason why this node cannot accept commands now; empty if it can. */
@@ -58,8 +67,34 @@ final class Proposals<C, R> {
     state.awake();
   }
 
-  /** Puts {@code batch} into the log if this node leads. */
+  /** Puts {@code batch} into the log if this node leads, with all that the loop has waiting. */
   void propose(List<Proposal> batch, List<? extends Completion<R>> completions) {
+    long bytes = 0;
+    for (Proposal proposal : batch) {
+      bytes += OVERHEAD_BYTES + proposal.payload().length;
+    }
+    // One step of the core must fit into one record of the log.
+    if (gatheredBytes + bytes > CommandRetries.MAX_BATCH_BYTES) {
+      flush();
+    }
+    boolean first = gathered.isEmpty();
+    gathered.addAll(batch);
+    callers.addAll(completions);
+    gatheredBytes += bytes;
+    if (first) {
+      state.scope().finish(this::flush);
+    }
+  }
+
+  private void flush() {
+    if (gathered.isEmpty()) {
+      return;
+    }
+    List<Proposal> batch = gathered;
+    List<Completion<R>> completions = callers;
+    gathered = new ArrayList<>();
+    callers = new ArrayList<>();
+    gatheredBytes = 0;
     String obstacle = obstacle();
     if (!obstacle.isEmpty()) {
       refuse(completions, obstacle);
@@ -135,6 +170,7 @@ final class Proposals<C, R> {
   void close(RaftStoppedException cause) {
     awaiting.fail(new IndeterminateException(cause.getMessage(), cause));
     refused(cause.getMessage());
+    flush();
   }
 
   void refuse(List<? extends Completion<R>> completions, String reason) {

@@ -59,6 +59,7 @@ class RaftDriverTest {
                       Codec.LONG,
                       Codec.LONG));
       simulation.runUntil(driver.state()::leads, LIMIT);
+      Proposal emptyConfiguration = new Proposal(2, 0, 0, 0, new byte[0]);
       List<OperationException> failures = new ArrayList<>();
       Completion<Long> completion =
           new Completion<>() {
@@ -81,7 +82,7 @@ class RaftDriverTest {
                       .relay()
                       .send(
                           self,
-                          List.of(Proposal.command(null)),
+                          List.of(emptyConfiguration),
                           List.of(completion),
                           Duration.ofSeconds(1)));
       simulation.runUntil(driver.state()::isStopped, LIMIT);
