@@ -1,51 +1,62 @@
 package io.quorate.core.pubsub.bus;
 
+import io.quorate.core.flow.LinkBudget;
 import io.quorate.core.pubsub.BusOptions;
 
 /**
- * The size of a publisher's batches. It shrinks while batches take much longer than usual, since
- * one large batch would hold up the heartbeats on a slow link. Owned by the bus's loop.
+ * The size of a publisher's batches. It follows the bytes that the link carries in a short time,
+ * since one large batch would hold up the heartbeats on a slow link. Owned by the bus's loop.
  */
 final class BatchLimit {
   private static final long MIN_BYTES = 32 << 10;
-  private static final int PARTS_OF_TIMEOUT = 32;
+  private static final long FIRST_BYTES = 64 << 10;
+
+  /** The time for which a batch may occupy the link: less than the default election timeout. */
+  private static final long BURST_NANOS = 220_000_000;
+
+  private static final int SLOW_BATCHES = 3;
 
   private final long maxBytes;
-  private final long queueNanos;
+  private final LinkBudget link;
   private long bytes;
 
-  /** Batches from before this time cause no further decrease. */
-  private long loweredNanos;
+  /** The consecutive batches that took a good part of {@link #BURST_NANOS}. */
+  private int slowBatches;
 
   /** The time of a batch that waits for no other. */
   private long baseNanos = Long.MAX_VALUE;
 
-  BatchLimit(BusOptions options) {
+  BatchLimit(BusOptions options, LinkBudget link) {
+    this.link = link;
     this.maxBytes = options.maxBatchBytes();
-    this.queueNanos = options.timeout().toNanos() / PARTS_OF_TIMEOUT;
-    this.bytes = maxBytes;
+    this.bytes = Math.min(FIRST_BYTES, maxBytes);
   }
 
   long bytes() {
-    return bytes;
+    return Math.min(bytes, Math.max(MIN_BYTES, link.turnBytes()));
   }
 
   /** Returns whether batches have been late repeatedly, unlike after a single outage. */
   boolean isLowered() {
-    return bytes < maxBytes / 2;
+    return slowBatches == SLOW_BATCHES && bytes < maxBytes / 2;
   }
 
   /** Records the end of a batch; {@code alone} if no other topic had one under way. */
-  void ended(long sentNanos, long nowNanos, boolean alone) {
-    long tookNanos = nowNanos - sentNanos;
-    baseNanos = alone && bytes <= MIN_BYTES ? tookNanos : Math.min(baseNanos, tookNanos);
-    if (tookNanos - baseNanos > 2 * queueNanos) {
-      if (bytes == maxBytes || sentNanos - loweredNanos >= 0) {
-        bytes = Math.min(bytes, Math.max(MIN_BYTES, bytes / 2));
-        loweredNanos = nowNanos;
-      }
-    } else if (tookNanos - baseNanos < queueNanos) {
-      bytes = Math.min(maxBytes, bytes + bytes / 2);
+  void ended(long batchBytes, long tookNanos, boolean alone) {
+    baseNanos = Math.min(baseNanos, tookNanos);
+    // The link is idle for a round trip after each batch, so distant brokers get longer batches.
+    long burstNanos = Math.min(BURST_NANOS, BURST_NANOS / 2 + baseNanos);
+    if (alone && bytes <= MIN_BYTES) {
+      // The path has become longer. A part of the delay may be the queue of other publishers.
+      baseNanos = Math.max(baseNanos, tookNanos - burstNanos * 3 / 4);
     }
+    long extraNanos = Math.max(burstNanos / 2, tookNanos - baseNanos);
+    long fitting = batchBytes * burstNanos / extraNanos;
+    long next =
+        extraNanos > burstNanos
+            ? Math.min(bytes, Math.max(bytes / 2, fitting))
+            : Math.max(bytes, fitting);
+    bytes = Math.min(maxBytes, Math.max(MIN_BYTES, next));
+    slowBatches = extraNanos > burstNanos / 2 ? Math.min(SLOW_BATCHES, slowBatches + 1) : 0;
   }
 }

@@ -12,6 +12,7 @@ import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.OwnedComponents;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.flow.LinkBudget;
 import io.quorate.core.pubsub.Broker;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerEffect;
@@ -100,7 +101,8 @@ public final class BrokerBus implements MessageBus {
     Supplier<String> names =
         () -> String.format(Locale.ROOT, "%s-%016x", options.name(), random.nextLong() + opened);
     Admission memory = new Admission(environment, "messages to be published", true);
-    this.publisher = new Publisher(this, loop, options, names.get(), memory);
+    this.publisher =
+        new Publisher(this, loop, options, names.get(), memory, LinkBudget.sending(environment));
     this.meters = new BusMeters(environment, options.name(), publisher::pending);
     this.session = new BusSession(this, environment, loop, broker, options, names);
     this.settler = new Settler(this, loop, options);

@@ -6,6 +6,7 @@ import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.InFlight;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.flow.LinkBudget;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BusOptions;
 import io.quorate.core.pubsub.Message;
@@ -77,6 +78,8 @@ final class Publisher {
     /** The time at which the broker got what is in flight. */
     long sentNanos;
 
+    long sentBytes;
+
     /** True if an attempt at what is in flight may have taken effect. */
     boolean uncertain;
 
@@ -123,12 +126,18 @@ final class Publisher {
 
   private long nextSequence;
 
-  Publisher(BrokerBus bus, EventLoop loop, BusOptions options, String producer, Admission memory) {
+  Publisher(
+      BrokerBus bus,
+      EventLoop loop,
+      BusOptions options,
+      String producer,
+      Admission memory,
+      LinkBudget link) {
     this.bus = bus;
     this.loop = loop;
     this.options = options;
     this.producer = producer;
-    this.batchLimit = new BatchLimit(options);
+    this.batchLimit = new BatchLimit(options, link);
     this.memory = memory;
     this.messages =
         new InFlight<>(loop, this::begin, this::close).expiring(bus::nowNanos, this::expire);
@@ -234,6 +243,7 @@ final class Publisher {
         break;
       }
       batch.add(lane.queue.poll());
+      lane.sentBytes = bytes;
     }
     for (Waiting each : batch) {
       // The broker ends the batch by the deadline of its first message.
@@ -298,7 +308,8 @@ final class Publisher {
                 return;
               }
               if (failure == null) {
-                batchLimit.ended(lane.sentNanos, bus.nowNanos(), lanes.size() == 1);
+                batchLimit.ended(
+                    lane.sentBytes, bus.nowNanos() - lane.sentNanos, lanes.size() == 1);
                 lane.gathering.answered(lane.inFlight.size(), lane.sentNanos, bus.nowNanos());
                 complete(lane, outcomes);
                 shedLoad(lane);

@@ -1,0 +1,62 @@
+package io.quorate.core.flow;
+
+/**
+ * A limit on the bytes in flight that keeps a queue short. It follows the measured rate, times the
+ * latency without a queue plus the allowed delay. Not thread-safe.
+ */
+final class ByteLimit {
+  static final long MIN_BYTES = 32 << 10;
+
+  /** The delay that a full limit adds: less than half of the default election timeout. */
+  static final long QUEUE_NANOS = 120_000_000;
+
+  private static final int MAX_ITEM_BYTES = 128 << 10;
+  private static final long FIRST_BYTES = 128 << 10;
+
+  private final long maxQueueBytes;
+
+  /** At least {@link #MIN_BYTES}. */
+  private double limitBytes = FIRST_BYTES;
+
+  /** Creates a limit that lets about {@code maxQueueBytes} wait, however fast the link is. */
+  ByteLimit(long maxQueueBytes) {
+    this.maxQueueBytes = maxQueueBytes;
+  }
+
+  /** The allowed delay, which is longer on very long paths, since their latency varies more. */
+  static long queueNanos(long baseNanos) {
+    return Math.max(QUEUE_NANOS, Math.min(3 * QUEUE_NANOS, baseNanos / 2));
+  }
+
+  long bytes() {
+    return (long) limitBytes;
+  }
+
+  boolean isSmall() {
+    return limitBytes <= 2 * MIN_BYTES;
+  }
+
+  /**
+   * Records the answer to {@code bytes}, which left with a total of {@code flyingBytes} in flight.
+   * Each answer counts by its size, so the limit at most doubles or halves in one round trip.
+   */
+  void answered(int bytes, long flyingBytes, long baseNanos, long tookNanos) {
+    long queueNanos = queueNanos(baseNanos);
+    // A large item is late by its own transmission, even if a long link is idle most of the time.
+    double ownPart =
+        (double) Math.min(bytes, Math.max(MAX_ITEM_BYTES, flyingBytes / 2)) / flyingBytes;
+    double forDelay =
+        tookNanos - baseNanos < queueNanos / 4
+            ? 2
+            : (baseNanos * (1 + ownPart) + queueNanos) / tookNanos;
+    double forMemory = (double) baseNanos / tookNanos + (double) maxQueueBytes / flyingBytes;
+    double factor = Math.min(2, Math.min(forDelay, forMemory));
+    double change = factor * flyingBytes - limitBytes;
+    // A sender that does not use its limit learns nothing about it from a quick answer.
+    if (factor >= 1 && change > 0) {
+      limitBytes += Math.min(change, bytes);
+    } else if (factor < 1 && change < 0) {
+      limitBytes = Math.max(MIN_BYTES, limitBytes + Math.max(change, -bytes / 2.0));
+    }
+  }
+}

@@ -1,0 +1,152 @@
+package io.quorate.core.flow;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.PriorityQueue;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Senders that always have more to send, on a model of one link with a queue. */
+class LinkBudgetTest {
+  private static final long MILLI = 1_000_000;
+  private static final int ITEM_BYTES = 10_000;
+
+  /** The link carries 1,000 items a second. */
+  private static final long ITEM_NANOS = MILLI;
+
+  private record Answer(long dueNanos, Sender sender, LinkBudget.Batch batch) {}
+
+  private final PriorityQueue<Answer> answers =
+      new PriorityQueue<>(Comparator.comparingLong(Answer::dueNanos));
+  private final List<Sender> senders = new ArrayList<>();
+  private long nowNanos;
+  private final LinkBudget budget = new LinkBudget(() -> nowNanos);
+  private long freeNanos;
+  private long longestQueueNanos;
+
+  private final class Sender {
+    final LinkBudget.Share share;
+    long tripNanos;
+
+    /** The time that the destination takes for each item, one after another. */
+    long workNanos;
+
+    long busyNanos;
+    int answered;
+
+    Sender(LinkBudget budget, long tripMillis) {
+      this.share = budget.share(() -> true);
+      this.tripNanos = tripMillis * MILLI;
+      senders.add(this);
+    }
+
+    void send() {
+      while (share.roomBytes(ITEM_BYTES) > 0) {
+        freeNanos = Math.max(freeNanos, nowNanos) + ITEM_NANOS;
+        busyNanos = Math.max(busyNanos, freeNanos) + workNanos;
+        longestQueueNanos = Math.max(longestQueueNanos, freeNanos - nowNanos);
+        answers.add(new Answer(busyNanos + tripNanos, this, share.sent(ITEM_BYTES)));
+      }
+      share.waits(true);
+    }
+  }
+
+  @Test
+  void many_shares_that_start_one_after_another_keep_one_short_queue() {
+    for (int i = 0; i < 32; i++) {
+      new Sender(budget, 80);
+      run(100);
+    }
+
+    assertThat(run(20_000)).isGreaterThan(19_000);
+    assertThat(longestQueueNanos).isLessThan(150 * MILLI);
+    assertThat(senders).allMatch(sender -> sender.answered > 300);
+  }
+
+  @Test
+  void the_queue_does_not_grow_while_several_nodes_overload_one_link() {
+    for (int i = 0; i < 3; i++) {
+      new Sender(new LinkBudget(() -> nowNanos), 40);
+      run(3_000);
+    }
+    run(600_000);
+
+    assertThat(run(20_000)).isGreaterThan(19_000);
+    assertThat(longestQueueNanos).as("below the election timeout").isLessThan(300 * MILLI);
+  }
+
+  @Test
+  void a_silent_destination_leaves_the_link_to_the_others() {
+    Sender silent = new Sender(budget, 80);
+    run(3_000);
+    silent.tripNanos = 100_000 * MILLI;
+    run(100);
+    new Sender(budget, 80);
+    run(1_500);
+
+    assertThat(run(5_000)).isGreaterThan(4_500);
+  }
+
+  @Test
+  void a_slow_destination_leaves_the_link_to_the_others() {
+    new Sender(budget, 1).workNanos = 100 * MILLI;
+    run(5_000);
+    new Sender(budget, 80);
+    run(3_000);
+
+    assertThat(run(20_000)).isGreaterThan(18_000);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {150, 220, 500})
+  void a_path_that_has_become_longer_is_filled_again(int tripMillis) {
+    Sender sender = new Sender(budget, 20);
+    run(3_000);
+    sender.tripNanos = tripMillis * MILLI;
+    run(20_000);
+
+    assertThat(run(10_000)).isGreaterThan(8_000);
+  }
+
+  @Test
+  void a_small_item_does_not_wait_for_other_shares() {
+    budget.share(() -> true).sent(1 << 20);
+    LinkBudget.Share other = budget.share(() -> true);
+
+    assertThat(other.roomBytes(100)).isEqualTo(100);
+    assertThat(other.roomBytes(ITEM_BYTES)).isNotPositive();
+  }
+
+  @Test
+  void a_sender_that_has_ended_loses_its_turn() {
+    LinkBudget.Batch batch = budget.share(() -> true).sent(1 << 20);
+    List<String> woken = new ArrayList<>();
+    budget.share(() -> false).waits(true);
+    budget.share(() -> woken.add("next")).waits(true);
+    assertThat(woken).isEmpty();
+
+    batch.ended(true);
+
+    assertThat(woken).containsExactly("next");
+  }
+
+  /** Returns the items that were answered within {@code millis}. */
+  private int run(int millis) {
+    longestQueueNanos = 0;
+    senders.forEach(sender -> sender.answered = 0);
+    for (int i = 0; i < millis; i++) {
+      nowNanos += MILLI;
+      while (!answers.isEmpty() && answers.element().dueNanos <= nowNanos) {
+        Answer answer = answers.remove();
+        answer.sender.answered++;
+        answer.batch.ended(true);
+      }
+      senders.forEach(Sender::send);
+    }
+    return senders.stream().mapToInt(sender -> sender.answered).sum();
+  }
+}
