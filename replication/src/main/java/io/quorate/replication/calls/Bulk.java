@@ -122,13 +122,13 @@ public final class Bulk<T> {
 
   /** As {@link #write(Iterable, Function)}, for writes that {@code pace} counts. */
   public static <T> CompletableFuture<Void> write(
-      Iterator<? extends T> all, BulkWindow pace, Function<T, CompletableFuture<?>> operation) {
+      Iterator<? extends T> all, BulkPace pace, Function<T, CompletableFuture<?>> operation) {
     return new Bulk<T>(all, count -> count == 0 || pace.hasRoom(count), operation).runWrites();
   }
 
   /** As {@link #each(Iterable, Function)}, for operations that {@code pace} counts. */
   public static <T> CompletableFuture<Void> each(
-      Iterator<? extends T> all, BulkWindow pace, Function<T, CompletableFuture<?>> operation) {
+      Iterator<? extends T> all, BulkPace pace, Function<T, CompletableFuture<?>> operation) {
     return new Bulk<T>(all, count -> count == 0 || pace.hasRoom(count), operation).run();
   }
 

@@ -66,7 +66,7 @@ public interface KeyValue<K, V> extends AutoCloseable {
   /**
    * Writes many keys, several at a time, with the store's defaults and without expiry. Completes
    * when all are written. After a failed write no further one is started, and the future fails with
-   * its exception: the others may have taken effect.
+   * its exception. That is a refusal only if no write at all has taken effect.
    *
    * @param entries is copied, but its keys and values must not change until the future completes
    */

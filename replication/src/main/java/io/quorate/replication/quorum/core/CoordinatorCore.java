@@ -59,7 +59,7 @@ public final class CoordinatorCore {
     /** The replica lets an operation wait: to be found out why. */
     default void isSilent(NodeId replica) {}
 
-    /** Returns whether a write of {@code operation} would wait too long for the replica's link. */
+    /** Returns whether {@code operation} would wait too long for the replica's link. */
     default boolean isOverloaded(NodeId replica, long operation) {
       return false;
     }
@@ -158,10 +158,32 @@ public final class CoordinatorCore {
           operation,
           Cell.value(versions.next(operation.key), operation.expiryMillis, operation.value),
           operation.startNanos);
-    } else {
-      askEnough(operation, operation.startNanos);
-    }
-  }
+    } else if (operation.kind != Operation.Kind.GET || admitsRead(operation)) {
+askEnough(operation, operation.startNanos);
+}
+}
+
+/** Refuses a read whose value would wait too long for this node's link, from any replica. */
+private boolean admitsRead(Operation operation) {
+long readers = operation.plan.readers();
+if (readers != 0 && uncrowded(operation, readers) == 0) {
+end(operation, new Outcome.Refused("overloaded: earlier reads still wait for " + operation.plan.nodesOf(readers)));
+return false;
+}
+peers.readBegan();
+return true;
+}
+
+/** Those of {@code replicas} whose queues are short enough for {@code operation}. */
+private long uncrowded(Operation operation, long replicas) {
+long able = replicas;
+for (int i = 0; i < operation.plan.replicas().size(); i++) {
+if (effects.isOverloaded(operation.plan.replicas().get(i), operation.id)) {
+able &= ~(1L << i);
+}
+}
+return able;
+}
 
   /**
    * There is a version of {@code key}: later ones that this node writes at {@code ONE} are newer.
@@ -172,6 +194,7 @@ public final class CoordinatorCore {
 
   /** A replica has answered. Answers to what has ended, and second answers, change nothing. */
   public void answered(NodeId from, QuorumMessage.Reply reply, long nowNanos) {
+peers.heard(from, nowNanos);
     Operation operation = operations.get(Operation.idOf(reply.operation()));
     if (operation == null
         || operation.wireId() != reply.operation()
@@ -191,6 +214,7 @@ public final class CoordinatorCore {
 
   private void answered(
       Operation operation, int replica, QuorumMessage.Reply reply, long nowNanos) {
+operation.owingValue &= ~(1L << replica);
     if (reply instanceof QuorumMessage.Held held) {
       versions.saw(operation.key, held.tag());
       if (operation.phase == Operation.Phase.ASK) {
@@ -283,7 +307,9 @@ public final class CoordinatorCore {
   private void askEnough(Operation operation, long nowNanos) {
     long needed = needed(operation);
     while (needed != 0) {
-      ask(operation, peers.quickest(operation.plan.replicas(), needed), nowNanos);
+      boolean forValue = operation.kind == Operation.Kind.GET && operation.asked == 0;
+long able = forValue ? uncrowded(operation, needed) : needed;
+ask(operation, peers.quickest(operation.plan.replicas(), able == 0 ? needed : able), nowNanos);
       needed = needed(operation);
     }
   }
@@ -306,13 +332,29 @@ public final class CoordinatorCore {
             && (operation.asked == 0 || operation.level == Consistency.ONE);
     operation.asked |= 1L << replica;
     operation.sentNanos = nowNanos;
-    effects.send(operation.plan.replicas().get(replica), read(operation, wantsValue));
-  }
+    read(operation, replica, wantsValue && mayAskForValue(operation, nowNanos));
+}
 
-  private QuorumMessage.Read read(Operation operation, boolean withValue) {
-    return new QuorumMessage.Read(
-        operation.wireId(), epoch, operation.key, withValue, operation.level != Consistency.ONE);
-  }
+private void read(Operation operation, int replica, boolean withValue) {
+operation.owingValue |= withValue ? 1L << replica : 0;
+effects.send(operation.plan.replicas().get(replica), new QuorumMessage.Read(operation.wireId(), epoch, operation.key, withValue, operation.level != Consistency.ONE));
+}
+
+/** Repeats the reads of {@code replicas}; only those that owe the value are asked for it. */
+private void readAgain(Operation operation, long replicas) {
+for (long left = replicas; left != 0; left &= left - 1) {
+int replica = Long.numberOfTrailingZeros(left);
+read(operation, replica, (operation.owingValue & 1L << replica) != 0);
+}
+}
+
+/**
+ * A late value of a replica that answers is probably in a queue. A second copy would make that
+ * queue longer, and so cause further copies.
+ */
+private boolean mayAskForValue(Operation operation, long nowNanos) {
+return operation.owingValue == 0 || operation.plan.nodesOf(operation.owingValue).stream().noneMatch(replica -> peers.isAnswering(replica, nowNanos)) || peers.takeSpareCopy();
+}
 
   private void decide(Operation operation, long nowNanos) {
     if (!Quota.allMet(operation.plan.read(), operation.answered)) {
@@ -345,13 +387,13 @@ public final class CoordinatorCore {
   }
 
   private void fetch(Operation operation, long holders, long nowNanos) {
-    long able = holders & ~operation.refused;
-    if (!operation.fetching && able != 0) {
-      operation.fetching = true;
-      operation.sentNanos = nowNanos;
-      int quickest = peers.quickest(operation.plan.replicas(), able);
-      effects.send(operation.plan.replicas().get(quickest), read(operation, true));
-    }
+    long able = holders & ~operation.refused & ~operation.owingValue;
+if (!operation.fetching && able != 0 && mayAskForValue(operation, nowNanos)) {
+operation.fetching = true;
+operation.sentNanos = nowNanos;
+long untried = able & ~operation.declined();
+read(operation, peers.quickest(operation.plan.replicas(), untried == 0 ? able : untried), true);
+}
   }
 
   private void beginWrite(Operation operation, long nowNanos) {
@@ -385,10 +427,7 @@ public final class CoordinatorCore {
   }
 
   private void write(Operation operation, Cell cell, long nowNanos) {
-    long able = operation.plan.all();
-    for (int i = 0; i < operation.plan.replicas().size(); i++) {
-      able &= effects.isOverloaded(operation.plan.replicas().get(i), operation.id) ? ~(1L << i) : -1;
-    }
+    long able = uncrowded(operation, operation.plan.all());
     if (able != operation.plan.all() && !Quota.allMet(operation.plan.write(), able)) {
       List<NodeId> slow = operation.plan.nodesOf(operation.plan.all() & ~able);
       end(operation, new Outcome.Refused("overloaded: earlier writes still wait for " + slow));
@@ -460,7 +499,7 @@ public final class CoordinatorCore {
       }
     } else if (nowNanos - operation.deadlineNanos >= 0) {
       expire(operation);
-    } else if (operation.phase == Operation.Phase.ASK && waitedNanos > Math.max(operation.leastWaitNanos, peers.patienceNanos())) {
+    } else if (operation.phase == Operation.Phase.ASK && waitedNanos > peers.patienceNanos()) {
       askAgain(operation, nowNanos, waitedNanos);
     } else if (operation.phase != Operation.Phase.ASK && mayResend(operation, waitedNanos)) {
       sendWrites(operation, nowNanos);
@@ -477,9 +516,7 @@ public final class CoordinatorCore {
       return;
     }
     if (operation.phase == Operation.Phase.ASK) {
-      for (NodeId node : operation.plan.nodesOf(lagging & ~operation.answered)) {
-        effects.send(node, read(operation, operation.kind == Operation.Kind.GET));
-      }
+      readAgain(operation, lagging & ~operation.answered);
     } else {
       sendWritesTo(operation, lagging);
     }
@@ -501,30 +538,18 @@ public final class CoordinatorCore {
     }
     long before = operation.asked;
     askOneMore(operation, nowNanos);
-    if (operation.fetching && (!operation.fetchesFromAll || mayResend(operation, waitedNanos))) {
-      operation.fetchesFromAll = true;
-      operation.fetching = false;
-      decideByOthers(operation, nowNanos);
-    }
     if (operation.asked == before && mayResend(operation, waitedNanos)) {
-      operation.sentNanos = nowNanos;
-      for (NodeId silent : operation.plan.nodesOf(operation.asked & ~operation.answered)) {
-        effects.send(silent, read(operation, operation.kind == Operation.Kind.GET));
-      }
-    }
-  }
+operation.sentNanos = nowNanos;
+readAgain(operation, operation.asked & ~operation.answered | operation.owingValue);
+}
+if (operation.kind == Operation.Kind.GET) {
+// Another holder may be asked for the value now.
+operation.fetching = false;
+decide(operation, nowNanos);
+}
+}
 
-  /** The replica that was to send the value has not: every other holder is asked for it. */
-  private void decideByOthers(Operation operation, long nowNanos) {
-    List<NodeId> holders = operation.plan.nodesOf(operation.holdersOf(operation.newest().tag()));
-    operation.sentNanos = nowNanos;
-    operation.fetching = true;
-    for (NodeId node : holders) {
-      effects.send(node, read(operation, true));
-    }
-  }
-
-  private void expire(Operation operation) {
+private void expire(Operation operation) {
     boolean asks = operation.phase == Operation.Phase.ASK;
     long those = asks ? operation.answered : operation.holders;
     String reason =

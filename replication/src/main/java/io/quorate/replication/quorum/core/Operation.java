@@ -84,8 +84,10 @@ public final class Operation {
   long sentNanos;
   int resends;
 
-  /** The time before which no further replica is asked. */
-  long leastWaitNanos;
+  /** Replicas that were asked for the value and have not answered since. */
+long owingValue;
+
+
 
   /** Replicas that are behind the placement's epoch, and are to be asked again before long. */
   private long lagging;
@@ -96,8 +98,7 @@ public final class Operation {
   /** True if a replica was asked for the value of the version that is to be returned. */
   boolean fetching;
 
-  /** True once all holders were asked for that value. */
-  boolean fetchesFromAll;
+  
 
   public Operation(
       long id,
@@ -118,11 +119,7 @@ public final class Operation {
     this.deadlineNanos = deadlineNanos;
   }
 
-  /** Makes a read of a scan wait long for its replicas, since a second copy would take bandwidth. */
-  public Operation inBulk(boolean isBulk) {
-    leastWaitNanos = isBulk ? (deadlineNanos - startNanos) / 4 : 0;
-    return this;
-  }
+  
 
   /** The ID in messages: the number of the operation and how often it was replanned. */
   long wireId() {
@@ -154,6 +151,7 @@ public final class Operation {
     plans = (plans + 1) % MAX_PLANS;
     reasons = null;
     asked = 0;
+owingValue = 0;
     answered = 0;
     holders = 0;
     refused = 0;
@@ -161,7 +159,6 @@ public final class Operation {
     lagging = 0;
     lags = 0;
     fetching = false;
-    fetchesFromAll = false;
   }
 
   /**
@@ -189,7 +186,7 @@ public final class Operation {
    * time-out, so that a few late answers in the past cannot prevent a resend.
    */
   long resendNanos(Peers peers) {
-    long awaited = phase == Phase.ASK ? asked & ~answered : plan.all() & ~(holders | refused);
+    long awaited = phase == Phase.ASK ? asked & ~answered | owingValue : plan.all() & ~(holders | refused);
     long nanos =
         Math.min(peers.timeoutNanos(plan.replicas(), awaited), (deadlineNanos - startNanos) / 3);
     return Math.max(nanos, Peers.MIN_RESEND_NANOS << Math.min(resends, MAX_DOUBLINGS));

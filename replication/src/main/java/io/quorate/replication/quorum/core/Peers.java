@@ -18,18 +18,27 @@ final class Peers {
   private static final double QUANTILE = 0.99;
   private static final long MIN_PATIENCE_NANOS = 2_000_000;
   private static final long MAX_PATIENCE_NANOS = 50_000_000;
+  private static final long MAX_SILENCE_NANOS = 500_000_000;
   private static final double WEIGHT = 0.1;
+
+  /** The share of the reads that may ask a second replica for the value while the first is busy. */
+  private static final double COPIES_PER_READ = 0.05;
+
+  private static final int MAX_SPARE_COPIES = 4;
 
   private final NodeId self;
   private final Map<NodeId, Mean> means = new HashMap<>();
   private final long[] recent = new long[WINDOW];
   private int count;
+  private double spareCopies = MAX_SPARE_COPIES;
   private long patienceNanos = 20_000_000;
 
   /** The moving average of one replica's response times. */
   private static final class Mean {
     final RoundTrip roundTrip = new RoundTrip(MIN_RESEND_NANOS);
     double nanos;
+    boolean heard;
+    long heardNanos;
 
     Mean(long firstNanos) {
       this.nanos = firstNanos;
@@ -55,6 +64,34 @@ final class Peers {
               MIN_PATIENCE_NANOS,
               Math.min(MAX_PATIENCE_NANOS, 2 * sorted[(int) (QUANTILE * WINDOW)]));
     }
+  }
+
+  /** Records any answer of {@code peer}, even to an operation that has ended. */
+  void heard(NodeId peer, long nowNanos) {
+    Mean mean = means.get(peer);
+    if (mean != null) {
+      mean.heard = true;
+      mean.heardNanos = nowNanos;
+    }
+  }
+
+  /** Returns whether {@code peer} has answered lately, so that its other answers are only late. */
+  boolean isAnswering(NodeId peer, long nowNanos) {
+    Mean mean = means.get(peer);
+    return mean != null
+        && mean.heard
+        && nowNanos - mean.heardNanos < Math.min(MAX_SILENCE_NANOS, mean.roundTrip.timeoutNanos());
+  }
+
+  void readBegan() {
+    spareCopies = Math.min(MAX_SPARE_COPIES, spareCopies + COPIES_PER_READ);
+  }
+
+  /** Returns whether the budget for second copies of values has one left, and takes it. */
+  boolean takeSpareCopy() {
+    boolean isLeft = spareCopies >= 1;
+    spareCopies -= isLeft ? 1 : 0;
+    return isLeft;
   }
 
   /** Records an answer to the last request that was sent to {@code peer}. */

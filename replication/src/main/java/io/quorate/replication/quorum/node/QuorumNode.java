@@ -64,7 +64,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
       LoggerFactory.getLogger("io.quorate.replication.quorum.QuorumNode");
   private static final long TICK_NANOS = 5_000_000;
 
-  /** A write is refused if it would wait for more than one such part of its time. */
+  /** An operation is refused if it would wait for more than one such part of its time. */
   private static final int PARTS_OF_TIMEOUT = 6;
 
   /**
@@ -92,7 +92,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   private final Deque<QuorumMessage.Reply> ownAnswers = new ArrayDeque<>();
 
   private final Submissions submissions;
-  private final WriteQueues writes;
+  private final RequestQueues queues;
 
   /** Of this store's metrics. */
   private final String[] labels;
@@ -116,6 +116,10 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   /** Even and positive. */
   private long nextOperation = 2;
 
+  /** The remote replica whose answer the coordinator is handling; null at other times. */
+  private NodeId answering;
+
+  private volatile long bulkDelayNanos;
   private boolean ticking;
   private boolean handlingOwn;
 
@@ -161,12 +165,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
             identity.epoch(),
             new LeftOut(environment.metrics(), name.service(Frames.SERVICE)),
             this);
-    this.writes =
-        new WriteQueues(
-            environment.clock(),
-            frames::request,
-            coordinator::awaits,
-            () -> Window.of(environment));
+    this.queues = new RequestQueues(environment, loop, frames::request, coordinator::awaits);
     this.hints = new Hints(hintLog, this, scope, () -> Window.of(environment));
     this.repair =
         new Repair(
@@ -258,7 +257,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   private void replan() {
     topology().state().nodes().forEach(environment.transport()::reserveConnection);
     hints.placementChanged();
-    writes.retain(topology().state().nodes());
+    queues.retain(topology().state().nodes());
     zoneMemory.placementChanged();
     nodeChanges.ifPresent(NodeChanges::placementChanged);
     coordinator.replan(topology().epoch(), scope.nowNanos());
@@ -319,21 +318,19 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
     return servesItsKeys() && !repair.isReceiving() || repair.awaitsOpening();
   }
 
-  /** Begins an operation, from any thread; the future completes on the loop. */
+  /**
+   * Begins an operation, from any thread; the future completes on the loop. An operation {@code
+   * inBulk} is paced by its caller, and never refused for a full link.
+   */
   CompletableFuture<CoordinatorCore.Outcome> submit(
       Operation.Kind kind,
       Key key,
       Consistency level,
       byte[] value,
       long ttlMillis,
-      long timeoutNanos) {
-    return submissions.submit(kind, key, level, value, ttlMillis, timeoutNanos, false);
-  }
-
-  /** Begins a read of a scan, see {@link Operation#inBulk}. */
-  CompletableFuture<CoordinatorCore.Outcome> readInBulk(Key key, long timeoutNanos) {
-    return submissions.submit(
-        Operation.Kind.GET, key, Consistency.QUORUM, null, 0, timeoutNanos, true);
+      long timeoutNanos,
+      boolean inBulk) {
+    return submissions.submit(kind, key, level, value, ttlMillis, timeoutNanos, inBulk);
   }
 
   private void drain() {
@@ -402,15 +399,14 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
     coordinator.saw(submission.key(), held);
     coordinator.start(
         new Operation(
-                id,
-                submission.kind(),
-                submission.key(),
-                submission.level(),
-                submission.value(),
-                expiryMillis,
-                nowNanos,
-                nowNanos + submission.timeoutNanos())
-            .inBulk(submission.inBulk()),
+            id,
+            submission.kind(),
+            submission.key(),
+            submission.level(),
+            submission.value(),
+            expiryMillis,
+            nowNanos,
+            nowNanos + submission.timeoutNanos()),
         topology().epoch());
   }
 
@@ -437,6 +433,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   private void tick() {
     ticking = false;
     coordinator.tick(scope.nowNanos());
+    queues.tick();
     settle();
   }
 
@@ -445,7 +442,9 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
     if (to.equals(self)) {
       replica.handle(request, this::answerOwn);
     } else if (request instanceof QuorumMessage.Write write && !Hints.isHint(write.operation())) {
-      writes.send(to, write);
+      queues.write(to, write);
+    } else if (request instanceof QuorumMessage.Read read && read.withValue()) {
+      queues.read(to, read);
     } else {
       frames.request(to, request);
     }
@@ -456,7 +455,17 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   public boolean isOverloaded(NodeId replica, long operation) {
     Submission submission = waiting.get(operation);
     return submission.entry() == Admission.Entry.BEYOND_LIMIT
-        && writes.delayNanos(replica) > submission.timeoutNanos() / PARTS_OF_TIMEOUT;
+        && !submission.inBulk()
+        && delayNanos(replica, submission) > submission.timeoutNanos() / PARTS_OF_TIMEOUT;
+  }
+
+  private long delayNanos(NodeId replica, Submission submission) {
+    return queues.delayNanos(replica, submission.kind() == Operation.Kind.GET);
+  }
+
+  /** The queue in front of the replica that has completed the last bulk operation. Any thread. */
+  long bulkDelayNanos() {
+    return bulkDelayNanos;
   }
 
   /** Sends {@code requests} without waiting for the end of the loop's turn. */
@@ -484,6 +493,9 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   @Override
   public void complete(long operation, CoordinatorCore.Outcome outcome) {
     Submission submission = waiting.remove(operation);
+    if (submission.inBulk()) {
+      bulkDelayNanos = answering == null ? 0 : delayNanos(answering, submission);
+    }
     submissions.leave(submission, outcome instanceof CoordinatorCore.Outcome.Done);
     submission.result().complete(outcome);
     if (shutdown != null && !ended) {
@@ -499,7 +511,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   @Override
   public void onConnected(NodeId peer) {
     hints.connected(peer);
-    writes.connected(peer);
+    queues.connected(peer);
   }
 
   @Override
@@ -536,8 +548,10 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
           hints.answered(from, reply);
         } else if (comparison.awaits(reply)) {
           comparison.answered(from, reply);
-        } else if (!writes.received(from, reply)) {
+        } else if (!queues.received(from, reply)) {
+          answering = from;
           coordinator.answered(from, reply, nowNanos);
+          answering = null;
         }
       }
     }
@@ -556,7 +570,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
     if (submissions.isClosed() || !repairing.add(key)) {
       return;
     }
-    submit(Operation.Kind.GET, key, Consistency.QUORUM, null, 0, 2_000_000_000L)
+    submit(Operation.Kind.GET, key, Consistency.QUORUM, null, 0, 2_000_000_000L, false)
         .whenComplete(
             (outcome, failure) -> {
               repairing.remove(key);
@@ -628,6 +642,7 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
     ended = true;
     scope.close();
     coordinator.close();
+    queues.retain(List.of());
     calls.close();
     calls.failAll("the store was closed", null);
     environmentEnd.close();

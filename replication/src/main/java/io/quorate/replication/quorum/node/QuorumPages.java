@@ -13,15 +13,17 @@ import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
 import io.quorate.replication.calls.Bulk;
-import io.quorate.replication.calls.BulkWindow;
+import io.quorate.replication.calls.BulkPace;
 import io.quorate.replication.calls.Requests;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.merkle.MerkleTree;
+import io.quorate.replication.quorum.Consistency;
 import io.quorate.replication.quorum.PlacementState;
 import io.quorate.replication.quorum.QuorumOptions;
 import io.quorate.replication.quorum.core.Answers;
+import io.quorate.replication.quorum.core.Operation;
 import io.quorate.replication.quorum.core.QuorumSizes;
 import io.quorate.replication.replica.CellTable;
 import io.quorate.replication.replica.TablePages;
@@ -191,7 +193,8 @@ final class QuorumPages implements Handler, AutoCloseable {
     /** The leaf behind these keys. */
     private int restEnd;
 
-    private final BulkWindow pace = new BulkWindow(environment, maxOperations);
+    private final BulkPace pace =
+        new BulkPace(environment, maxOperations, READ_NANOS, node::bulkDelayNanos);
     private long pageBytes;
 
     @Override
@@ -308,7 +311,8 @@ final class QuorumPages implements Handler, AutoCloseable {
   }
 
   private CompletableFuture<Cell> readAnew(Key key) {
-    return node.readInBulk(key, READ_NANOS).thenApply(Outcomes::cellOf);
+    return node.submit(Operation.Kind.GET, key, Consistency.QUORUM, null, 0, READ_NANOS, true)
+        .thenApply(Outcomes::cellOf);
   }
 
   @Override

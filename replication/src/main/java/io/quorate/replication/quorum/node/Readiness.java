@@ -64,7 +64,7 @@ final class Readiness {
       retry(problemOf(node), this::look);
       return;
     }
-    node.submit(Operation.Kind.GET, PROBE, Consistency.QUORUM, null, 0, PROBE_NANOS)
+    node.submit(Operation.Kind.GET, PROBE, Consistency.QUORUM, null, 0, PROBE_NANOS, false)
         .whenComplete(
             (outcome, failure) -> {
               if (outcome instanceof CoordinatorCore.Outcome.Done) {

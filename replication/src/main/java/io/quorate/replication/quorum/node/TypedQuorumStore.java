@@ -17,7 +17,7 @@ import io.quorate.core.codec.Codec;
 import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
 import io.quorate.replication.calls.Bulk;
-import io.quorate.replication.calls.BulkWindow;
+import io.quorate.replication.calls.BulkPace;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.Endings;
 import io.quorate.replication.calls.StoreName;
@@ -231,12 +231,14 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
 
   @Override
   public CompletableFuture<Versioned<V>> get(K key, ReadOptions options) {
-    return get(values.keyOf(key), required("options", options), bytes -> {});
+    return get(values.keyOf(key), required("options", options), false, bytes -> {});
   }
 
-  private CompletableFuture<Versioned<V>> get(Key key, ReadOptions options, IntConsumer size) {
+  private CompletableFuture<Versioned<V>> get(
+      Key key, ReadOptions options, boolean inBulk, IntConsumer size) {
     return gate.pass(
-        options.timeout(), left -> get(key, options.consistency(), Calls.nanosOf(left), size));
+        options.timeout(),
+        left -> get(key, options.consistency(), Calls.nanosOf(left), inBulk, size));
   }
 
   @Override
@@ -250,12 +252,12 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     required("options", options);
     Map<K, Versioned<V>> found = Collections.synchronizedMap(new LinkedHashMap<>());
     required("keys", keys).forEach(key -> found.put(key, Versioned.absent()));
-    BulkWindow pace = new BulkWindow(environment, this.options.limits().maxOperations());
+    BulkPace pace = pace(options.timeout());
     return Bulk.each(
             new ArrayList<>(found.keySet()).iterator(),
             pace,
             (K key) ->
-                pace.read(size -> get(values.keyOf(key), options, size))
+                pace.read(size -> get(values.keyOf(key), options, true, size))
                     .thenAccept(its -> found.put(key, its)))
         .thenApply(read -> found);
   }
@@ -272,22 +274,30 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     List<Map.Entry<K, V>> copy = new ArrayList<>();
     required("entries", entries)
         .forEach((key, value) -> copy.add(new SimpleImmutableEntry<>(key, value)));
-    BulkWindow pace = new BulkWindow(environment, this.options.limits().maxOperations());
+    BulkPace pace = pace(options.timeout());
     return Bulk.write(
         copy.iterator(),
         pace,
         (Map.Entry<K, V> entry) -> {
           Key key = values.keyOf(entry.getKey());
           byte[] bytes = values.bytesOf(entry.getValue());
-          return pace.write(bytes.length, () -> put(key, bytes, options));
+          return pace.write(bytes.length, () -> put(key, bytes, options, true));
         });
   }
 
+  private BulkPace pace(Duration timeout) {
+    return new BulkPace(
+        environment,
+        options.limits().maxOperations(),
+        Calls.nanosOf(timeout),
+        () -> node == null ? 0 : node.bulkDelayNanos());
+  }
+
   private CompletableFuture<Versioned<V>> get(
-      Key its, Consistency level, long timeoutNanos, IntConsumer size) {
+      Key its, Consistency level, long timeoutNanos, boolean inBulk, IntConsumer size) {
     long startNanos = environment.clock().monotonicNanos();
     Reply<Versioned<V>> reply = new Reply<>(environment);
-    node.submit(Operation.Kind.GET, its, level, null, 0, timeoutNanos)
+    node.submit(Operation.Kind.GET, its, level, null, 0, timeoutNanos, inBulk)
         .whenComplete(
             (outcome, failure) -> {
               if (failure != null) {
@@ -326,25 +336,31 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
 
   @Override
   public CompletableFuture<Tag> put(K key, V value, WriteOptions options) {
-    return put(values.keyOf(key), values.bytesOf(value), required("options", options));
+    return put(values.keyOf(key), values.bytesOf(value), required("options", options), false);
   }
 
-  private CompletableFuture<Tag> put(Key its, byte[] bytes, WriteOptions options) {
+  private CompletableFuture<Tag> put(Key its, byte[] bytes, WriteOptions options, boolean inBulk) {
     Consistency level = options.consistency();
     return gate.pass(
         options.timeout(),
-        left -> Reply.of(environment, put(its, bytes, level, options.timeToLive(), left)));
+        left -> Reply.of(environment, put(its, bytes, level, options.timeToLive(), left, inBulk)));
   }
 
   private CompletableFuture<Tag> put(
-      Key key, byte[] value, Consistency level, Optional<Duration> timeToLive, Duration timeout) {
+      Key key,
+      byte[] value,
+      Consistency level,
+      Optional<Duration> timeToLive,
+      Duration timeout,
+      boolean inBulk) {
     try {
       values.requireCarried(key, value);
     } catch (RefusedException e) {
       return CompletableFuture.failedFuture(e);
     }
     long ttlMillis = timeToLive.map(Calls::millisOf).orElse(0L);
-    return node.submit(Operation.Kind.PUT, key, level, value, ttlMillis, Calls.nanosOf(timeout))
+    return node.submit(
+            Operation.Kind.PUT, key, level, value, ttlMillis, Calls.nanosOf(timeout), inBulk)
         .thenApply(outcome -> Outcomes.cellOf(outcome).tag());
   }
 
@@ -357,7 +373,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
         left ->
             Reply.of(
                 environment,
-                node.submit(Operation.Kind.DELETE, its, level, null, 0, Calls.nanosOf(left))
+                node.submit(Operation.Kind.DELETE, its, level, null, 0, Calls.nanosOf(left), false)
                     .thenApply(Outcomes::deletedTag)));
   }
 
@@ -403,7 +419,7 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   public CompletableFuture<Long> restore(InputStream in) {
     required("in", in);
     Restore.Target target =
-        (key, value, timeToLive) -> put(key, value, Consistency.QUORUM, timeToLive, TIMEOUT);
+        (key, value, timeToLive) -> put(key, value, Consistency.QUORUM, timeToLive, TIMEOUT, true);
     return gate.pass(TIMEOUT, left -> new Restore(node.calls(), node.clock(), target).from(in));
   }
 
