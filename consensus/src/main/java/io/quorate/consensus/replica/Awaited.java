@@ -8,9 +8,12 @@ public interface Awaited {
   /** The additional time to wait for the result if the command may be in the log; 0 for none. */
   long extraNanos();
 
+  /** Returns whether the command renews or releases a lease, and is never refused for overload. */
+  boolean isOfLease();
+
   /**
-   * Returns whether the command renews or releases a lease. It then passes the commands that wait
-   * at its sender, and is never refused for overload.
+   * Returns whether the command renews a lease, and passes the commands that wait at its sender. A
+   * release must not, since the lock may guard those commands.
    */
   boolean isUrgent();
 }

@@ -1,6 +1,6 @@
 package io.quorate.consensus.topic;
 
-import io.quorate.consensus.raft.client.CommandWindow;
+import io.quorate.core.flow.LinkBudget;
 import io.quorate.consensus.replica.FinalRefusalException;
 import io.quorate.core.Clock;
 import io.quorate.core.Environment;
@@ -39,6 +39,9 @@ final class Outbound {
   static final Duration NO_DEADLINE = Duration.ofNanos(Long.MAX_VALUE);
 
   private static final int OVERHEAD_BYTES = 16;
+
+/** The window allows this many times the delay of the node's budget, which must not run dry. */
+private static final int SLACK = 3;
 
   /** Maximum overhead of a command that carries a single message. */
   private static final int PUBLISH_BYTES = 512;
@@ -116,7 +119,7 @@ final class Outbound {
     boolean waiting;
 
     /** The place of its last attempt in the window. */
-    CommandWindow.Batch attempt;
+    LinkBudget.Batch attempt;
 
     Batch(long number, List<Pending> content) {
       this.number = number;
@@ -138,7 +141,9 @@ final class Outbound {
   /** In the order of their numbers. */
   private final Deque<Batch> underWay = new ArrayDeque<>();
 
-  private final CommandWindow window;
+  /** Keeps few batches in the queue of the group, which counts them against the node's budget. */
+private final LinkBudget.Share window;
+
   private long lastNumber;
   private Runnable whenEmpty;
 
@@ -159,7 +164,8 @@ final class Outbound {
     this.clock = clock;
     this.options = options;
     this.log = log;
-    this.window = new CommandWindow(PATIENCE_NANOS, clock.monotonicNanos());
+    long startNanos = clock.monotonicNanos();
+this.window = new LinkBudget(() -> (clock.monotonicNanos() - startNanos) / SLACK).share(() -> true);
   }
 
   /** For one broker of this node on the topics called {@code name}. */
@@ -286,7 +292,7 @@ final class Outbound {
     refuseHopeless();
     while (!queue.isEmpty() && (underWay.size() < options.maxBatchesUnderWay() || fillsBatch())) {
       // Commands wait here, where a refusal does not break the order of the batches.
-      long roomBytes = window.roomBytes(clock.monotonicNanos());
+      long roomBytes = window.roomBytes((int) queue.element().size());
       if (roomBytes <= 0) {
         break;
       }
@@ -322,7 +328,7 @@ final class Outbound {
 
   /** Under overload, the oldest commands would use the link and still end without an answer. */
   private void refuseHopeless() {
-    long endNanos = clock.monotonicNanos() + window.expectedNanos();
+    long endNanos = clock.monotonicNanos() + Math.min(PATIENCE_NANOS / 2, SLACK * window.expectedNanos());
     while (!underWay.isEmpty() && !queue.isEmpty() && queue.peekFirst().lastNanos - endNanos < 0) {
       queue.pollFirst().abort("overloaded: earlier commands are still under way", null);
     }
@@ -350,7 +356,7 @@ final class Outbound {
     long now = clock.monotonicNanos();
     long leftNanos =
         batch.content.stream().mapToLong(pending -> pending.lastNanos - now).min().orElseThrow();
-    batch.attempt = window.sent((int) batch.content.stream().mapToLong(Pending::size).sum(), now);
+    batch.attempt = window.sent((int) batch.content.stream().mapToLong(Pending::size).sum());
     CompletableFuture<TopicResult> sent;
     try {
       sent =
@@ -364,7 +370,7 @@ final class Outbound {
   }
 
   private void answered(Batch batch, TopicResult result, Throwable error) {
-    batch.attempt.ended(result instanceof TopicResult.Applied, clock.monotonicNanos());
+    batch.attempt.ended(result instanceof TopicResult.Applied);
     if (result instanceof TopicResult.OutOfOrder) {
       batch.waiting = true;
       drain();

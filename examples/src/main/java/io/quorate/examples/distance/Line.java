@@ -20,6 +20,7 @@ public final class Line {
   private long freeNanos = System.nanoTime();
 
   private volatile long bytes;
+  private volatile long stalledUntilNanos = freeNanos;
 
   private Line(Duration roundTrip, double nanosPerByte) {
     this.delayNanos = roundTrip.toNanos() / 2;
@@ -44,10 +45,16 @@ public final class Line {
     return bytes;
   }
 
+  /** Holds up the bytes that enter the line within {@code time}. Thread-safe. */
+  public void stall(Duration time) {
+    stalledUntilNanos = System.nanoTime() + time.toNanos();
+  }
+
   /** Accepts {@code count} bytes, and returns the time at which they arrive. */
   long pass(long nowNanos, int count) {
     bytes += count;
-    freeNanos = nowNanos + Math.max(0, freeNanos - nowNanos) + (long) (count * nanosPerByte);
+    long waitNanos = Math.max(freeNanos - nowNanos, stalledUntilNanos - nowNanos);
+    freeNanos = nowNanos + Math.max(0, waitNanos) + (long) (count * nanosPerByte);
     return freeNanos + delayNanos;
   }
 

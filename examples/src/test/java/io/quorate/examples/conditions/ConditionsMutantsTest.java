@@ -52,14 +52,14 @@ class ConditionsMutantsTest {
               bug(
                   "writes go straight to the connection, with each resend",
                   "replication.quorum.node.QuorumNode",
-                  "writes.send(to, write);",
+                  "queues.write(to, write);",
                   "frames.request(to, write);")),
           new Fault(
               "store overloaded",
               bug(
-                  "commands pass no window",
-                  "consensus.raft.client.CommandWindow",
-                  "return limitBytes - flyingBytes;",
+                  "commands pass no budget",
+                  "core.flow.LinkBudget",
+                  "return room <= 0 && flyingBytes + nextBytes <= FREE_BYTES ? nextBytes : room;",
                   "return Long.MAX_VALUE;")),
           new Fault(
               "store lossy",

@@ -35,6 +35,7 @@ class ServicesTest {
   private static final List<String> FOR_CLIENTS =
       List.of(
           "quorate\\.(admin|peers|peers\\.left)",
+          "raft-bundles",
           "raft-clients",
           "stores",
           "(sessions|broker-members)-quorate-topics");

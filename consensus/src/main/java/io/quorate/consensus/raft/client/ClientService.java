@@ -71,6 +71,7 @@ public final class ClientService {
   private final Identity identity;
   private final Clock clock;
   private final Endpoint endpoint;
+  private final Endpoint bundles;
   private final Map<NodeId, Long> silentSinceNanos = new ConcurrentSkipListMap<>();
   private final List<Follower> followers = new CopyOnWriteArrayList<>();
 
@@ -100,6 +101,17 @@ public final class ClientService {
                 requested(request);
               }
             });
+    this.bundles =
+        LoopbackEndpoint.open(
+            environment,
+            Bundles.SERVICE,
+            loop,
+            new ServesClients() {
+              @Override
+              public void onRequest(Request request) {
+                Bundles.serve(request, ClientService.this::requested);
+              }
+            });
   }
 
   /** Returns the service of {@code environment}; opens it if necessary. */
@@ -111,6 +123,11 @@ public final class ClientService {
   /** The endpoint for requests to members; answers arrive on the loop of {@link Raft}. */
   public Endpoint endpoint() {
     return endpoint;
+  }
+
+  /** The endpoint for {@link Bundles}. */
+  Endpoint bundles() {
+    return bundles;
   }
 
   /** The id of a group in messages: the FNV-1a hash of its name, without the sign. */

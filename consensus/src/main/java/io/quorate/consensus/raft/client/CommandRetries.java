@@ -17,6 +17,7 @@ import io.quorate.core.callback.Wakeup;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.flow.LinkBudget;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -84,11 +85,13 @@ public final class CommandRetries<C, R> {
   /** Commands that are sent before {@link #ready}, even if there is no room. */
   private final List<Operation<R>> urgent = new ArrayList<>();
 
-  private final CommandWindow window;
-  private final Wakeup roomFreed;
+  private final LinkBudget.Share share;
 
-  /** True while commands wait for room in the window. */
-  private volatile boolean held;
+  /** True while commands wait for room in the budget of the link. */
+  private boolean held;
+
+  /** Waiting commands with lower sequence numbers have found no room at least once. */
+  private long heldBelow;
 
   /** True if commands have returned to {@link #ready}, behind later ones that were held. */
   private boolean unsorted;
@@ -125,6 +128,9 @@ public final class CommandRetries<C, R> {
 
     /** The memory for data of this process. */
     MemoryBudget budget();
+
+    /** The budget of this node for sending. */
+    LinkBudget link();
 
     /**
      * Returns whether a full heap gets room again by itself: the state is on disk or on other
@@ -164,8 +170,7 @@ public final class CommandRetries<C, R> {
     this.own = own;
     this.options = options;
     this.timeoutNanos = options.operationTimeout().toNanos();
-    this.window = new CommandWindow(timeoutNanos, routes.nowNanos());
-    this.roomFreed = new Wakeup(loop, this::proceed);
+    this.share = routes.link().share(new Wakeup(loop, this::proceed)::wake);
     this.nextSequence = routes.firstSequence();
     this.budget = routes.budget();
     this.memory = budget.account("waiting commands");
@@ -199,8 +204,9 @@ public final class CommandRetries<C, R> {
     if (command instanceof Awaited awaited) {
       operation.extraNanos = awaited.extraNanos();
       operation.urgent = awaited.isUrgent();
+      operation.ofLease = awaited.isOfLease();
     }
-    String refusal = takeRoom(operation, frees || operation.urgent || operations.isClosed());
+    String refusal = takeRoom(operation, frees || operation.ofLease || operations.isClosed());
     if (refusal.isEmpty()) {
       operations.submit(operation);
     } else {
@@ -214,8 +220,8 @@ public final class CommandRetries<C, R> {
     int length = operation.command.length;
     long maxBytes = options.maxQueuedBytes();
     String refusal = "";
-    // Each lease has one renewal under way, which bounds the urgent commands.
-    long allowedBytes = operation.urgent ? Long.MAX_VALUE : maxBytes + OVERHEAD_BYTES;
+    // Each lease has one command under way, which bounds their number.
+    long allowedBytes = operation.ofLease ? Long.MAX_VALUE : maxBytes + OVERHEAD_BYTES;
     if (!operations.admit(operation, length + OVERHEAD_BYTES, allowedBytes)) {
       refusal = "more than " + maxBytes + " bytes are waiting";
     } else if (frees) {
@@ -273,7 +279,7 @@ public final class CommandRetries<C, R> {
   public void leaderChanged() {
     opening = false;
     pauseNanos = 0;
-    window.restart(routes.nowNanos());
+    share.restart();
     for (Operation<R> operation : operations.all()) {
       if (operation.underWay) {
         operation.underWay = false;
@@ -326,6 +332,7 @@ public final class CommandRetries<C, R> {
     operations.close(cause.getMessage(), cause);
     ready.clear();
     urgent.clear();
+    share.restart();
   }
 
   public void ended(Operation<R> operation, boolean successful) {
@@ -333,23 +340,26 @@ public final class CommandRetries<C, R> {
       applied = true;
     }
     memory.release(operation.command.length + MEMORY_BYTES);
-    leaveWindow(operation, successful);
+    endBatch(operation, successful);
   }
 
-  private void leaveWindow(Operation<R> operation, boolean successful) {
-    CommandWindow.Batch batch = operation.batch;
+  private void endBatch(Operation<R> operation, boolean successful) {
+    LinkBudget.Batch batch = operation.batch;
     if (batch != null) {
       // The answer to a repeated command may belong to any attempt, so it measures nothing.
-      batch.ended(successful && !operation.uncertain, routes.nowNanos());
-      if (held) {
-        roomFreed.wake();
-      }
+      batch.ended(successful && !operation.uncertain);
     }
   }
 
   /** The time to wait for the answer to an attempt: {@code least}, or longer on a slow path. */
   public Duration patience(Duration least) {
-    return Duration.ofNanos(Math.max(least.toNanos(), window.expectedNanos()));
+    return Duration.ofNanos(
+        Math.max(
+            least.toNanos(), Math.min(timeoutNanos / 2, least.toNanos() + share.expectedNanos())));
+  }
+
+  private long expectedNanos() {
+    return Math.min(timeoutNanos / 2, share.expectedNanos());
   }
 
   /** An attempt did not succeed: it is made again, unless that could apply the command twice. */
@@ -362,7 +372,7 @@ public final class CommandRetries<C, R> {
       return;
     }
     operation.underWay = false;
-    leaveWindow(operation, false);
+    endBatch(operation, false);
     operation.uncertain |= cause.mayHaveTakenEffect();
     operation.refusal = cause;
     if (!cause.mayHaveTakenEffect()) {
@@ -417,6 +427,7 @@ public final class CommandRetries<C, R> {
     if (!(ready.isEmpty() && urgent.isEmpty()) && !isPaused(routes.nowNanos())) {
       routes.leader().ifPresent(this::sendReady);
     }
+    share.waits(held);
     if (operations.oldest() != null) {
       routes.awake();
     }
@@ -435,9 +446,9 @@ public final class CommandRetries<C, R> {
       unsorted = false;
     }
     long nowNanos = routes.nowNanos();
-    // Set before the room is read, so that a batch which ends meanwhile wakes this loop.
-    held = true;
-    long roomBytes = window.roomBytes(nowNanos);
+    refuseHopeless(nowNanos);
+    long roomBytes =
+        ready.isEmpty() ? 0 : share.roomBytes(ready.element().command.length + OVERHEAD_BYTES);
     // A command that is refused at once returns to the queue, and must not be sent again now.
     List<Operation<R>> sending = new ArrayList<>(urgent);
     sending.removeIf(Operation::isDone);
@@ -448,14 +459,31 @@ public final class CommandRetries<C, R> {
       } else if (roomBytes > 0) {
         roomBytes -= next.command.length + OVERHEAD_BYTES;
         sending.add(ready.remove());
-      } else if (!next.uncertain && next.deadlineNanos() - nowNanos < window.expectedNanos()) {
-        ready.remove().fail(new RefusedException(OVERLOADED));
+
       } else {
         break;
       }
     }
     held = !ready.isEmpty();
+    heldBelow = held ? nextSequence : 0;
     send(leader, sending);
+  }
+
+  /** Under overload, the oldest commands would use the link and still end without an answer. */
+  private void refuseHopeless(long nowNanos) {
+    for (Operation<R> next = ready.peek(); next != null; next = ready.peek()) {
+      if (next.isDone()) {
+        ready.remove();
+      } else if (next.sequence < heldBelow
+          && !next.ofLease
+          && next.refusal == null
+          && !next.uncertain
+          && next.deadlineNanos() - nowNanos < expectedNanos()) {
+        ready.remove().fail(new RefusedException(OVERLOADED));
+      } else {
+        return;
+      }
+    }
   }
 
   private void send(NodeId leader, List<Operation<R>> sending) {
@@ -489,10 +517,10 @@ public final class CommandRetries<C, R> {
 
   private void send(NodeId leader, List<Proposal> batch, List<Operation<R>> sent, int bytes) {
     Operation<R> last = sent.get(sent.size() - 1);
-    last.batch = window.sent(bytes, routes.nowNanos());
+    last.batch = share.sent(bytes);
     if (last.isDone()) {
       // The answer to an earlier attempt has arrived on another thread.
-      leaveWindow(last, false);
+      endBatch(last, false);
     }
     routes.send(leader, batch, sent);
   }
@@ -502,15 +530,19 @@ public final class CommandRetries<C, R> {
       return;
     }
     opening = true;
+    // Measures the path before commands can fill it.
+    LinkBudget.Batch batch = share.sent(OVERHEAD_BYTES);
     Completion<R> opened =
         new Completion<>() {
           @Override
           public void applied(long index, R result) {
+            batch.ended(true);
             operations.execute(() -> opened(index));
           }
 
           @Override
           public void failed(OperationException cause) {
+            batch.ended(false);
             operations.execute(() -> opening = false);
           }
         };

@@ -19,12 +19,14 @@ import io.quorate.core.callback.Scope;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.flow.LinkBudget;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 /**
@@ -50,6 +52,7 @@ public final class GroupClient<C, R> {
   private final int maxQuestionBytes;
   private final CommandRetries<C, R> commands;
   private final InFlight<Query> queries;
+  private final HeldReads reads;
   private final Registration ending;
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
@@ -78,8 +81,9 @@ public final class GroupClient<C, R> {
     this.commands =
         new CommandRetries<>(
             new Routes(), loop, Objects.requireNonNull(commands, "commands"), own, options);
+    this.reads = new HeldReads(scope, loop, LinkBudget.receiving(environment));
     this.queries =
-        new InFlight<Query>(loop, arrived -> arrived.forEach(Query::send), this::failPending)
+        new InFlight<Query>(loop, this::begin, this::failPending)
             .expiring(scope::nowNanos, Query::expire);
     this.ending =
         ClosingStage.COMPONENTS.add(
@@ -129,6 +133,13 @@ public final class GroupClient<C, R> {
     return ended;
   }
 
+  private void begin(List<Query> arrived) {
+    if (arrived.size() > 1) {
+      router.seekLeader();
+    }
+    arrived.forEach(Query::send);
+  }
+
   private void end() {
     router.close();
     scope.finish(this::failPending);
@@ -139,11 +150,12 @@ public final class GroupClient<C, R> {
         new RaftStoppedException(router.group() + ": client closed", null);
     queries.close(closed.getMessage(), closed);
     commands.close(closed);
+    reads.close();
     ended.complete(null);
   }
 
   /** A question, which is repeated with other members until its deadline. Owned by the loop. */
-  private final class Query extends InFlight.Operation {
+  private final class Query extends InFlight.Operation implements HeldReads.Attempt {
     private final CompletableFuture<RaftClient.Answer> result = new CompletableFuture<>();
     private final byte[] body;
     private final Read mode;
@@ -154,35 +166,62 @@ public final class GroupClient<C, R> {
     }
 
     void send() {
-      long leftNanos = deadlineNanos() - scope.nowNanos();
-      if (isDone() || leftNanos <= 0) {
+      if (leftNanos() <= 0) {
         return;
       }
+      if (mode instanceof Read.AtLeast atLeast && atLeast.index() > 0) {
+        // The member may wait long for the index, which must not hold up other reads.
+        transmit((answer, error) -> {});
+      } else {
+        reads.add(this);
+      }
+    }
+
+    @Override
+    public long leftNanos() {
+      return isDone() ? 0 : deadlineNanos() - scope.nowNanos();
+    }
+
+    @Override
+    public void refuse(String reason) {
+      fail(new RefusedException(reason));
+    }
+
+    @Override
+    public void transmit(BiConsumer<byte[], Throwable> ended) {
+      long leftNanos = Math.max(1, leftNanos());
       long timeoutNanos = options.operationTimeout().toNanos();
+      long leastNanos = TIMEOUTS_PER_ATTEMPT * options.electionTimeout().toNanos();
       // A member that waits for an index may take long; one that confirms its leadership may fail.
       long patienceNanos =
           mode instanceof Read.AtLeast
               ? timeoutNanos
-              : TIMEOUTS_PER_ATTEMPT * options.electionTimeout().toNanos();
-      NodeId host = router.choose();
+              : Math.max(
+                  leastNanos, Math.min(timeoutNanos / 2, leastNanos + reads.expectedNanos()));
+      // Any member would have to ask the leader. Large answers are still spread over all members.
+      boolean isSmall = mode instanceof Read.Linearizable && reads.expectsSmallAnswers();
+      NodeId host = isSmall ? router.chooseLeader() : router.choose();
       byte[] payload = router.header(ClientService.QUESTION, host).bytes(body).toByteArray();
-      router
-          .attempt(
-              host, payload, Duration.ofNanos(Math.min(leftNanos, patienceNanos)), this::answered)
-          .whenComplete(
-              (answer, error) -> {
-                if (error == null) {
-                  router.answered(host, mode instanceof Read.Linearizable);
-                  answered(answer);
-                  return;
-                }
-                // An attempt that the deadline cut short would hide the reason of the failures.
-                if (leftNanos >= Math.min(patienceNanos, timeoutNanos) / 2
-                    || deadlineNanos() - scope.nowNanos() > 0) {
-                  router.failed(host, error);
-                }
-                scope.later(tickNanos, this::send);
-              });
+      Duration patience = Duration.ofNanos(Math.min(leftNanos, patienceNanos));
+      CompletableFuture<byte[]> attempt =
+          isSmall
+              ? router.attemptRead(host, payload, patience, this::answered)
+              : router.attempt(host, payload, patience, this::answered);
+      attempt.whenComplete(
+          (answer, error) -> {
+            ended.accept(answer, error);
+            if (error == null) {
+              router.answered(host, mode instanceof Read.Linearizable);
+              answered(answer);
+              return;
+            }
+            // An attempt that the deadline cut short would hide the reason of the failures.
+            if (leftNanos >= Math.min(patienceNanos, timeoutNanos) / 2
+                || deadlineNanos() - scope.nowNanos() > 0) {
+              router.failed(host, error);
+            }
+            scope.later(tickNanos, this::send);
+          });
     }
 
     private void answered(byte[] bytes) {
@@ -239,6 +278,11 @@ public final class GroupClient<C, R> {
     }
 
     @Override
+    public LinkBudget link() {
+      return LinkBudget.sending(router.environment());
+    }
+
+    @Override
     public boolean freesMemory() {
       return true;
     }
@@ -278,7 +322,7 @@ public final class GroupClient<C, R> {
 
     @Override
     public void send(NodeId host, List<Proposal> batch, List<? extends Completion<R>> completions) {
-      router.expectCommands();
+      router.seekLeader();
       ByteWriter out = router.header(ClientService.COMMANDS, host);
       Forwarding.writeBatch(out, batch);
       Consumer<byte[]> tell =

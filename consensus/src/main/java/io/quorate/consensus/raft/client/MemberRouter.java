@@ -43,6 +43,7 @@ public final class MemberRouter {
   private final String group;
   private final long groupId;
   private final ClientService service;
+  private final BundledReads reads;
   private final Registration following;
   private volatile EventLoop.Timer learning = () -> {};
 
@@ -73,8 +74,8 @@ public final class MemberRouter {
   /** The member that has named itself as the leader and has not failed since; null if none. */
   private NodeId leader;
 
-  /** True once this client has sent a command. */
-  private boolean writes;
+  /** True once this client has sent a command, or several reads at once. */
+  private boolean seeksLeader;
 
   /** The members that have failed in this round of attempts; empty after an answer. */
   private final Set<NodeId> tried = new TreeSet<>();
@@ -104,6 +105,7 @@ public final class MemberRouter {
         new Scope(
             environment.eventLoop(ClientService.LOOP), environment.clock(), "client of " + group);
     this.service = ClientService.of(environment);
+    this.reads = new BundledReads(scope, service.endpoint(), service.bundles());
     this.first = List.copyOf(members);
     this.members = first;
     // Distributes clients over the members.
@@ -185,10 +187,10 @@ public final class MemberRouter {
     return leader != null && !service.isSilent(leader) ? leader : choose();
   }
 
-  /** Makes the next answer start the search for the leader, which only commands need. */
-  void expectCommands() {
-    if (!writes) {
-      writes = true;
+  /** Makes the next answer start the search for the leader, which single reads do not need. */
+  void seekLeader() {
+    if (!seeksLeader) {
+      seeksLeader = true;
       learned = false;
     }
   }
@@ -315,7 +317,7 @@ public final class MemberRouter {
                 return;
               }
               learn(host, roster, current);
-              if (writes) {
+              if (seeksLeader) {
                 roster.leader().filter(named -> !named.equals(leader)).ifPresent(this::approach);
               }
             });
@@ -425,23 +427,32 @@ public final class MemberRouter {
     return inTime;
   }
 
+  /** As {@link #attempt}, for a read with a small answer, which may share its messages. */
+  CompletableFuture<byte[]> attemptRead(
+      NodeId member, byte[] payload, Duration patience, Consumer<byte[]> late) {
+    return nowNanos() - slowUntilNanos >= 0
+        ? observe(member, reads.request(member, payload, patience))
+        : attempt(member, payload, patience, late);
+  }
+
   private void noteSilence(NodeId member) {
     service.noteContact(member, false);
     slowUntilNanos = nowNanos() + SLOW_NANOS;
   }
 
   private CompletableFuture<byte[]> request(NodeId member, byte[] payload, Duration timeout) {
+    return observe(member, service.endpoint().request(member, payload, timeout));
+  }
+
+  private CompletableFuture<byte[]> observe(NodeId member, CompletableFuture<byte[]> request) {
     long lateNanos = nowNanos() + options.electionTimeout().toNanos();
-    return service
-        .endpoint()
-        .request(member, payload, timeout)
-        .whenComplete(
-            (answer, error) -> {
-              if (error == null) {
-                service.noteContact(member, true);
-              } else if (nowNanos() - lateNanos > 0) {
-                noteSilence(member);
-              }
-            });
+    return request.whenComplete(
+        (answer, error) -> {
+          if (error == null) {
+            service.noteContact(member, true);
+          } else if (nowNanos() - lateNanos > 0) {
+            noteSilence(member);
+          }
+        });
   }
 }

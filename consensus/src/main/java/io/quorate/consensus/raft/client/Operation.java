@@ -5,6 +5,7 @@ import io.quorate.consensus.replica.Awaited;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.callback.InFlight;
+import io.quorate.core.flow.LinkBudget;
 
 /**
  * A command in progress, until its caller has an answer. Written by the group's loop, except that
@@ -24,11 +25,14 @@ public final class Operation<R> extends InFlight.Operation implements Completion
   /** See {@link Awaited#isUrgent}. */
   boolean urgent;
 
+  /** See {@link Awaited#isOfLease}. */
+  boolean ofLease;
+
   public long session;
   public long sequence;
 
   /** The last batch in which this was the last command; null if there is none. */
-  volatile CommandWindow.Batch batch;
+  volatile LinkBudget.Batch batch;
 
   /** True if an attempt is in progress. */
   boolean underWay;

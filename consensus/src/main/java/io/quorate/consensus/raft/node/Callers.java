@@ -15,6 +15,7 @@ import io.quorate.consensus.raft.core.Proposal;
 import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
+import io.quorate.core.flow.LinkBudget;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -129,8 +130,8 @@ public final class Callers<C, R> implements CommandRetries.Routes<R>, ReadQueue.
 
   @Override
   public void send(NodeId leader, List<Proposal> batch, List<? extends Completion<R>> completions) {
-    Duration least = state.node().options().electionTimeout().multipliedBy(4);
-    relay.send(leader, batch, completions, client.patience(least));
+    // A broken connection and a new leader are both reported, so a second copy would only add load.
+    relay.send(leader, batch, completions, state.node().options().operationTimeout());
   }
 
   @Override
@@ -167,6 +168,11 @@ public final class Callers<C, R> implements CommandRetries.Routes<R>, ReadQueue.
   @Override
   public MemoryBudget budget() {
     return MemoryBudget.of(state.node().environment());
+  }
+
+  @Override
+  public LinkBudget link() {
+    return LinkBudget.sending(state.node().environment());
   }
 
   @Override

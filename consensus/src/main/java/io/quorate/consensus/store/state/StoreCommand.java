@@ -236,8 +236,13 @@ public record StoreCommand(
 
   /** Only the library names a log, so the order of an application's own writes is kept. */
   @Override
-  public boolean isUrgent() {
+  public boolean isOfLease() {
     return logId != ANY_LOG && !evenIfFull && frees();
+  }
+
+  @Override
+  public boolean isUrgent() {
+    return isOfLease() && !changes.isEmpty() && changes.get(0).value() != null;
   }
 
   private boolean renews(Change change) {

@@ -16,6 +16,7 @@ import io.quorate.core.MemoryBudget;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.flow.LinkBudget;
 import io.quorate.core.sim.Simulation;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -53,6 +54,11 @@ class HeldCommandsTest {
     }
 
     @Override
+    public LinkBudget link() {
+      return LinkBudget.sending(environment);
+    }
+
+    @Override
     public boolean freesMemory() {
       return true;
     }
@@ -83,7 +89,7 @@ class HeldCommandsTest {
     CommandRetries<byte[], Long> commands =
         new CommandRetries<>(new Leader(), loop, Codec.BYTES, true, RaftOptions.defaults());
     for (int i = 0; i < 6; i++) {
-      commands.submit(new byte[100_000], false, (result, failure) -> {});
+      commands.submit(new byte[50_000], false, (result, failure) -> {});
     }
     simulation.run(Duration.ofMillis(10));
     assertThat(sequences).containsExactly(1L, 2L, 3L);
@@ -98,7 +104,7 @@ class HeldCommandsTest {
   }
 
   @Test
-  void a_renewal_passes_a_full_queue() {
+  void a_renewal_passes_a_full_queue_and_a_release_joins_it() {
     CommandRetries<StoreCommand, Long> commands =
         new CommandRetries<>(
             new Leader(),
@@ -120,6 +126,10 @@ class HeldCommandsTest {
 
     List<Condition> held = List.of(new Condition(key, Condition.Kind.VERSION, 7));
     List<Long> results = new ArrayList<>();
+    commands.submit(
+        new StoreCommand(held, List.of(new Change(key, null, 0)), List.of(), 0),
+        false,
+        (result, failure) -> results.add(-1L));
     commands.submit(
         new StoreCommand(held, List.of(new Change(key, key, 1_000)), List.of(), 0),
         false,
