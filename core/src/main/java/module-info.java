@@ -23,6 +23,7 @@ module io.quorate.core {
       io.quorate.kafka,
       io.quorate.models,
       io.quorate.replication;
+  exports io.quorate.core.catalog;
   exports io.quorate.core.checksum to
       io.quorate.consensus,
       io.quorate.models,
@@ -50,6 +51,12 @@ module io.quorate.core {
       io.quorate.consensus;
   exports io.quorate.core.pubsub.host to
       io.quorate.consensus;
+  exports io.quorate.core.status to
+      io.quorate.cli,
+      io.quorate.consensus,
+      io.quorate.models,
+      io.quorate.replication,
+      io.quorate.spring;
   exports io.quorate.core.storage;
   exports io.quorate.core.transport;
   exports io.quorate.core.wal;

@@ -1,5 +1,7 @@
 package io.quorate.consensus.cluster;
 
+import io.quorate.consensus.catalog.CatalogAgent;
+import io.quorate.consensus.catalog.NodeObserver;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.coordination.NodeList;
 import io.quorate.consensus.election.LeaderElection;
@@ -10,6 +12,7 @@ import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.StoreOptions;
+import io.quorate.consensus.time.Spans;
 import io.quorate.consensus.topic.ReplicatedTopics;
 import io.quorate.consensus.topic.TopicsOptions;
 import io.quorate.core.AgreedValue;
@@ -19,19 +22,22 @@ import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Admin;
-import io.quorate.core.admin.Operable;
-import io.quorate.core.admin.Report;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.JointEnd;
+import io.quorate.core.callback.LateRegistration;
 import io.quorate.core.callback.OwnedComponents;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.Waits;
+import io.quorate.core.catalog.Catalog;
+import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.catalog.JobRecord;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.identity.CheckedEnvironment;
 import io.quorate.core.identity.Identity;
+import io.quorate.core.status.Kinds;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.TransportOptions;
 import java.time.Duration;
@@ -40,15 +46,12 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedDeque;
-import java.util.concurrent.ConcurrentSkipListSet;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -72,7 +75,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
   static final String LOOP = "cluster";
 
   private static final Logger log = LoggerFactory.getLogger(Cluster.class);
-  private static final String TOPICS = "quorate-topics";
+  static final String TOPICS = "quorate-topics";
   private static final Duration LEASE = Duration.ofSeconds(10);
   private static final int MAX_LABEL_LENGTH = 1_024;
 
@@ -82,7 +85,9 @@ public final class Cluster implements ClusterNode, Lifecycle {
   private final Scope scope;
   private final Founding founding;
   private final NodeEntries entries;
-  private final Readiness readiness;
+  private final ClusterContext context;
+  private final OpenComponents components;
+  private final ClusterOperations operations;
   private final JointEnd end;
 
   /** Completes when this node has entries of the cluster's log. */
@@ -90,9 +95,6 @@ public final class Cluster implements ClusterNode, Lifecycle {
 
   /** Completes when this node is a member, and has stored the cluster's id and its own entry. */
   private final CompletableFuture<Void> joined;
-
-  /** The titles of the adopted components. */
-  private final Set<String> adopted = new ConcurrentSkipListSet<>();
 
   /** The parts to close if the environment stays open, the newest first. */
   private final Deque<Registration> parts = new ConcurrentLinkedDeque<>();
@@ -111,6 +113,14 @@ public final class Cluster implements ClusterNode, Lifecycle {
     this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), "the cluster");
     this.founding = new Founding(environment, scope, coordination);
     this.entries = new NodeEntries(coordination, scope, founding);
+    Admin admin = Admin.of(environment);
+    NodeObserver observer = new NodeObserver(environment, admin);
+    CatalogAgent catalog = new CatalogAgent(raft, coordination.all(), observer, scope);
+    this.context =
+        new ClusterContext(coordination, scope, admin, observer, founding, entries, catalog);
+    this.components = new OpenComponents(context);
+    this.operations =
+        new ClusterOperations(context, components, start.founders(), Identity.of(environment));
     this.end = new JointEnd(environment);
     end.failWith(coordination.ended());
     Identity.of(environment).join(new IdentityMember());
@@ -119,15 +129,18 @@ public final class Cluster implements ClusterNode, Lifecycle {
             coordination, scope, founding, start.checksum(), raft.options().durable());
     this.begun = raft.ready().thenCompose(opened -> founding.begin(start));
     this.joined =
-        begun.thenCompose(member -> identity.begin()).thenCompose(agreed -> entries.begin());
-    this.readiness = new Readiness(environment, scope, founding, joined);
-    readiness.add("group/" + coordination.node().group(), coordination::ready);
+        begun
+            .thenCompose(member -> identity.begin())
+            .thenCompose(agreed -> CompletableFuture.allOf(entries.begin(), components.begin()));
+    components.await(
+        Kinds.COORDINATION_GROUP, () -> joined.thenCompose(member -> coordination.ready()));
     Registration calls = FounderCalls.start(environment, scope, coordination.node(), start);
-    Registration report = Admin.of(environment).register("cluster", "cluster", () -> report(start));
+    Registration report = admin.register(Kinds.CLUSTER.kind(), Kinds.CLUSTER.name(), operations);
     closeInOrder(
         () -> {
           scope.close();
           calls.close();
+          catalog.close();
           if (ownsEnvironment) {
             coordination.close();
           } else {
@@ -140,24 +153,10 @@ public final class Cluster implements ClusterNode, Lifecycle {
         ClosingStage.NOTICE.add(
             environment,
             () -> {
-              readiness.closing();
+              operations.closing();
               return CompletableFuture.allOf();
             }));
     parts.push(ClosingStage.JOBS.add(environment, coordination::drain));
-  }
-
-  /**
-   * A cluster that has not begun has no other record of its nodes than the founders, and a member
-   * that has called.
-   */
-  private CompletableFuture<Report> report(Founding.Start start) {
-    SortedSet<NodeId> known = new TreeSet<>(start.founders());
-    Identity.of(environment()).heardFrom().ifPresent(known::add);
-    return CompletableFuture.completedFuture(
-        readiness
-            .report()
-            .with("founders", start.founders())
-            .with("members", founding.hasLog() ? List.of() : known));
   }
 
   /** Closes a part with the cluster or its environment. Returns a way to release the part. */
@@ -253,26 +252,17 @@ public final class Cluster implements ClusterNode, Lifecycle {
     Cluster cluster = new Cluster(raft, coordination, options.stores(), start);
     cluster.ownsEnvironment = true;
     cluster.topics(options.topics());
-    Admin.of(environment).listen(cluster::followUnlessAdopted, cluster::unfollowUnlessAdopted);
+    cluster
+        .context
+        .admin()
+        .listen(
+            (title, store) -> cluster.components.offer(ComponentId.parse(title), store),
+            title -> cluster.components.release(ComponentId.parse(title)));
+    cluster.context.catalog().searchDisk();
     options
         .removalAfter()
-        .ifPresent(
-            silence ->
-                SilentNodes.removeAfter(silence, coordination, cluster.entries, cluster.scope));
+        .ifPresent(limit -> cluster.nodes().removeUnreachable(limit, cluster.entries::latest));
     return cluster;
-  }
-
-  /** Stores that are opened on the environment, as in {@code 4aa5a810}, follow the list too. */
-  private void followUnlessAdopted(String title, Operable.Movable component) {
-    if (!adopted.contains(title)) {
-      nodes().follow(title, component::use);
-    }
-  }
-
-  private void unfollowUnlessAdopted(String title) {
-    if (!adopted.contains(title)) {
-      nodes().unfollow(title);
-    }
   }
 
   private static boolean isOwn(Address address, TransportOptions transport) {
@@ -321,13 +311,14 @@ public final class Cluster implements ClusterNode, Lifecycle {
 
   /**
    * Completes when this node is a member and has the data of all components opened so far, however
-   * long that takes. The next node may then be restarted. A new component that other nodes have not
+   * long that takes. The next node may then be restarted. A component that other nodes have not
    * opened within ten seconds is not awaited, so that a rolling update can add it. Fails if the
-   * node's files cannot be used, the node was removed, or it is closed.
+   * node's files cannot be used, the catalog has refused a component, the node was removed, or it
+   * is closed.
    */
   @Override
   public CompletableFuture<Void> ready() {
-    CompletableFuture<Void> ready = asMember(readiness.ofPresentParts());
+    CompletableFuture<Void> ready = asMember(components.readiness());
     end.failing(ready);
     return Reply.of(environment(), ready);
   }
@@ -341,7 +332,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
   }
 
   private <T> CompletableFuture<T> repeat(Supplier<CompletableFuture<T>> step) {
-    return scope.repeat(step, Readiness.RULE.after(failure -> !Ends.isHopeless(failure)));
+    return scope.repeat(step, Startup.RULE.after(failure -> !Ends.isHopeless(failure)));
   }
 
   /** The strongly consistent store called {@code name}; see {@link Coordination#store}. */
@@ -360,7 +351,9 @@ public final class Cluster implements ClusterNode, Lifecycle {
     Objects.requireNonNull(options, "options");
     ShardedStore<K, V> store = ShardedStore.open(raft, name, agreed(name), keys, values, stores);
     end.await(store.ended());
-    adopt("sharded", name, new ClusterShards(store, name, options, founding, entries::latest));
+    ClusterShards shards = new ClusterShards(store, name, options, context);
+    adopt("sharded", name, shards);
+    components.activate(new ComponentId("sharded", name), shards.begin(components.declarations()));
     return store;
   }
 
@@ -408,10 +401,11 @@ public final class Cluster implements ClusterNode, Lifecycle {
   }
 
   private void follow(RaftNode<?, ?, ?> group, Supplier<CompletableFuture<Void>> answers) {
-    CompletableFuture<Void> following = founding.follow(group);
-    Registration condition =
-        readiness.add("group/" + group.group(), () -> following.thenCompose(done -> answers.get()));
-    end.failWith(group.ended().thenRun(condition::close));
+    OpenComponents.Open open = components.declareGroup(group);
+    CompletableFuture<Void> following =
+        components.declarations().thenCompose(stored -> founding.follow(group));
+    open.await(() -> following.thenCompose(done -> answers.get()));
+    end.failWith(group.ended().thenRun(open::close));
   }
 
   /** The list of nodes, for adding, removing and replacing them. */
@@ -428,12 +422,55 @@ public final class Cluster implements ClusterNode, Lifecycle {
   public CompletableFuture<List<ListedNode>> listedNodes() {
     return Reply.of(
         environment(),
-        asMember(() -> repeat(() -> nodes().current().thenCompose(entries::describe))));
+        asMember(components::declarations)
+            .thenCompose(stored -> repeat(() -> nodes().current().thenCompose(entries::describe))));
   }
 
   @Override
   public Registration watchNodes(Consumer<? super List<ListedNode>> listener) {
-    return entries.watch(Objects.requireNonNull(listener, "listener"));
+    Objects.requireNonNull(listener, "listener");
+    return LateRegistration.after(
+        components.declarations(),
+        stored -> entries.watch(listener),
+        closed -> log.debug("list of nodes not watched", closed));
+  }
+
+  /**
+   * Reads the agreed nodes, stores, state machines and jobs, including those that no node has open.
+   * Needs a majority.
+   *
+   * @since 0.2.0
+   */
+  public CompletableFuture<Catalog> catalog() {
+    return Reply.ofSteps(environment(), () -> operations.requests().list());
+  }
+
+  /**
+   * Deletes a component and its data on all nodes. This cannot be undone. A member that is down
+   * deletes its files when it returns; until then, or until it is removed, the name cannot be used
+   * again.
+   *
+   * @return completes once all reachable members have deleted their files. Is refused if the
+   *     catalog has no such entry, a member runs an earlier release, or a reachable node has the
+   *     component open. A {@link #store} has no files and need not be closed: only its keys are
+   *     deleted
+   * @since 0.2.0
+   */
+  public CompletableFuture<Void> drop(ComponentId id, Duration timeout) {
+    Objects.requireNonNull(id, "id");
+    Spans.requirePositive("timeout", timeout);
+    return Reply.ofSteps(environment(), () -> operations.requests().drop(id, false, timeout));
+  }
+
+  @Override
+  public AgreedValue<JobRecord> job(ComponentId id) {
+    return context.catalog().store().job(Objects.requireNonNull(id, "id"));
+  }
+
+  @Override
+  public CompletableFuture<SortedSet<NodeId>> holders(ComponentId id) {
+    return Reply.ofSteps(
+        environment(), () -> context.catalog().holders(Objects.requireNonNull(id, "id")));
   }
 
   /**
@@ -470,26 +507,11 @@ public final class Cluster implements ClusterNode, Lifecycle {
   @Override
   public Registration adopt(String kind, String name, Component component) {
     Objects.requireNonNull(component, "component");
-    String title = Text.requireName("kind", kind) + "/" + Objects.requireNonNull(name, "name");
-    if (!adopted.add(title)) {
-      throw new IllegalStateException(kind + " " + name + " is already open on this node");
-    }
-    nodes().follow(title, ids -> entries.describe(ids).thenCompose(component::use));
-    Registration condition = readiness.add(title, component::ready);
-    Registration closing =
-        closeInOrder(() -> component.shutdown().exceptionally(reportedByEnd -> null));
-    AtomicBoolean released = new AtomicBoolean();
-    Registration release =
-        () -> {
-          if (released.compareAndSet(false, true)) {
-            closing.close();
-            condition.close();
-            nodes().unfollow(title);
-            adopted.remove(title);
-          }
-        };
-    end.failWith(component.ended().thenRun(release::close));
-    return release;
+    OpenComponents.Open open = components.adopt(new ComponentId(kind, name), component);
+    open.await(component::ready);
+    open.own(closeInOrder(() -> component.shutdown().exceptionally(reportedByEnd -> null)));
+    end.failWith(component.ended().thenRun(open::close));
+    return open;
   }
 
   /** The Raft groups of this node. */
@@ -530,7 +552,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
       environment().close();
       return;
     }
-    readiness.closing();
+    operations.closing();
     for (Registration part = parts.poll(); part != null; part = parts.poll()) {
       part.close();
     }

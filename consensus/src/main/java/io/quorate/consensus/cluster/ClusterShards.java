@@ -1,5 +1,7 @@
 package io.quorate.consensus.cluster;
 
+import io.quorate.consensus.catalog.ListState;
+import io.quorate.consensus.catalog.NodeObserver;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.consensus.sharded.ShardedStore;
@@ -7,7 +9,10 @@ import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
 import java.time.Duration;
@@ -15,7 +20,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Supplier;
 
 /**
  * A sharded store as a component of its cluster, which forms the store if it is new. Shards cannot
@@ -32,35 +36,53 @@ final class ClusterShards implements ClusterNode.Component {
   private final Coordination coordination;
   private final Founding founding;
   private final AgreedValue<byte[]> layout;
-  private final CompletableFuture<Void> formed;
+  private final CompletableFuture<Void> formed = new CompletableFuture<>();
+  private final NodeObserver observer;
   private final Scope scope;
 
   /** The nodes that were silent at the last attempt of a change that is not complete. */
   private volatile List<NodeId> silentBefore = List.of();
 
   ClusterShards(
-      ShardedStore<?, ?> store,
-      String name,
-      ShardOptions options,
-      Founding founding,
-      Supplier<List<ListedNode>> listed) {
+      ShardedStore<?, ?> store, String name, ShardOptions options, ClusterContext context) {
     this.store = store;
     this.name = name;
     this.options = options;
-    this.coordination = founding.coordination();
-    this.founding = founding;
+    this.coordination = context.coordination();
+    this.founding = context.founding();
+    this.observer = context.observer();
     this.layout = coordination.item(name);
-    this.formed =
-        founding.insist(
-            "sharded store " + name,
-            () ->
-                layout
-                    .read()
-                    .thenCompose(found -> found.isPresent() ? CompletableFuture.allOf() : form()));
+
     Environment environment = coordination.all().environment();
     this.scope =
         new Scope(environment.eventLoop(Cluster.LOOP), environment.clock(), "store " + name);
-    scope.every(RETURN_NANOS, () -> askForShards(environment.self(), listed.get()));
+    scope.every(RETURN_NANOS, () -> askForShards(environment.self(), context.nodes().latest()));
+  }
+
+  /**
+   * Forms the store after {@code declared} unless it exists, and completes when it has a layout.
+   */
+  CompletableFuture<Void> begin(CompletableFuture<Void> declared) {
+    Futures.pipe(
+        declared.thenCompose(
+            stored ->
+                founding.insist(
+                    "sharded store " + name,
+                    () ->
+                        layout
+                            .read()
+                            .thenCompose(
+                                found ->
+                                    found.isPresent() || scope.isClosed()
+                                        ? CompletableFuture.allOf()
+                                        : form()))),
+        formed);
+    return formed;
+  }
+
+  @Override
+  public Spec spec() {
+    return Spec.of(Spec.Data.CONSENSUS).withValues(name);
   }
 
   private void askForShards(NodeId self, List<ListedNode> listed) {
@@ -75,16 +97,20 @@ final class ClusterShards implements ClusterNode.Component {
 
   private CompletableFuture<Void> form() {
     SortedSet<NodeId> members = founding.members();
-    return Openers.of(coordination.all().environment(), members, "sharded/" + name)
+    return observer
+        .survey(members, "sharded")
         .thenCompose(
-            openers -> {
-              if (!openers.unopened().isEmpty() || 2 * openers.silent().size() >= members.size()) {
-                throw new RefusedException(
-                    "it begins once " + openers.missing() + " have opened it");
+            survey -> {
+              List<NodeId> opened =
+                  survey.openers(new ComponentId("sharded", name)).stream()
+                      .map(NodeId::of)
+                      .toList();
+              List<NodeId> missing = ListState.without(members, opened);
+              if (missing.size() > survey.silent().size() || 2 * missing.size() >= members.size()) {
+                throw new RefusedException("it begins once " + missing + " have opened it");
               }
-              boolean quorate =
-                  2 * openers.silent().size() < Math.min(options.replicas(), members.size());
-              return store.form(quorate ? members : openers.opened(), options, PATIENCE);
+              boolean quorate = 2 * missing.size() < Math.min(options.replicas(), members.size());
+              return store.form(quorate ? members : opened, options, PATIENCE);
             });
   }
 
@@ -97,12 +123,14 @@ final class ClusterShards implements ClusterNode.Component {
   }
 
   private CompletableFuture<Void> change(List<NodeId> ids) {
-    return Openers.of(coordination.all().environment(), ids, "sharded/" + name)
+    return observer
+        .survey(ids, "sharded")
         .thenCompose(
-            openers -> {
-              List<NodeId> dead = new ArrayList<>(openers.silent());
+            survey -> {
+              List<NodeId> silent = survey.silent().stream().map(NodeId::of).toList();
+              List<NodeId> dead = new ArrayList<>(silent);
               dead.removeIf(id -> store.members().contains(id) && !silentBefore.contains(id));
-              silentBefore = openers.silent();
+              silentBefore = silent;
               List<NodeId> next = new ArrayList<>(ids);
               if (2 * dead.size() < ids.size()) {
                 next.removeAll(dead);

@@ -22,8 +22,13 @@ import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.NotListeningException;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.identity.Identity;
+import io.quorate.core.status.Detail;
+import io.quorate.core.status.NodeStatus;
+import io.quorate.core.status.Part;
+import io.quorate.core.status.StatusCodec;
 import io.quorate.core.transport.Address;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -77,26 +82,6 @@ final class Founding {
         coordination.all().view(Codec.STRING.encode("first/"), Codec.STRING, Codec.STRING);
     this.begunGroups =
         coordination.all().view(Codec.STRING.encode("begun/"), Codec.STRING, Codec.STRING);
-  }
-
-  Coordination coordination() {
-    return coordination;
-  }
-
-  /** Returns whether the component with {@code title} has ever been ready on any node. */
-  CompletableFuture<Boolean> hasBegun(String title) {
-    return begunGroups.get(title.replaceFirst("^group/", "")).thenApply(Optional::isPresent);
-  }
-
-  /** Records that the component with {@code title} is ready. */
-  CompletableFuture<Void> markBegun(String title) {
-    String key = title.replaceFirst("^group/", "");
-    return insist(
-        title,
-        () ->
-            hasBegun(title)
-                .thenCompose(
-                    begun -> begun ? CompletableFuture.allOf() : create(begunGroups, key, "")));
   }
 
   /** The records of founding are small, and nodes with full disks need them too. */
@@ -377,7 +362,7 @@ final class Founding {
                   ? CompletableFuture.completedFuture(state)
                   : Admin.of(environment)
                       .ask(node, "report", Report.EMPTY, Duration.ofNanos(timeoutNanos))
-                      .thenApply(report -> stateOf(group, report))
+                      .thenApply(report -> stateOf(group, StatusCodec.node(report.toMap())))
                       .exceptionally(again -> stateAfter(again, askedNanos, timeoutNanos));
             });
   }
@@ -404,20 +389,19 @@ final class Founding {
     };
   }
 
-  private static Replica stateOf(String group, Report node) {
-    if (node.has("unready")) {
+  private static Replica stateOf(String group, NodeStatus node) {
+    if (node.host().map(NodeStatus.Host::hasRights).orElse(true)) {
       // The node is of a later release, and has become reachable since the query.
       return Replica.UNKNOWN;
     }
-    for (Report part : node.reports("components")) {
-      if (part.text("kind").equals("group") && part.text("name").equals(group)) {
-        if (part.number("lastIndex") > 0) {
-          return Replica.HAS_LOG;
-        }
-        return part.flag("running") ? Replica.EMPTY : Replica.UNKNOWN;
-      }
+    Optional<Detail.Replica> replica =
+        node.part(new ComponentId("group", group)).map(Part::replica);
+    if (replica.isEmpty()) {
+      return Replica.NOT_OPEN;
+    } else if (replica.get().lastIndex() > 0) {
+      return Replica.HAS_LOG;
     }
-    return Replica.NOT_OPEN;
+    return replica.get().driver().isPresent() ? Replica.EMPTY : Replica.UNKNOWN;
   }
 
   private CompletableFuture<Void> found(RaftNode<?, ?, ?> group, Collection<NodeId> voters) {

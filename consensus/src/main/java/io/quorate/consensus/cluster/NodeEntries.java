@@ -20,6 +20,7 @@ import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
 import io.quorate.core.flow.Timeouts;
+import io.quorate.core.status.StatusCodec;
 import io.quorate.core.transport.Address;
 import java.time.Duration;
 import java.util.Collection;
@@ -259,13 +260,11 @@ final class NodeEntries {
     return timeouts
         .ask(id, timeout -> Admin.of(environment).ask(id, "report", Report.EMPTY, timeout))
         .exceptionally(silent -> Report.EMPTY)
+        .thenApply(report -> StatusCodec.node(report.toMap()))
         .thenApply(
             report ->
                 new ListedNode(
-                    id,
-                    present(report.text("address")).map(Address::parse),
-                    present(report.text("zone")),
-                    new TreeMap<>()))
+                    id, report.address().map(Address::parse), report.zone(), new TreeMap<>()))
         .thenCompose(
             entry ->
                 store

@@ -1,5 +1,7 @@
 package io.quorate.consensus.coordination;
 
+import io.quorate.consensus.catalog.CatalogStore;
+import io.quorate.consensus.catalog.Listing;
 import io.quorate.consensus.election.DistributedLock;
 import io.quorate.consensus.election.LeaderElection;
 import io.quorate.consensus.raft.Raft;
@@ -77,7 +79,9 @@ public final class Coordination implements Lifecycle {
     this.all = all;
     this.owners = view("owner/", Codec.STRING, Codec.STRING);
     ConsistentStore<String, Listing> listings = view(NodeList.PREFIX, Codec.STRING, Listing.CODEC);
-    this.nodes = new NodeList(listings, GROUP, node, NodeList::votersAmong);
+    this.nodes =
+        new NodeList(
+            listings, GROUP, node, NodeList::votersAmong, Optional.of(new CatalogStore(all)));
     this.limits = new OpenLimits(all);
     this.jobs = new OpenJobs(all.environment());
     this.operations = node.map(member -> new CoordinationOperations(all, jobs).register());

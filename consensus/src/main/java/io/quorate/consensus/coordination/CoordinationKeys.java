@@ -1,5 +1,6 @@
 package io.quorate.consensus.coordination;
 
+import io.quorate.consensus.catalog.Listing;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.replica.OwnKeys;
 import io.quorate.core.NodeId;
@@ -20,7 +21,8 @@ final class CoordinationKeys implements OwnKeys {
   private static final Pattern JOB = Pattern.compile("(?:owner/lock/)?daily/([^/]+).*");
   private static final Pattern SINGLE =
       Pattern.compile("(?:owner/)?((?:lock|election|counter|item)/[^/]+)");
-  private static final Pattern OF_NODES = Pattern.compile("(nodes|entry|cluster|first|begun)/");
+  private static final Pattern OF_NODES =
+      Pattern.compile("(nodes|entry|cluster|first|begun|catalog)/");
 
   /** Covers a kind and a name. */
   private static final int MAX_PREFIX_BYTES = 160;
@@ -46,7 +48,9 @@ final class CoordinationKeys implements OwnKeys {
   @Override
   public List<Need> toRead(String group, byte[] key, boolean whole) {
     String text = textOf(key);
-    if (text.startsWith(NodeList.PREFIX) || whole && text.matches("item/[^/]+")) {
+    if (text.startsWith(NodeList.PREFIX)
+        || text.matches("catalog/(entry|receipt|level)/.*")
+        || whole && text.matches("item/[^/]+")) {
       // Clients need the list and the layouts to find the data, and reports show both.
       return List.of();
     }

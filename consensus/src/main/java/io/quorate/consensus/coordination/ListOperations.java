@@ -5,6 +5,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.Failures;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.Transport;
 import java.time.Duration;
@@ -32,6 +33,13 @@ record ListOperations(NodeList list, Transport transport) implements Operable {
           case "replace" -> list.replace(node, NodeId.of(arguments.text("successor")), patience);
           default -> throw new RefusedException("a list has no action " + Text.quote(action));
         };
-    return changed.thenApply(done -> Report.EMPTY);
+    return changed
+        .thenApply(done -> Report.EMPTY)
+        .exceptionallyCompose(
+            failure ->
+                Failures.cause(failure) instanceof MissedHandoffException missed
+                        && arguments.flag("receipts")
+                    ? CompletableFuture.completedFuture(Report.of("missed", missed.getMessage()))
+                    : CompletableFuture.failedFuture(failure));
   }
 }

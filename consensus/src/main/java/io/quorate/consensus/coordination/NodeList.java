@@ -1,10 +1,14 @@
 package io.quorate.consensus.coordination;
 
-import static io.quorate.consensus.coordination.Listing.FOLLOWED;
-import static io.quorate.consensus.coordination.Listing.LIST;
-import static io.quorate.consensus.coordination.Listing.PROBLEM;
-import static io.quorate.consensus.coordination.Listing.REQUEST;
+import static io.quorate.consensus.catalog.Listing.FOLLOWED;
+import static io.quorate.consensus.catalog.Listing.LIST;
+import static io.quorate.consensus.catalog.Listing.PROBLEM;
+import static io.quorate.consensus.catalog.Listing.REQUEST;
 
+import io.quorate.consensus.catalog.CatalogStore;
+import io.quorate.consensus.catalog.ListState;
+import io.quorate.consensus.catalog.Listing;
+import io.quorate.consensus.catalog.NodeObserver;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.admin.GroupOwners;
@@ -25,7 +29,13 @@ import io.quorate.core.callback.LateRegistration;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.status.Detail;
+import io.quorate.core.status.Judge;
+import io.quorate.core.status.Kinds;
+import io.quorate.core.status.Status;
+import io.quorate.core.status.StatusCodec;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -67,11 +77,12 @@ public final class NodeList implements AutoCloseable {
   /** The number of voters for a group in which every node votes. */
   public static final int ALL = Integer.MAX_VALUE;
 
-  static final String PREFIX = "nodes/";
+  static final String PREFIX = ListState.PREFIX;
   static final String LOOP = "node-list";
 
   private static final Logger log = LoggerFactory.getLogger(NodeList.class);
   private static final long POLL_NANOS = 200_000_000L;
+  private static final long OPENING_NANOS = 15_000_000_000L;
 
   /** The time for a leader to write the first list. */
   private static final Duration FIRST_LIST = Duration.ofSeconds(30);
@@ -97,22 +108,28 @@ public final class NodeList implements AutoCloseable {
   /** The group of the list; empty if this process is outside it, and then so is the driver. */
   private final Optional<RaftNode<?, ?, ?>> group;
 
-  private final Optional<ListDriver> driver;
+  private final Optional<ReconcilerDriver> driver;
+
+  /** Empty for a list in an application's own store. */
+  private final Optional<CatalogStore> catalog;
+
   private final List<Registration> owned = new CopyOnWriteArrayList<>();
 
   NodeList(
       ConsistentStore<String, Listing> store,
       String groupName,
       Optional<RaftNode<?, ?, ?>> group,
-      IntUnaryOperator minVoters) {
+      IntUnaryOperator minVoters,
+      Optional<CatalogStore> catalog) {
     this.store = store;
+    this.catalog = catalog;
     this.groupName = groupName;
     this.group = group;
     this.scope =
         new Scope(
             store.environment().eventLoop(LOOP), store.environment().clock(), "the list of nodes");
     this.running = new RunningNodes(store.environment(), groupName);
-    this.driver = group.map(own -> new ListDriver(store, own, scope, minVoters));
+    this.driver = group.map(own -> new ReconcilerDriver(store, catalog, scope, minVoters));
     if (group.isPresent()) {
       owned.add(GroupOwners.of(store.environment()).own(group.get(), this::changeOwnGroup));
       owned.add(
@@ -134,7 +151,8 @@ public final class NodeList implements AutoCloseable {
   public static NodeList open(ConsistentStore<String, ?> store, int voters) {
     RaftNode<?, ?, ?> member = store.node();
     requireOdd(voters);
-    return new NodeList(viewOf(store), member.group(), Optional.of(member), listed -> voters);
+    return new NodeList(
+        viewOf(store), member.group(), Optional.of(member), listed -> voters, Optional.empty());
   }
 
   private static ConsistentStore<String, Listing> viewOf(ConsistentStore<String, ?> store) {
@@ -163,13 +181,13 @@ public final class NodeList implements AutoCloseable {
     if (name.isEmpty()) {
       throw new IllegalArgumentException("name must not be empty");
     }
-    driver.ifPresent(own -> own.follow(name, component));
+    driver.ifPresent(own -> own.followers().add(name, component));
   }
 
   /** Stops changing the component called {@code name} on this process. */
   public void unfollow(String name) {
     if (!name.isEmpty()) {
-      driver.ifPresent(own -> own.unfollow(name));
+      driver.ifPresent(own -> own.followers().remove(name));
     }
   }
 
@@ -253,7 +271,31 @@ public final class NodeList implements AutoCloseable {
 
   /** The list as this node knows it, with the reason why a component does not follow yet. */
   CompletableFuture<Report> report() {
-    return driver.orElseThrow().report();
+    return ListState.read(store, Read.LOCAL)
+        .thenApply(
+            list -> {
+              Detail detail =
+                  new Detail.Membership(
+                      list.isChanging(),
+                      list.get(PROBLEM).problem(),
+                      List.copyOf(list.followed().components()));
+              return Report.from(
+                  StatusCodec.encode(
+                      Status.of(list.wanted().nodes(), detail).withGroup(groupName)));
+            });
+  }
+
+  /**
+   * Removes nodes that stay unreachable for {@code limit}, one at a time, while this node leads.
+   * Three nodes always stay, and so does a zone that is unreachable as a whole.
+   *
+   * @param nodes gives the listed nodes with their zones; must not block
+   * @since 0.2.0
+   */
+  public void removeUnreachable(Duration limit, Supplier<List<ListedNode>> nodes) {
+    Spans.requirePositive("limit", limit);
+    Objects.requireNonNull(nodes, "nodes");
+    driver.ifPresent(own -> own.evict(new ReconcilerDriver.Eviction(limit, nodes)));
   }
 
   /** The listed nodes. */
@@ -302,6 +344,11 @@ public final class NodeList implements AutoCloseable {
   /**
    * Removes {@code node}, which may be dead; otherwise as {@link #add}. Changes nothing if the node
    * is not listed, so that the call can be repeated.
+   *
+   * <p>In a {@code Cluster}, success means that the catalog has a receipt for each entry of the
+   * node. The call is refused if the node is reachable and an entry is not open, and fails with
+   * {@link MissedHandoffException} if the node is reachable and has not handed off an entry. For a
+   * dead node, the catalog records the entries that may have lost writes.
    */
   public CompletableFuture<Void> remove(NodeId node, Duration patience) {
     return change(List.of(), List.of(node), patience);
@@ -365,7 +412,13 @@ public final class NodeList implements AutoCloseable {
     members.add(self);
     ConsistentStore<String, byte[]> remote =
         ConsistentStore.remote(store.environment(), groupName, members, Codec.STRING, Codec.BYTES);
-    NodeList outside = new NodeList(viewOf(remote), groupName, Optional.empty(), listed -> ALL);
+    NodeList outside =
+        new NodeList(
+            viewOf(remote),
+            groupName,
+            Optional.empty(),
+            listed -> ALL,
+            catalog.map(any -> new CatalogStore(remote.view("", Codec.BYTES, Codec.BYTES))));
     CompletableFuture<Void> changed = outside.change(edit, patience);
     changed.whenComplete(
         (done, failure) -> {
@@ -381,11 +434,16 @@ public final class NodeList implements AutoCloseable {
     private final List<NodeId> joining;
     private final Duration patience;
     private final long deadlineNanos;
+    private final NodeObserver observer =
+        new NodeObserver(store.environment(), Admin.of(store.environment()));
 
     private final Reply<Void> reply = new Reply<>(store.environment());
 
     /** True once the list may contain the change. */
     private volatile boolean written;
+
+    /** Empty unless nodes leave a list that has a catalog. */
+    private volatile Optional<Departure> departure = Optional.empty();
 
     Call(Edit edit, Duration patience) {
       this.edit = edit;
@@ -396,7 +454,10 @@ public final class NodeList implements AutoCloseable {
 
     CompletableFuture<Void> run() {
       repeat(() -> listing(deadlineNanos))
-          .thenCompose(found -> check(found.value().nodes()))
+          .thenCompose(
+              found ->
+                  check(found.value().nodes())
+                      .thenCompose(runs -> checkDeparture(found.value().nodes())))
           .thenCompose(checked -> repeat(this::write))
           .whenComplete((number, failure) -> written |= failure == null && number.isPresent())
           .thenCompose(
@@ -406,6 +467,8 @@ public final class NodeList implements AutoCloseable {
                       : CompletableFuture.failedFuture(
                           new RefusedException("the last node cannot be removed")))
           .thenCompose(followed -> repeat(this::requireRunning))
+          .thenCompose(runs -> repeat(this::requireJoined))
+          .thenCompose(joined -> requireReceipts())
           .exceptionally(failure -> failed(Failures.cause(failure)))
           .whenComplete(reply::settle);
       return reply;
@@ -447,6 +510,34 @@ public final class NodeList implements AutoCloseable {
                         + ". If it runs, name a member among its peers, or give its address",
                     failure);
               });
+    }
+
+    /** Waits briefly, since nodes that have just started are still opening their components. */
+    private CompletableFuture<Void> checkDeparture(SortedSet<NodeId> listed) {
+      SortedSet<NodeId> next = edit.applyTo(listed);
+      List<NodeId> leaving =
+          edit.exactly.isPresent() ? ListState.without(listed, next) : edit.leaving;
+      if (catalog.isEmpty() || leaving.isEmpty() || next.isEmpty()) {
+        return CompletableFuture.allOf();
+      }
+      Departure own = new Departure(catalog.get(), observer, leaving, next);
+      departure = Optional.of(own);
+      return scope.repeat(
+          () -> own.requirePossible(listed),
+          Repetition.pausing(POLL_NANOS, 5 * POLL_NANOS)
+              .within(Math.min(OPENING_NANOS, deadlineNanos - scope.nowNanos())));
+    }
+
+    private CompletableFuture<Void> requireReceipts() {
+      return departure.isEmpty()
+          ? CompletableFuture.allOf()
+          : repeat(departure.get()::missed)
+              .thenAccept(
+                  missed -> {
+                    if (missed.isPresent()) {
+                      throw missed.get();
+                    }
+                  });
     }
 
     /** Returns the number of a list with the change; empty if no node would be left. */
@@ -498,7 +589,7 @@ public final class NodeList implements AutoCloseable {
     }
 
     private Set<String> names() {
-      return driver.map(own -> own.components().keySet()).orElse(Set.of());
+      return driver.map(own -> own.followers().names()).orElse(Set.of());
     }
 
     /** Fails with the reason unless all components use the list with {@code number}. */
@@ -542,8 +633,24 @@ public final class NodeList implements AutoCloseable {
               });
     }
 
+    /**
+     * A member keeps empty founders from starting a second cluster only once it has the cluster's
+     * id.
+     */
+    private CompletableFuture<Void> requireJoined() {
+      return observer
+          .survey(catalog.isPresent() ? joining : List.of(), Kinds.CLUSTER.kind())
+          .thenAccept(
+              survey -> {
+                if (!survey.nodes().stream().allMatch(Judge::hasJoined)) {
+                  throw new RefusedException(joining + " has not stored the id of the cluster yet");
+                }
+              });
+    }
+
     private Void failed(Throwable cause) {
-      if (!written && !(cause instanceof IndeterminateException)) {
+      if (cause instanceof MissedHandoffException
+          || !written && !(cause instanceof IndeterminateException)) {
         throw new CompletionException(cause);
       }
       throw new IndeterminateException(
@@ -596,7 +703,7 @@ public final class NodeList implements AutoCloseable {
   @Override
   public void close() {
     owned.forEach(Registration::close);
-    driver.ifPresent(ListDriver::close);
+    driver.ifPresent(ReconcilerDriver::close);
     scope.close();
   }
 }

@@ -1,5 +1,6 @@
 package io.quorate.consensus.coordination;
 
+import io.quorate.consensus.catalog.Listing;
 import io.quorate.consensus.coordination.NodeList.Component;
 import io.quorate.consensus.raft.client.ClientService;
 import io.quorate.core.Environment;

@@ -6,6 +6,10 @@ import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.admin.keys.KeyActions;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.status.Aspect;
+import io.quorate.core.status.Detail;
+import io.quorate.core.status.Status;
+import io.quorate.core.status.StatusCodec;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.time.Duration;
@@ -38,13 +42,15 @@ final class ShardOperations<K, V> extends KeyActions<K, V> implements Operable.M
   @Override
   public CompletableFuture<Report> report() {
     Optional<ShardLayout> layout = store.layout();
+    Detail detail =
+        layout
+            .<Detail>map(known -> new Detail.Shards(known.shards(), known.replicas()))
+            .orElse(new Detail.None());
+    boolean serves = layout.filter(known -> !known.forming()).isPresent() && host.isCaughtUp();
     return CompletableFuture.completedFuture(
-        Report.of(
-                "ready", layout.filter(known -> !known.forming()).isPresent() && host.isCaughtUp())
-            .with("backup", true)
-            .with("members", store.members())
-            .with("shards", layout.map(ShardLayout::shards))
-            .with("replicas", layout.map(ShardLayout::replicas)));
+        Report.from(
+            StatusCodec.encode(
+                Status.of(store.members(), detail).with(Aspect.SERVING, serves).withBackup())));
   }
 
   @Override

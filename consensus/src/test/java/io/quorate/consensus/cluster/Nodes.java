@@ -111,7 +111,11 @@ final class Nodes implements AutoCloseable {
   }
 
   int readyPage(String name) {
-    return await(Admin.of(node(name).environment()).page("/ready")).status();
+    return page(name, "/ready").status();
+  }
+
+  Admin.Page page(String name, String path) {
+    return await(Admin.of(node(name).environment()).page(path));
   }
 
   <T> T await(CompletableFuture<T> future) {

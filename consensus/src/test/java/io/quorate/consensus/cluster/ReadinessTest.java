@@ -98,7 +98,7 @@ class ReadinessTest {
   }
 
   @Test
-  void a_store_that_has_begun_counts_although_other_nodes_lack_it() {
+  void a_node_that_alone_opens_an_existing_store_takes_traffic_but_may_not_stop() {
     nodes.application = nodes::openFiles;
     nodes.run(ALL);
     nodes.application = cluster -> {};
@@ -113,8 +113,10 @@ class ReadinessTest {
     CompletableFuture<Void> ready = nodes.on("n1").ready();
     nodes.pass(60);
 
-    assertThat(ready).isNotDone();
-    assertThat(nodes.readyPage("n1")).isEqualTo(503);
+    assertThat(ready).isCompleted();
+    assertThat(nodes.readyPage("n1")).isEqualTo(200);
+    assertThat(nodes.page("n1", "/can-stop").status()).isEqualTo(503);
+    assertThat(nodes.page("n1", "/health").status()).isEqualTo(503);
   }
 
   @Test

@@ -98,7 +98,7 @@ class CoordinationMutantTest {
         new Bug(
             mutant(
                 "a component that has failed counts as changed",
-                "coordination.ListDriver",
+                "coordination.ReconcilerDriver",
                 "return failure == null\n",
                 "return true\n"),
             LIST,

@@ -16,6 +16,9 @@ import io.quorate.core.identity.ActiveTransport;
 import io.quorate.core.identity.Identity;
 import io.quorate.core.rights.Rights;
 import io.quorate.core.rights.ServesClients;
+import io.quorate.core.status.Judge;
+import io.quorate.core.status.StatusCodec;
+import io.quorate.core.status.Survey;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Request;
 import io.quorate.core.transport.Transport;
@@ -24,6 +27,7 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
@@ -53,6 +57,7 @@ public final class Admin {
   private final Environment environment;
   private final Scope scope;
   private final Components components;
+  private final Probes probes;
   private final Transfers transfers;
   private final ActiveTransport transport;
   private volatile Endpoint endpoint;
@@ -70,6 +75,7 @@ public final class Admin {
     EventLoop loop = environment.eventLoop("admin");
     this.scope = new Scope(loop, environment.clock(), "admin service");
     this.components = new Components(environment, scope);
+    this.probes = new Probes(environment.self(), components, this::surveyFrom);
     this.transfers = new Transfers(environment, scope);
     this.rights = Rights.of(environment);
     this.transport = ActiveTransport.of(environment);
@@ -157,8 +163,19 @@ public final class Admin {
   }
 
   private CompletableFuture<Report> gatherNow(Duration patience) {
+    return survey(patience).thenApply(StatusCodec::encodeSurvey).thenApply(Report::from);
+  }
+
+  private CompletableFuture<Survey> survey(Duration patience) {
     return scope.call(
-        () -> new Gathering(node -> send(node, "report", Report.EMPTY, patience)).run(self()));
+        () -> new Gathering(self(), node -> send(node, "report", Report.EMPTY, patience)).run());
+  }
+
+  private CompletableFuture<Survey> surveyFrom(NodeId node) {
+    return node.equals(self())
+        ? survey(PATIENCE)
+        : send(node, "gather", Report.EMPTY, PATIENCE.multipliedBy(8))
+            .thenApply(all -> StatusCodec.survey(all.toMap(), node.value()));
   }
 
   private NodeId self() {
@@ -196,18 +213,32 @@ public final class Admin {
   }
 
   /**
-   * Answers a GET request of any HTTP server: {@code /ready}, {@code /metrics} and {@code /report}
-   * for this node, {@code /cluster} for all nodes, and {@code /health}, which is {@code /ready}
-   * unless a store has no quorum. Other paths get status 404.
+   * Answers a GET request of any HTTP server. Probes have status 200 or 503, and unknown paths 404.
+   *
+   * <ul>
+   *   <li>{@code /live}: no error has stopped a component, so this node needs no restart.
+   *   <li>{@code /ready}: this node may take traffic. In a cluster, it waits for its data until the
+   *       first positive answer; afterwards only its own trouble counts. {@code
+   *       /ready?exclude=quorum} ignores a lost contact with the coordination group.
+   *   <li>{@code /can-stop}: all data keeps its quorum without this node. Asks all nodes.
+   *   <li>{@code /health}: every component serves on this node, and every store has a quorum. Asks
+   *       all nodes.
+   *   <li>{@code /metrics} and {@code /report} describe this node, and {@code /cluster} all nodes.
+   * </ul>
+   *
+   * @param path may end with a query
    */
   public CompletableFuture<Page> page(String path) {
     return Reply.ofSteps(environment, () -> render(path));
   }
 
   private CompletableFuture<Page> render(String path) {
-    return switch (path) {
-      case "/ready" -> report().thenApply(Admin::readiness);
-      case "/health" -> report().thenCombine(gather(PATIENCE), Admin::health);
+    String[] parts = path.split("\\?", 2);
+    return switch (parts[0]) {
+      case "/live" -> probe(probes.live(), "live");
+      case "/ready" -> ready(parts.length == 1 ? "" : parts[1]);
+      case "/can-stop" -> probe(probes.canStop(), "can stop");
+      case "/health" -> probe(probes.health(), "ready");
       case "/report" -> report().thenApply(Admin::json);
       case "/cluster" -> gather(PATIENCE).thenApply(Admin::json);
       case "/metrics" -> metrics();
@@ -215,19 +246,19 @@ public final class Admin {
     };
   }
 
-  private static Page readiness(Report node) {
-    return node.texts("unready").stream()
-        .findFirst()
-        .map(title -> text(503, title.replaceFirst("/", " ") + " is not ready"))
-        .orElse(text(200, "ready"));
+  private CompletableFuture<Page> ready(String query) {
+    Set<Judge.Check> excluded;
+    try {
+      excluded = Probes.excludedBy(query);
+    } catch (IllegalArgumentException e) {
+      return CompletableFuture.completedFuture(text(400, e.getMessage()));
+    }
+    return probe(probes.ready(excluded), "ready");
   }
 
-  private static Page health(Report node, Report cluster) {
-    return cluster.reports("gaps").stream()
-        .filter(gap -> gap.flag("outage") && !gap.flag("pending"))
-        .findFirst()
-        .map(gap -> text(503, gap.text("kind") + " " + gap.text("name") + " has no quorum"))
-        .orElseGet(() -> readiness(node));
+  private CompletableFuture<Page> probe(
+      CompletableFuture<Optional<String>> objection, String fine) {
+    return objection.thenApply(found -> text(found.isEmpty() ? 200 : 503, found.orElse(fine)));
   }
 
   private CompletableFuture<Page> metrics() {
@@ -285,7 +316,7 @@ public final class Admin {
   /** Names no keys or values, which may be personal data. */
   private static void audit(NodeId from, Report request, String outcome) {
     String target =
-        Stream.of("node", "successor", "lock", "topic", "group")
+        Stream.of("node", "successor", "lock", "topic", "group", "entry")
             .filter(field -> !request.text(field).isEmpty())
             .map(field -> " " + field + "=" + Text.quote(request.text(field)))
             .collect(

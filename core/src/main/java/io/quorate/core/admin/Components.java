@@ -9,16 +9,24 @@ import io.quorate.core.callback.CallbackRoutes;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.catalog.Catalog;
+import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.identity.ActiveTransport;
 import io.quorate.core.identity.ClusterId;
 import io.quorate.core.identity.Identity;
-import io.quorate.core.identity.MissedHandOvers;
 import io.quorate.core.rights.Rights;
+import io.quorate.core.status.Detail;
+import io.quorate.core.status.Judge;
+import io.quorate.core.status.Kinds;
+import io.quorate.core.status.NodeStatus;
+import io.quorate.core.status.StatusCodec;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -37,14 +45,19 @@ final class Components {
   private final SortedMap<String, Entry> entries = new ConcurrentSkipListMap<>();
   private final List<Listener> listeners = new CopyOnWriteArrayList<>();
 
+  /** True once this node has been ready with its present cluster. */
+  private volatile boolean admitted;
+
   private record Listener(BiConsumer<String, Operable.Movable> opened, Consumer<String> closed) {}
 
   /** Not a record, since a closed registration must remove only its own entry. */
   private static final class Entry {
+    final String kind;
     final Report title;
     final Operable component;
 
     Entry(String kind, String name, Operable component) {
+      this.kind = kind;
       this.title = Report.of("kind", kind).with("name", name);
       this.component = component;
     }
@@ -59,9 +72,14 @@ final class Components {
     String key = kind + "/" + name;
     Entry entry = new Entry(kind, name, component);
     entries.put(key, entry);
+    if (kind.equals(Kinds.CLUSTER.kind())) {
+      admitted = false;
+    }
     listeners.forEach(listener -> announce(listener.opened, key, entry));
     return () -> {
-      if (entries.remove(key, entry) && component instanceof Operable.Movable) {
+      if (entries.remove(key, entry)
+          && component instanceof Operable.Movable movable
+          && movable.isMovable()) {
         listeners.forEach(listener -> listener.closed.accept(key));
       }
     };
@@ -76,7 +94,7 @@ final class Components {
 
   private static void announce(
       BiConsumer<String, Operable.Movable> listener, String key, Entry entry) {
-    if (entry.component instanceof Operable.Movable movable) {
+    if (entry.component instanceof Operable.Movable movable && movable.isMovable()) {
       listener.accept(key, movable);
     }
   }
@@ -109,7 +127,7 @@ final class Components {
   private CompletableFuture<Report> collect(String kind) {
     List<CompletableFuture<Report>> parts = new ArrayList<>();
     for (Entry entry : entries.values()) {
-      if (kind.isEmpty() || entry.title.text("kind").equals(kind)) {
+      if (kind.isEmpty() || entry.kind.equals(kind)) {
         parts.add(inTime(call(entry.component::report)).thenApply(entry.title::with));
       }
     }
@@ -124,23 +142,46 @@ final class Components {
     identity
         .foreign()
         .forEach((peer, id) -> foreign.add(Report.of("node", peer).with("cluster", id.toString())));
-    return Report.of("node", environment.self())
-        .with("state", "up")
-        .with("address", ActiveTransport.of(environment).current().advertised())
-        .with("zone", environment.zone())
-        .with("clusterName", identity.settings().name())
-        .with("cluster", identity.id().filter(ClusterId::isAgreed).map(ClusterId::text))
-        .with("foreign", foreign)
-        .with("missedHandOvers", MissedHandOvers.of(environment).nodes())
-        .with("grants", Rights.of(environment).needGrants())
-        .with("local", ActiveTransport.of(environment).current().isLocal())
-        .with("release", LibraryBuild.CURRENT.version())
-        .with("commit", LibraryBuild.CURRENT.commit())
-        .with("wallMillis", environment.clock().wallMillis())
-        .with("certificateExpiryMillis", expiryMillis())
-        .with("disk", disk)
-        .with("unready", Health.unready(parts))
-        .with("components", parts);
+    Report node =
+        Report.of("node", environment.self())
+            .with("state", "up")
+            .with("address", ActiveTransport.of(environment).current().advertised())
+            .with("zone", environment.zone())
+            .with("clusterName", identity.settings().name())
+            .with("cluster", identity.id().filter(ClusterId::isAgreed).map(ClusterId::text))
+            .with("foreign", foreign)
+            .with("missedHandOvers", List.of())
+            .with("grants", Rights.of(environment).needGrants())
+            .with("local", ActiveTransport.of(environment).current().isLocal())
+            .with("release", LibraryBuild.CURRENT.version())
+            .with("commit", LibraryBuild.CURRENT.commit())
+            .with("wallMillis", environment.clock().wallMillis())
+            .with("certificateExpiryMillis", expiryMillis())
+            .with("disk", disk)
+            .with("unready", List.of())
+            .with("components", parts);
+    NodeStatus status = StatusCodec.node(node.toMap());
+    return node.with(
+            "missedHandOvers",
+            status
+                .membership()
+                .map(Detail.Cluster::catalog)
+                .orElse(Catalog.EMPTY)
+                .members()
+                .keySet())
+        .with(
+            "unready",
+            Judge.unready(status, checks()).stream().map(ComponentId::toString).toList());
+  }
+
+  /** The readiness checks that apply now. */
+  Set<Judge.Check> checks() {
+    return admitted ? EnumSet.of(Judge.Check.QUORUM) : EnumSet.allOf(Judge.Check.class);
+  }
+
+  /** Records that this node has asked for traffic, and so no longer waits for data. */
+  void admit() {
+    admitted = true;
   }
 
   private Optional<Long> expiryMillis() {

@@ -3,6 +3,9 @@ package io.quorate.core.admin;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.NoServiceException;
+import io.quorate.core.status.NodeStatus;
+import io.quorate.core.status.StatusCodec;
+import io.quorate.core.status.Survey;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -13,19 +16,22 @@ import java.util.function.Function;
 /** Collects the report of a node, and of each node that a collected report names. */
 final class Gathering {
   private final Function<NodeId, CompletableFuture<Report>> ask;
-  private final CompletableFuture<Report> result = new CompletableFuture<>();
+  private final CompletableFuture<Survey> result = new CompletableFuture<>();
 
   /** Guarded by this, as is {@link #answers}. */
   private final SortedSet<String> asked = new TreeSet<>();
 
-  private final SortedMap<String, Report> answers = new TreeMap<>();
+  private final SortedMap<String, NodeStatus> answers = new TreeMap<>();
 
-  Gathering(Function<NodeId, CompletableFuture<Report>> ask) {
+  private final String first;
+
+  Gathering(NodeId first, Function<NodeId, CompletableFuture<Report>> ask) {
+    this.first = first.value();
     this.ask = ask;
   }
 
-  CompletableFuture<Report> run(NodeId first) {
-    visit(first.value());
+  CompletableFuture<Survey> run() {
+    visit(first);
     return result;
   }
 
@@ -34,24 +40,25 @@ final class Gathering {
       CompletableFuture.completedFuture(node)
           .thenApply(NodeId::of)
           .thenCompose(ask)
+          .thenApply(report -> StatusCodec.node(report.toMap()))
           .exceptionally(failure -> missing(node, Failures.cause(failure)))
           .whenComplete((report, never) -> answered(node, report));
     }
   }
 
   /** Nodes of releases up to e35e56a9 lack the service, and are reported as older. */
-  private static Report missing(String node, Throwable cause) {
-    return Report.of("node", node)
-        .with("state", cause instanceof NoServiceException ? "older" : "silent")
-        .with("reason", Failures.reason(cause));
+  private static NodeStatus missing(String node, Throwable cause) {
+    return StatusCodec.missing(
+        node,
+        cause instanceof NoServiceException ? NodeStatus.State.OLDER : NodeStatus.State.SILENT,
+        Failures.reason(cause));
   }
 
-  private synchronized void answered(String node, Report report) {
-    report.reports("components").forEach(part -> part.texts("members").forEach(this::visit));
+  private synchronized void answered(String node, NodeStatus report) {
+    report.parts().forEach(part -> part.status().members().forEach(this::visit));
     answers.put(node, report);
     if (answers.size() == asked.size()) {
-      result.complete(
-          Report.of("nodes", answers.values()).with("gaps", Health.gaps(answers.values())));
+      result.complete(new Survey(answers.values(), first));
     }
   }
 }

@@ -24,6 +24,8 @@ public interface Operable {
    *       component that has this field;
    *   <li>{@code spare}: the number of replicas that a quorum can do without;
    *   <li>{@code failure}: the reason why this part has stopped;
+   *   <li>{@code problems}: reports with the texts {@code problem}, {@code cause} and {@code
+   *       remedy}, which {@code doctor} prints;
    *   <li>{@code backup}: true if {@link #backup} and {@link #restore} are supported.
    * </ul>
    */
@@ -64,5 +66,15 @@ public interface Operable {
   interface Movable extends Operable {
     /** Makes the component use exactly {@code nodes}; may be repeated, on any node. */
     CompletableFuture<?> use(SortedSet<NodeId> nodes);
+
+    /**
+     * Returns false if this instance has fixed nodes, or a cluster has adopted it. The answer must
+     * not change.
+     *
+     * @since 0.2.0
+     */
+    default boolean isMovable() {
+      return true;
+    }
   }
 }

@@ -35,6 +35,22 @@ public final class Report {
   }
 
   /**
+   * A report with the fields of {@code map}; the inverse of {@link #toMap}.
+   *
+   * @throws IllegalArgumentException if a value is not one that {@link #with} accepts
+   * @since 0.2.0
+   */
+  public static Report from(Map<String, ?> map) {
+    return copyOf(map);
+  }
+
+  private static Report copyOf(Map<?, ?> map) {
+    Map<String, Object> fields = new LinkedHashMap<>();
+    map.forEach((name, value) -> fields.put(name.toString(), plain(name.toString(), value)));
+    return new Report(fields);
+  }
+
+  /**
    * This report with another field. Node ids, addresses and enum constants become texts, and an
    * empty {@link Optional} adds nothing.
    *
@@ -70,6 +86,8 @@ public final class Report {
       return value.toString();
     } else if (value instanceof Enum<?> constant) {
       return constant.name().toLowerCase(Locale.ROOT);
+    } else if (value instanceof Map<?, ?> nested) {
+      return copyOf(nested);
     } else if (value instanceof Collection<?> many) {
       List<Object> list = new ArrayList<>();
       many.forEach(each -> list.add(plain(name, each)));

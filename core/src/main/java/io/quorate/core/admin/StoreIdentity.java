@@ -10,6 +10,8 @@ import io.quorate.core.codec.MalformedException;
 import io.quorate.core.flow.Timeouts;
 import io.quorate.core.identity.ClusterId;
 import io.quorate.core.identity.Identity;
+import io.quorate.core.status.Part;
+import io.quorate.core.status.StatusCodec;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
@@ -86,8 +88,8 @@ final class StoreIdentity implements Handler {
 
   private CompletableFuture<Void> ask(Report node) {
     SortedSet<NodeId> members = new TreeSet<>();
-    for (Report part : node.reports("components")) {
-      part.texts("members").forEach(name -> members.add(NodeId.of(name)));
+    for (Part part : StatusCodec.node(node.toMap()).parts()) {
+      part.status().members().forEach(name -> members.add(NodeId.of(name)));
     }
     if (!members.remove(environment.self()) || members.isEmpty()) {
       return CompletableFuture.completedFuture(null);

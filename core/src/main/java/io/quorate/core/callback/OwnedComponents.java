@@ -29,6 +29,11 @@ public final class OwnedComponents {
   /** The time for the application's hooks, jobs and deliveries together, in a cluster. */
   public static final long WORK_NANOS = 30_000_000_000L;
 
+  /**
+   * The time that is kept for jobs and deliveries, which go on while the stages before them end.
+   */
+  private static final long RESERVE_NANOS = 1_000_000_000L;
+
   /** Only looked up, never iterated. */
   private final Map<Class<?>, Object> shared = new ConcurrentHashMap<>();
 
@@ -37,6 +42,9 @@ public final class OwnedComponents {
 
   private boolean staged;
   private boolean closed;
+
+  /** The part of {@link #WORK_NANOS} that is left, even after an earlier drain. */
+  private long workLeftNanos = WORK_NANOS;
 
   /**
    * A component that is being closed.
@@ -172,17 +180,40 @@ public final class OwnedComponents {
     return next;
   }
 
+  /**
+   * The time for the work that has just begun to end. It gets nearly all the time that is left.
+   * Only hooks that have not been called yet keep a share, since they have had no time at all.
+   */
+  public synchronized long workTimeoutNanos() {
+    if (next(ClosingStage.HOOKS).isPresent()) {
+      return workLeftNanos - workLeftNanos / 6;
+    }
+    boolean isLast = next(ClosingStage.DELIVERIES).isEmpty();
+    return workLeftNanos - (isLast ? 0 : Math.min(RESERVE_NANOS, workLeftNanos / 2));
+  }
+
+  /** Counts the time for which the environment has waited for {@code ending}. */
+  public synchronized void waited(Ending ending, long nanos) {
+    if (ending.work()) {
+      workLeftNanos = Math.max(0, workLeftNanos - nanos);
+    }
+  }
+
   /** Closes the components up to the stage {@code last}. Blocks for up to {@code nanos}. */
   public void endUpTo(ClosingStage last, long nanos, Environment environment) {
     long endNanos = environment.clock().monotonicNanos() + nanos;
     for (Optional<Hook> hook = take(last); hook.isPresent(); hook = take(last)) {
       Ending ending = begin(hook.get());
-      long leftNanos = endNanos - environment.clock().monotonicNanos();
-      // A component that hangs leaves time for the others. Jobs may be long, and get most of it.
-      long keptNanos = leftNanos / (stageOf(hook.get()) == ClosingStage.JOBS ? 6 : 2);
-      if (!Uninterrupted.await(
-          next(last).isPresent() ? leftNanos - keptNanos : leftNanos,
-          left -> hasEnded(ending, left, environment.self()))) {
+      long beganNanos = environment.clock().monotonicNanos();
+      long leftNanos = endNanos - beganNanos;
+      // A component that hangs leaves time for the others.
+      long shareNanos = next(last).isPresent() ? leftNanos / 2 : leftNanos;
+      boolean ended =
+          Uninterrupted.await(
+              ending.work() ? Math.min(leftNanos, workTimeoutNanos()) : shareNanos,
+              left -> hasEnded(ending, left, environment.self()));
+      waited(ending, environment.clock().monotonicNanos() - beganNanos);
+      if (!ended) {
         log.warn(
             "component not closed in time, closing the environment node={} component={}",
             environment.self(),

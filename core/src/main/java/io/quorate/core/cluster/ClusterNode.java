@@ -5,9 +5,16 @@ import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
+import io.quorate.core.admin.Operable;
+import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.catalog.JobRecord;
+import io.quorate.core.catalog.Spec;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.SortedSet;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
@@ -44,8 +51,33 @@ public interface ClusterNode {
   Election election(String name);
 
   /**
+   * The agreed record of a job. The catalog shows its phase, and dropping the job deletes it.
+   *
+   * @since 0.2.0
+   */
+  default AgreedValue<JobRecord> job(ComponentId id) {
+    throw new UnsupportedOperationException(getClass().getName() + " has no catalog");
+  }
+
+  /**
+   * Reads the nodes that may have opened {@code id}. No other member has acknowledged any of its
+   * writes.
+   *
+   * @since 0.2.0
+   */
+  default CompletableFuture<SortedSet<NodeId>> holders(ComponentId id) {
+    return listedNodes()
+        .thenApply(nodes -> new TreeSet<>(nodes.stream().map(ListedNode::id).toList()));
+  }
+
+  /**
    * Makes {@code component} a part of this node. The component then follows the list, counts for
    * the node's readiness and end, and closes after the application's hooks and jobs.
+   *
+   * <p>The cluster also declares the component in its catalog. Later calls of {@link #listedNodes}
+   * and {@link #watchNodes} answer only once the entry is stored, so a new store should wait for
+   * either before its first write. If the catalog refuses the entry, the cluster closes the
+   * component, and its {@code ready()} fails with the reason.
    *
    * @param kind with {@code name}, as the component has registered with {@code Admin}
    * @return releases a component that closes before its cluster
@@ -62,6 +94,47 @@ public interface ClusterNode {
      *     handed over all that it alone may hold
      */
     CompletableFuture<?> use(List<ListedNode> nodes);
+
+    /**
+     * As {@link #use}, with a result that the cluster stores as receipts. The cluster calls only
+     * this method, whose default calls {@code use}.
+     *
+     * @since 0.2.0
+     */
+    default CompletableFuture<Handoff> converge(Reconfiguration change) {
+      return Objects.requireNonNull(use(change.nodes()), "use returned null")
+          .thenApply(result -> result instanceof Handoff handoff ? handoff : Handoff.NONE);
+    }
+
+    /**
+     * The description for the catalog. The default assumes data on each node, so that a node cannot
+     * leave while it has the component closed.
+     *
+     * @since 0.2.0
+     */
+    default Spec spec() {
+      return Spec.of(Spec.Data.LOCAL);
+    }
+
+    /**
+     * The name of an agreed value in which the cluster tracks {@link Reconfiguration#former}; empty
+     * if the component does not need that list.
+     *
+     * @since 0.2.0
+     */
+    default Optional<String> nodesRecord() {
+      return Optional.empty();
+    }
+
+    /**
+     * The report, actions and backup, which the cluster registers with {@code Admin} until the
+     * component is released.
+     *
+     * @since 0.2.0
+     */
+    default Optional<Operable> operations() {
+      return Optional.empty();
+    }
   }
 
   /** This node's part in an election. Close it to withdraw. */

@@ -220,18 +220,21 @@ final class SimEnvironment implements Environment {
       return;
     }
     AtomicBoolean over = new AtomicBoolean();
-    Runnable next =
-        () -> {
-          if (!over.getAndSet(true)) {
-            simulation.schedule(simulation.stampNanos(), this, Event.Kind.WORK, this::endNext);
-          }
-        };
+    long beganNanos = simulation.nowNanos();
     simulation.runBlocking(
         this,
         () -> {
           OwnedComponents.Ending ending = components.endNewest().orElseThrow();
+          Runnable next =
+              () -> {
+                if (!over.getAndSet(true)) {
+                  components.waited(ending, simulation.nowNanos() - beganNanos);
+                  simulation.schedule(
+                      simulation.stampNanos(), this, Event.Kind.WORK, this::endNext);
+                }
+              };
           ending.ended().whenComplete((done, failure) -> next.run());
-          long nanos = ending.work() ? OwnedComponents.WORK_NANOS / 2 : COMPONENT_NANOS;
+          long nanos = ending.work() ? components.workTimeoutNanos() : COMPONENT_NANOS;
           simulation.schedule(simulation.nowNanos() + nanos, this, Event.Kind.TIMER, next);
         });
   }

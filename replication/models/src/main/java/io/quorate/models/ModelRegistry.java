@@ -11,6 +11,7 @@ import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.replication.checkpoint.CheckpointInfo;
@@ -581,6 +582,11 @@ public final class ModelRegistry<I, O> implements Lifecycle {
 
   /** The registry as a part of its node. Its store and checkpoints follow the list themselves. */
   private final class Part implements ClusterNode.Component {
+    @Override
+    public Spec spec() {
+      return Spec.of(Spec.Data.NONE);
+    }
+
     @Override
     public CompletableFuture<?> use(List<ListedNode> nodes) {
       return CompletableFuture.allOf();

@@ -8,16 +8,20 @@ import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.catalog.Spec;
+import io.quorate.core.cluster.Handoff;
 import io.quorate.core.cluster.ListedNode;
+import io.quorate.core.cluster.Reconfiguration;
 import io.quorate.replication.calls.StoreName;
-import io.quorate.replication.cluster.Adoption;
 import io.quorate.replication.cluster.Gate;
 import io.quorate.replication.cluster.HandOver;
-import io.quorate.replication.cluster.Moving;
+import io.quorate.replication.cluster.NodeLists;
+import io.quorate.replication.cluster.StoreComponent;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.List;
 import java.util.Optional;
+import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 
@@ -26,7 +30,7 @@ import java.util.stream.Stream;
  * change of nodes. The methods of the interfaces may be called by any thread; the state belongs to
  * the event loop.
  */
-final class CheckpointOperations implements Operable, Adoption.Steps {
+final class CheckpointOperations implements Operable.Movable {
   private static final Repetition INSISTING = Repetition.pausing(200_000_000L, 5_000_000_000L);
 
   private final NodeId self;
@@ -44,6 +48,8 @@ final class CheckpointOperations implements Operable, Adoption.Steps {
 
   /** True from this node's hand-over until it is listed again. */
   private boolean hasLeft;
+
+  private volatile boolean hasFixedPeers;
 
   CheckpointOperations(
       Environment environment,
@@ -77,7 +83,35 @@ final class CheckpointOperations implements Operable, Adoption.Steps {
       return this;
     }
     scope.execute(() -> handOver.get().track(members()));
-    return new Moving(this, nodes -> scope.call(() -> handOver.get().await(nodes)));
+    hasFixedPeers = true;
+    return this;
+  }
+
+  @Override
+  public boolean isMovable() {
+    return hasFixedPeers;
+  }
+
+  @Override
+  public CompletableFuture<?> use(SortedSet<NodeId> nodes) {
+    return scope.call(() -> handOver.orElseThrow().await(nodes));
+  }
+
+  /** The store as its cluster drives it. */
+  StoreComponent component(CheckpointOptions options) {
+    Spec spec = Spec.of(Spec.Data.LOCAL).withDirectories(options.directory());
+    return new StoreComponent(
+        store, spec, new StoreName(options.name()).service("checkpoint-nodes"), this) {
+      @Override
+      public CompletableFuture<Void> ready() {
+        return hasData();
+      }
+
+      @Override
+      public CompletableFuture<Handoff> converge(Reconfiguration change) {
+        return moveTo(change.nodes(), change.former());
+      }
+    };
   }
 
   /** Receives each list of the cluster. */
@@ -85,7 +119,7 @@ final class CheckpointOperations implements Operable, Adoption.Steps {
     scope.execute(
         () -> {
           copies.follow(nodes);
-          List<NodeId> ids = Adoption.idsOf(nodes);
+          List<NodeId> ids = NodeLists.idsOf(nodes);
           boolean isOther = !ids.equals(listed);
           listed = ids;
           handOver.ifPresent(its -> its.track(ids));
@@ -125,8 +159,7 @@ final class CheckpointOperations implements Operable, Adoption.Steps {
                     .with("copies", copies.keepers().copies())));
   }
 
-  @Override
-  public CompletableFuture<Void> hasData() {
+  CompletableFuture<Void> hasData() {
     return gate.pass(() -> scope.repeat(this::fetchData, INSISTING));
   }
 
@@ -144,12 +177,11 @@ final class CheckpointOperations implements Operable, Adoption.Steps {
             });
   }
 
-  @Override
-  public CompletableFuture<?> use(List<ListedNode> nodes, List<NodeId> former) {
+  private CompletableFuture<Handoff> moveTo(List<ListedNode> nodes, List<NodeId> former) {
     return scope.call(
         () -> {
           handOver.orElseThrow().beginFrom(former);
-          return handOver.get().await(Adoption.idsOf(nodes));
+          return handOver.get().await(NodeLists.idsOf(nodes));
         });
   }
 

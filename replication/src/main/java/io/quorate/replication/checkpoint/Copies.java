@@ -10,7 +10,7 @@ import io.quorate.core.callback.Scope;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.calls.Zones;
-import io.quorate.replication.cluster.Adoption;
+import io.quorate.replication.cluster.NodeLists;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -105,9 +105,9 @@ final class Copies implements AutoCloseable {
 
   /** Keeps the copies on {@code nodes} from now on. */
   void follow(List<ListedNode> nodes) {
-    spread.remember(Adoption.zonesOf(nodes));
+    spread.remember(NodeLists.zonesOf(nodes));
     List<NodeId> former = keepers.peers();
-    keepers = Keepers.among(Adoption.idsOf(nodes), self, options.copies());
+    keepers = Keepers.among(NodeLists.idsOf(nodes), self, options.copies());
     if (!keepers.peers().equals(former)) {
       // Until the copies have moved, the witnesses of the new list may include no holder.
       surveyed = Holders.ask(peers, keepers.peers(), keepers.peers().size(), loop);

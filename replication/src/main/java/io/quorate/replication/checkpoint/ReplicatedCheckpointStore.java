@@ -21,7 +21,6 @@ import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.StoreName;
-import io.quorate.replication.cluster.Adoption;
 import io.quorate.replication.cluster.Background;
 import java.io.OutputStream;
 import java.time.Duration;
@@ -122,11 +121,10 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
   static CheckpointStore open(
       ClusterNode cluster, CheckpointOptions options, Optional<CheckpointArchive> archive) {
     ReplicatedCheckpointStore store = open(cluster.environment(), options, archive, true);
-    String name = store.register(store.operations);
-    String used = new StoreName(options.name()).service("checkpoint-nodes");
-    Adoption adoption = new Adoption(cluster.agreed(used), store, store.operations);
+    String name = StoreName.forOperators(options.name(), options.directory());
+    store.registrations.add(
+        cluster.adopt("checkpoints", name, store.operations.component(options)));
     store.registrations.add(cluster.watchNodes(store.operations::follow));
-    store.registrations.add(cluster.adopt("checkpoints", name, adoption));
     return store;
   }
 
@@ -141,11 +139,10 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     return new ReplicatedCheckpointStore(environment, options, archive, files, false, followsList);
   }
 
-  /** Shows this store to operators until it closes; returns its name. */
-  private String register(Operable operable) {
+  /** Shows this store to operators until it closes. */
+  private void register(Operable operable) {
     String name = StoreName.forOperators(options.name(), options.directory());
     registrations.add(Admin.of(environment).register("checkpoints", name, operable));
-    return name;
   }
 
   /** All nodes are given the same list; a copy of a node's own would count twice. */

@@ -11,10 +11,11 @@ import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.NoServiceException;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.cluster.Handoff;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
-import io.quorate.core.identity.MissedHandOvers;
+import io.quorate.core.status.StatusCodec;
 import io.quorate.core.transport.Endpoint;
 import io.quorate.core.transport.Handler;
 import io.quorate.core.transport.Request;
@@ -25,6 +26,9 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
 import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
@@ -38,14 +42,14 @@ import org.slf4j.LoggerFactory;
  * may hold to the nodes that stay, and each new node fetches its data. The node that makes the
  * change asks these nodes until they have finished. Owned by the event loop.
  *
- * <p>A node is left out once it has not answered for a few seconds: it is dead, has not opened the
- * component, or runs release 4aa5a810, which lacks this service. A node that reports that it is
- * still reading its files is awaited.
+ * <p>A leaving node has missed its handoff once it has not answered for a few seconds: it is dead,
+ * has not opened the component, or runs release 4aa5a810, which lacks this service. A node that
+ * reports that it is still reading its files is awaited.
  *
  * <pre>
  * 1 byte    version, 1
  * question: number of the change (8 bytes), then the nodes after it, see {@link NodeLists}
- * answer:   0 working, 1 finished, 2 failed; then the reason of a failure (text)
+ * answer:   0 working, 1 finished, 2 failed, 3 impossible; then the reason for 2 and 3 (text)
  * </pre>
  */
 public final class HandOver implements Handler, AutoCloseable {
@@ -55,6 +59,10 @@ public final class HandOver implements Handler, AutoCloseable {
   private static final int WORKING = 0;
   private static final int FINISHED = 1;
   private static final int FAILED = 2;
+
+  /** Nodes of 0f55ed9e read this as a failure, and ask again. */
+  private static final int IMPOSSIBLE = 3;
+
   private static final int MAX_REASON = 500;
   private static final long POLL_NANOS = 100_000_000L;
   private static final long SILENCE_NANOS = 5_000_000_000L;
@@ -64,11 +72,16 @@ public final class HandOver implements Handler, AutoCloseable {
   private final Scope scope;
   private final Endpoint endpoint;
   private final Requests requests;
-  private final MissedHandOvers missed;
+
   private final Function<List<NodeId>, CompletableFuture<?>> work;
 
   /** The nodes that have joined or left, and have not finished a hand-over for this node since. */
   private final Set<NodeId> changed = new TreeSet<>();
+
+  /** The outcomes of the leaving nodes that {@link #await} has not returned yet. */
+  private final SortedSet<NodeId> finished = new TreeSet<>();
+
+  private final SortedMap<NodeId, String> missed = new TreeMap<>();
 
   private List<NodeId> members = List.of();
   private long lastChange;
@@ -77,6 +90,17 @@ public final class HandOver implements Handler, AutoCloseable {
   private byte[] question = {};
 
   private CompletableFuture<?> running = CompletableFuture.completedFuture(null);
+
+  /**
+   * A failure of a leaving node's part that no further attempt can overcome, such as a broken disk.
+   */
+  public static final class Impossible extends IllegalStateException {
+    private static final long serialVersionUID = 1L;
+
+    public Impossible(String reason) {
+      super(reason);
+    }
+  }
 
   /**
    * Opens the service.
@@ -92,7 +116,7 @@ public final class HandOver implements Handler, AutoCloseable {
     this.service = service;
     this.scope = new Scope(loop, environment.clock(), "the hand-over");
     this.work = work;
-    this.missed = MissedHandOvers.of(environment);
+
     this.lastChange = environment.random(service).nextLong();
     this.endpoint = environment.transport().open(service, loop, this);
     this.requests = new Requests(endpoint, environment.clock(), Duration.ofSeconds(1));
@@ -111,7 +135,8 @@ public final class HandOver implements Handler, AutoCloseable {
           .forEach(changed::add);
     }
     members = List.copyOf(nodes);
-    missed.remove(service, members);
+    members.forEach(finished::remove);
+    members.forEach(missed::remove);
   }
 
   /**
@@ -125,12 +150,12 @@ public final class HandOver implements Handler, AutoCloseable {
   }
 
   /** Completes once the reachable nodes that have joined or left {@code nodes} have finished. */
-  public CompletableFuture<Void> await(Collection<NodeId> nodes) {
+  public CompletableFuture<Handoff> await(Collection<NodeId> nodes) {
     return await(nodes, node -> true);
   }
 
   /** As {@link #await(Collection)}, only for the nodes that {@code isAwaited} selects. */
-  public CompletableFuture<Void> await(Collection<NodeId> nodes, Predicate<NodeId> isAwaited) {
+  public CompletableFuture<Handoff> await(Collection<NodeId> nodes, Predicate<NodeId> isAwaited) {
     track(nodes);
     List<NodeId> after = members;
     byte[] asked =
@@ -140,7 +165,14 @@ public final class HandOver implements Handler, AutoCloseable {
       Call call = new Call(node, asked, !after.contains(node));
       all.add(scope.call(call::run).thenRun(() -> changed.remove(node)));
     }
-    return Futures.all(all);
+    return Futures.all(all).thenApply(done -> takeOutcomes());
+  }
+
+  private Handoff takeOutcomes() {
+    Handoff handoff = new Handoff(finished, missed);
+    finished.clear();
+    missed.clear();
+    return handoff;
   }
 
   /** The questions to one node. */
@@ -171,10 +203,15 @@ public final class HandOver implements Handler, AutoCloseable {
       heardNanos = scope.nowNanos();
       ByteReader in = new ByteReader(answer);
       in.expectVersion(VERSION, "hand-over");
-      switch (in.uint8()) {
+      int state = in.uint8();
+      switch (state == IMPOSSIBLE && !leaves ? FAILED : state) {
+        case IMPOSSIBLE -> leaveOut(in.text());
         case WORKING -> scope.later(POLL_NANOS, this::run);
         case FINISHED -> {
-          missed.remove(service, List.of(node));
+          missed.remove(node);
+          if (leaves) {
+            finished.add(node);
+          }
           done.complete(null);
         }
         default ->
@@ -198,28 +235,27 @@ public final class HandOver implements Handler, AutoCloseable {
                 heardNanos = scope.nowNanos();
                 scope.later(POLL_NANOS, this::run);
               } else {
-                leaveOut(failure);
+                leaveOut(node + " did not answer the request for its data");
               }
             });
       } else {
-        leaveOut(failure);
+        leaveOut(node + " did not answer the request for its data");
       }
     }
 
     private static boolean isOpening(Report node) {
-      return node.reports("components").stream()
-          .anyMatch(part -> part.flag("opening") && !part.has("failure"));
+      return StatusCodec.node(node.toMap()).parts().stream()
+          .anyMatch(part -> part.status().isOpening());
     }
 
-    private void leaveOut(Throwable failure) {
-      if (leaves) {
-        missed.add(service, node);
+    private void leaveOut(String reason) {
+      if (leaves && !finished.contains(node)) {
+        missed.put(node, reason);
         log.warn(
-            "removed node does not answer, so it hands no further data over node={} service={}"
-                + " reason={}",
+            "removed node hands no further data over node={} service={} reason={}",
             node,
             service,
-            Failures.reason(failure));
+            reason);
       }
       done.complete(null);
     }
@@ -248,8 +284,9 @@ public final class HandOver implements Handler, AutoCloseable {
     if (!running.isDone()) {
       out.int8(WORKING);
     } else if (running.isCompletedExceptionally()) {
-      String reason = running.handle((none, failure) -> Failures.reason(failure)).join();
-      out.int8(FAILED).text(Text.excerpt(reason, MAX_REASON));
+      Throwable cause = running.handle((none, failure) -> Failures.cause(failure)).join();
+      out.int8(cause instanceof Impossible ? IMPOSSIBLE : FAILED)
+          .text(Text.excerpt(Failures.reason(cause), MAX_REASON));
     } else {
       out.int8(FINISHED);
     }

@@ -8,8 +8,15 @@ import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.status.Aspect;
+import io.quorate.core.status.Condition;
+import io.quorate.core.status.Detail;
+import io.quorate.core.status.Status;
+import io.quorate.core.status.StatusCodec;
 import io.quorate.replication.calls.Endings;
 import java.util.Deque;
+import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -35,11 +42,17 @@ public final class Opener {
   private final Deque<Registration> registrations =
       new java.util.concurrent.ConcurrentLinkedDeque<>();
 
+  private volatile Optional<String> stoppedBy = Optional.empty();
+
   /** Creates the life of a store that runs on the event loop called {@code loop}. */
   public Opener(Environment environment, String loop) {
     this.environment = environment;
     this.scope = new Scope(environment.eventLoop(loop), environment.clock(), "the store");
     this.gate = new Gate(environment, scope, "the store");
+    opened
+        .thenCompose(Node::outcome)
+        .whenComplete(
+            (closed, failure) -> stoppedBy = Optional.ofNullable(failure).map(Failures::reason));
   }
 
   /** Holds calls until the node is open. */
@@ -77,15 +90,20 @@ public final class Opener {
         });
   }
 
-  /** Reports a store that has no node yet, and otherwise calls {@code report}. */
-  public CompletableFuture<Report> report(Supplier<CompletableFuture<Report>> report) {
-    if (gate.isOpen()) {
-      return report.get();
-    }
-    Report opening = Report.of("ready", false).with("backup", true).with("opening", true);
-    return opened.isCompletedExceptionally()
-        ? opened.handle((none, failure) -> opening.with("failure", Failures.reason(failure)))
-        : CompletableFuture.completedFuture(opening);
+  /**
+   * Reports a store that has no node yet, and otherwise calls {@code status}. Adds the error that
+   * has stopped the store.
+   */
+  public CompletableFuture<Report> report(Supplier<CompletableFuture<Status>> status) {
+    Condition opening = new Condition(Condition.Truth.FALSE, Condition.Reason.OPENING, "");
+    Status unopened = Status.of(List.of(), new Detail.None()).with(Aspect.SERVING, opening);
+    return (gate.isOpen() ? status.get() : CompletableFuture.completedFuture(unopened))
+        .exceptionallyCompose(
+            why ->
+                stoppedBy.isPresent()
+                    ? CompletableFuture.completedFuture(unopened)
+                    : CompletableFuture.failedFuture(why))
+        .thenApply(own -> Report.from(StatusCodec.encode(own.withBackup().withFailure(stoppedBy))));
   }
 
   /** Closes the store; completes once it has released its files. */

@@ -12,6 +12,7 @@ import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.cluster.Handoff;
 import io.quorate.replication.Tag;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.Endings;
@@ -274,7 +275,8 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
             Futures.pipe(
                 agreed
                     .change(wanted, wanted, () -> calls.takesEffect(result))
-                    .thenCompose(listing -> awaitHandOver(listing, node -> !wanted.contains(node))),
+                    .thenCompose(listing -> awaitHandOver(listing, node -> !wanted.contains(node)))
+                    .thenRun(() -> {}),
                 result));
   }
 
@@ -282,7 +284,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
    * Follows the list of a cluster: also waits for new members, and leaves out nodes without the
    * store.
    */
-  CompletableFuture<Void> follow(Collection<NodeId> members, List<NodeId> former) {
+  CompletableFuture<Handoff> follow(Collection<NodeId> members, List<NodeId> former) {
     return calls.begin(
         Calls.NO_LIMIT,
         result -> {
@@ -290,18 +292,24 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
           Futures.pipe(
               agreed
                   .change(members, List.of(), () -> calls.takesEffect(result))
-                  .thenCompose(listing -> awaitHandOver(listing, node -> true)),
+                  .thenCompose(listing -> awaitHandOver(listing, node -> true))
+                  .thenApply(EventualNode::requireOwnChange),
               result);
         });
   }
 
-  /** A later change takes the wait over. */
-  private CompletableFuture<Void> awaitHandOver(Listing listing, Predicate<NodeId> isAwaited) {
+  private static Handoff requireOwnChange(Optional<Handoff> handoff) {
+    return handoff.orElseThrow(() -> new RefusedException("the members have changed again"));
+  }
+
+  /** Completes empty if a later change takes the wait over. */
+  private CompletableFuture<Optional<Handoff>> awaitHandOver(
+      Listing listing, Predicate<NodeId> isAwaited) {
     return scope.repeat(
         () ->
             agreed.newest().equals(listing)
-                ? handOver.await(listing.members(), isAwaited)
-                : CompletableFuture.<Void>completedFuture(null),
+                ? handOver.await(listing.members(), isAwaited).thenApply(Optional::of)
+                : CompletableFuture.completedFuture(Optional.<Handoff>empty()),
         INSISTING.within(PATIENCE_NANOS));
   }
 
@@ -336,7 +344,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
   /** This node's part in a {@link HandOver}. */
   private CompletableFuture<?> finish(List<NodeId> members) {
     if (outcome.isCompletedExceptionally()) {
-      return CompletableFuture.completedFuture(null);
+      throw new HandOver.Impossible("its disk has failed");
     }
     return members.contains(environment.self()) ? synced() : leave();
   }

@@ -1,11 +1,14 @@
 package io.quorate.replication.eventual;
 
+import io.quorate.core.NodeId;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.scan.KeyValueActions;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.util.List;
+import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
 
 /** The reports and the actions of the two kinds of eventually consistent stores. */
@@ -13,7 +16,7 @@ final class EventualOperations {
   private EventualOperations() {}
 
   /** The operations of a store in which the last write wins. */
-  static final class LastWriter<K, V> extends KeyValueActions<K, V> {
+  static final class LastWriter<K, V> extends KeyValueActions<K, V> implements Operable.Movable {
     private final LastWriterStore<K, V> store;
 
     LastWriter(LastWriterStore<K, V> store, Codec<K> keys, Codec<V> values) {
@@ -27,16 +30,36 @@ final class EventualOperations {
     }
 
     @Override
+    public boolean isMovable() {
+      return store.isStandalone();
+    }
+
+    @Override
+    public CompletableFuture<?> use(SortedSet<NodeId> nodes) {
+      return store.node.follow(nodes, List.of());
+    }
+
+    @Override
     public CompletableFuture<Long> backup(OutputStream out, Report arguments) {
       return store.backupAfterRepair(out);
     }
   }
 
   /** The operations of a store that merges values, which therefore cannot be overwritten. */
-  record Merging(JoiningStore<?, ?> store) implements Operable {
+  record Merging(JoiningStore<?, ?> store) implements Operable.Movable {
     @Override
     public CompletableFuture<Report> report() {
       return store.report();
+    }
+
+    @Override
+    public boolean isMovable() {
+      return store.isStandalone();
+    }
+
+    @Override
+    public CompletableFuture<?> use(SortedSet<NodeId> nodes) {
+      return store.node.follow(nodes, List.of());
     }
 
     @Override

@@ -2,7 +2,6 @@ package io.quorate.replication.eventual;
 
 import static io.quorate.replication.calls.Values.required;
 
-import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
@@ -12,16 +11,21 @@ import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
-import io.quorate.core.cluster.ListedNode;
+import io.quorate.core.cluster.Handoff;
+import io.quorate.core.cluster.Reconfiguration;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.status.Aspect;
+import io.quorate.core.status.Detail;
+import io.quorate.core.status.Status;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.calls.Values;
-import io.quorate.replication.cluster.Adoption;
 import io.quorate.replication.cluster.Gate;
-import io.quorate.replication.cluster.Moving;
+import io.quorate.replication.cluster.NodeLists;
 import io.quorate.replication.cluster.Opener;
+import io.quorate.replication.cluster.StoreComponent;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.scan.Scan;
@@ -43,6 +47,7 @@ abstract class MemberStore<K, V> implements Lifecycle {
   private final EventualOptions options;
   private final Opener opener;
   private final Gate gate;
+  private volatile boolean standalone;
 
   /** Null until the gate opens. */
   volatile EventualNode node;
@@ -67,30 +72,35 @@ abstract class MemberStore<K, V> implements Lifecycle {
   /** Begins to serve on {@code opened}, and lets the list of any cluster change the members. */
   final void serve(EventualNode opened, Operable operations) {
     opener.begin(CompletableFuture.completedFuture(opened), this::opened);
-    register(new Moving(operations, nodes -> opened.follow(nodes, List.of())));
+    standalone = true;
+    opener.own(Admin.of(environment).register(kind, nameForOperators(), operations));
+  }
+
+  /** Returns whether the store was opened without a cluster. */
+  final boolean isStandalone() {
+    return standalone;
   }
 
   /** Opens the node in the background, and hands this store over to {@code cluster}. */
   final void serve(ClusterNode cluster, Operable operations) {
     Supplier<CompletableFuture<List<NodeId>>> listed =
-        () -> opener.scope().call(cluster::listedNodes).thenApply(Adoption::idsOf);
-    Adoption.Steps steps =
-        new Adoption.Steps() {
+        () -> opener.scope().call(cluster::listedNodes).thenApply(NodeLists::idsOf);
+    Spec spec = Spec.of(Spec.Data.LOCAL).withDirectories(options.local().directory());
+    String record = new StoreName(options.name()).service(kind + "-nodes");
+    StoreComponent component =
+        new StoreComponent(this, spec, record, operations) {
           @Override
-          public CompletableFuture<Void> hasData() {
-            return ready();
+          public CompletableFuture<Void> ready() {
+            return MemberStore.this.ready();
           }
 
           @Override
-          public CompletableFuture<?> use(List<ListedNode> nodes, List<NodeId> former) {
-            return whenOpen(() -> node.follow(Adoption.idsOf(nodes), former));
+          public CompletableFuture<Handoff> converge(Reconfiguration change) {
+            return whenOpen(() -> node.follow(NodeLists.idsOf(change.nodes()), change.former()));
           }
         };
-    AgreedValue<byte[]> used =
-        cluster.agreed(new StoreName(options.name()).service(kind + "-nodes"));
     // The cluster refuses a second store of this name, so no file may be open yet.
-    opener.own(cluster.adopt(kind, nameForOperators(), new Adoption(used, this, steps)));
-    register(operations);
+    opener.own(cluster.adopt(kind, nameForOperators(), component));
     opener.begin(EventualNode.open(environment, List.of(), listed, options, kind), this::opened);
   }
 
@@ -145,21 +155,14 @@ abstract class MemberStore<K, V> implements Lifecycle {
     return StoreName.forOperators(options.name(), options.local().directory());
   }
 
-  /** Shows this store to operators until it closes. */
-  private void register(Operable operable) {
-    opener.own(Admin.of(environment).register(kind, nameForOperators(), operable));
-  }
-
   final CompletableFuture<Report> report() {
     return opener.report(() -> begin(Calls.NO_LIMIT, 0, result -> result.complete(describe())));
   }
 
-  private Report describe() {
-    return Report.of("backup", true)
-        .with("members", node.table().topology().nodes())
-        .with("ready", node.hasData())
-        .with("writable", node.table().store().isWritable())
-        .with("keys", node.table().size());
+  private Status describe() {
+    return Status.of(node.table().topology().nodes(), new Detail.Eventual(node.table().size()))
+        .with(Aspect.SERVING, node.hasData())
+        .with(Aspect.WRITABLE, node.table().store().isWritable());
   }
 
   /** Scans all keys of this member. */

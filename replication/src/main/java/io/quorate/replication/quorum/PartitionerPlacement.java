@@ -19,7 +19,15 @@ final class PartitionerPlacement implements Placement, Partitioned {
   /** Null until first needed. Each report of a store reads them. */
   private volatile List<List<NodeId>> sets;
 
+  /** False for a user's partitioner, whose ids must be the names of its nodes. */
+  private final boolean derived;
+
   PartitionerPlacement(Partitioner<NodeId> partitioner) {
+    this(partitioner, false);
+  }
+
+  PartitionerPlacement(Partitioner<NodeId> partitioner, boolean derived) {
+    this.derived = derived;
     if (partitioner.missingReplicas() > 0) {
       throw new IllegalArgumentException(
           "replicas must be at most the members that can own keys, were "
@@ -46,6 +54,40 @@ final class PartitionerPlacement implements Placement, Partitioned {
   @Override
   public Partitioner<NodeId> partitioner() {
     return partitioner;
+  }
+
+  @Override
+  public Placement derive(Partitioner<NodeId> next) {
+    return new PartitionerPlacement(next, true);
+  }
+
+  /** The members that have the id of a predecessor. */
+  List<Member<NodeId>> successors() {
+    List<Member<NodeId>> successors =
+        partitioner.members().stream()
+            .filter(member -> !member.id().equals(member.node().value()))
+            .toList();
+    if (!derived && !successors.isEmpty()) {
+      throw new IllegalArgumentException(
+          "a member's id must be the name of its node, was " + successors.get(0));
+    }
+    return successors;
+  }
+
+  /** The id that determines the positions of {@code node}; a successor has its predecessor's. */
+  String idOf(NodeId node) {
+    return partitioner.members().stream()
+        .filter(member -> member.node().equals(node))
+        .findFirst()
+        .orElseThrow()
+        .id();
+  }
+
+  /** Gives a returning node another id if its successor has taken over the original one. */
+  Member<NodeId> withFreeId(Member<NodeId> added) {
+    return partitioner.members().stream().noneMatch(member -> member.id().equals(added.id()))
+        ? added
+        : withFreeId(new Member<>(added.node(), added.id() + "+", added.weight(), added.zone()));
   }
 
   @Override
@@ -94,6 +136,7 @@ final class PartitionerPlacement implements Placement, Partitioned {
   @Override
   public boolean equals(Object other) {
     return other instanceof PartitionerPlacement its
+        && nodes.equals(its.nodes)
         && partitioner.epoch() == its.partitioner.epoch()
         && partitioner.fingerprint() == its.partitioner.fingerprint();
   }

@@ -94,7 +94,8 @@ public sealed interface PlacementChange {
           "node must not be in the placement, was " + member.node() + " of " + placement.nodes());
     }
     if (placement instanceof PartitionerPlacement its) {
-      return Placement.of(its.partitioner().with(member).after());
+      Partitioner<NodeId> next = its.partitioner().with(its.withFreeId(member)).after();
+      return member.id().equals(member.node().value()) ? its.derive(next) : Placement.of(next);
     }
     List<NodeId> nodes = new ArrayList<>(placement.nodes());
     nodes.add(member.node());
@@ -107,7 +108,7 @@ public sealed interface PlacementChange {
       throw new IllegalArgumentException("node must not be the last one, was " + node);
     }
     if (placement instanceof PartitionerPlacement its) {
-      return Placement.of(its.partitioner().without(node.value()).after());
+      return its.derive(its.partitioner().without(its.idOf(node)).after());
     }
     List<NodeId> nodes = new ArrayList<>(placement.nodes());
     nodes.remove(node);

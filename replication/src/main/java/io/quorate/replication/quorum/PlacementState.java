@@ -8,7 +8,9 @@ import io.quorate.partitioning.Member;
 import io.quorate.partitioning.Partitioner;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
@@ -23,6 +25,8 @@ import java.util.TreeSet;
  *   1 byte    kind
  *   everywhere  (1) the placement's own epoch (varint), count, then nodes (texts)
  *   partitioner (2) what {@link Partitioner#encode} makes (block)
+ *   inherited   (3) count, then id and node (texts) of each member whose id is not the name
+ *                   of its node; then as 2. Releases up to 0f55ed9e refuse this kind
  * </pre>
  *
  * @param epoch at least 1; every request carries it
@@ -130,13 +134,14 @@ public record PlacementState(long epoch, Placement current, Optional<Placement> 
       out.int8(1).varint(everywhere.epoch()).varint(everywhere.nodes().size());
       everywhere.nodes().forEach(node -> out.text(node.value()));
     } else if (placement instanceof PartitionerPlacement its) {
-      for (Member<NodeId> member : its.partitioner().members()) {
-        if (!member.id().equals(member.node().value())) {
-          throw new IllegalArgumentException(
-              "a member's id must be the name of its node, was " + member);
-        }
+      List<Member<NodeId>> successors = its.successors();
+      if (successors.isEmpty()) {
+        out.int8(2);
+      } else {
+        out.int8(3).varint(successors.size());
+        successors.forEach(member -> out.text(member.id()).text(member.node().value()));
       }
-      out.int8(2).block(its.partitioner().encode());
+      out.block(its.partitioner().encode());
     } else {
       throw new AssertionError("unhandled placement " + placement);
     }
@@ -153,8 +158,13 @@ public record PlacementState(long epoch, Placement current, Optional<Placement> 
         }
         return new EverywherePlacement(epoch, nodes);
       }
-      case 2 -> {
-        return Placement.of(Partitioner.decode(in.block(), NodeId::of));
+      case 2, 3 -> {
+        Map<String, String> nodes = new TreeMap<>();
+        for (int i = kind == 2 ? 0 : in.count(4, "members"); i > 0; i--) {
+          nodes.put(in.text(), in.text(64, "node"));
+        }
+        return new PartitionerPlacement(
+            Partitioner.decode(in.block(), id -> NodeId.of(nodes.getOrDefault(id, id))), true);
       }
       default -> throw in.malformed("placement kind " + kind);
     }

@@ -212,6 +212,13 @@ final class CatchUp {
     }
   }
 
+  /** An unreachable peer that has never opened the store has an unused disk. */
+  void openedOnlyBy(Collection<NodeId> holders) {
+    unreachable.stream()
+        .filter(peer -> !known.contains(peer) && !isOldCopy)
+        .forEach(peer -> mark(unused, peer, !holders.contains(peer)));
+  }
+
   private static void mark(Set<NodeId> nodes, NodeId peer, boolean mark) {
     if (mark) {
       nodes.add(peer);

@@ -46,6 +46,7 @@ final class Exchanges {
   private final Deque<List<NodeId>> sets = new ArrayDeque<>();
   private final CompletableFuture<RepairExchange.Result> result = new CompletableFuture<>();
   private RepairExchange.Result sum;
+  private boolean needsPushes = true;
   private int running;
   private long fetchedCells;
   private long fetchedBytes;
@@ -110,6 +111,21 @@ final class Exchanges {
     sum = new RepairExchange.Result(standing, 0, 0, 0, 0);
     beginMore();
     return result;
+  }
+
+  /** Lets the comparison succeed even if the peer does not store the keys that it lacks. */
+  Exchanges pushingIfPossible() {
+    needsPushes = false;
+    return this;
+  }
+
+  /** Sends cells to the peer, and completes with its answer. */
+  CompletableFuture<byte[]> push(byte[] question, byte[] receipt) {
+    CompletableFuture<byte[]> answer = cells.store(question, receipt);
+    // Anti-entropy repeats a push that fails.
+    return needsPushes
+        ? answer
+        : answer.exceptionally(failure -> RepairMessage.CODEC.encode(new RepairMessage.Taken()));
   }
 
   /** Begins as many exchanges as the round trip allows. */

@@ -403,6 +403,12 @@ public final class Repair implements AutoCloseable {
     return !catchUp.hasCaughtUp() && catchUp.isSource(self);
   }
 
+  /** Records that no other nodes than {@code holders} have ever opened the store. */
+  public void openedOnlyBy(Collection<NodeId> holders) {
+    catchUp.openedOnlyBy(holders);
+    consider();
+  }
+
   /** Lets moves go on without {@code nodes}, whose keys are given up. */
   public void abandon(Collection<NodeId> nodes) {
     catchUp.abandon(nodes);

@@ -434,7 +434,7 @@ final class RepairExchange {
     sent += batch.size();
     pushes++;
     then(
-        all.cells.store(question, receipt),
+        all.push(question, receipt),
         answer -> {
           decode(answer, RepairMessage.Taken.class);
           bytes += question.length + receipt.length + answer.length;

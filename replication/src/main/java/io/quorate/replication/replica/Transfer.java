@@ -276,7 +276,9 @@ final class Transfer {
   }
 
   private CompletableFuture<Void> compare(NodeId peer, RepairMessage.Shared shared) {
-    return new Exchanges(tools, peer, pace, catchUp.isOldCopy())
+    Exchanges exchanges = new Exchanges(tools, peer, pace, catchUp.isOldCopy());
+    // A source with a full disk must not keep this replica from receiving its keys.
+    return (catchUp.isOldCopy() ? exchanges : exchanges.pushingIfPossible())
         .run(setsWith(peer, shared), shared.standing())
         .thenAccept(
             result -> {

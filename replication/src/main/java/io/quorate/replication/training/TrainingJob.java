@@ -12,11 +12,12 @@ import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.replication.checkpoint.CheckpointStore;
-import io.quorate.replication.cluster.Adoption;
 import io.quorate.replication.cluster.Background;
+import io.quorate.replication.cluster.NodeLists;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -129,7 +130,7 @@ public final class TrainingJob implements Lifecycle {
 
   /** A master saves its checkpoints on its own node, so the node must not lead while it leaves. */
   private void leaveUnlessListed(List<ListedNode> nodes) {
-    if (Adoption.idsOf(nodes).contains(environment.self())) {
+    if (NodeLists.idsOf(nodes).contains(environment.self())) {
       wasListed = true;
     } else if (wasListed) {
       close();
@@ -248,6 +249,11 @@ public final class TrainingJob implements Lifecycle {
 
   /** The job as its cluster sees it: it has no data of its own. */
   private final class Part implements ClusterNode.Component {
+    @Override
+    public Spec spec() {
+      return Spec.of(Spec.Data.NONE);
+    }
+
     @Override
     public CompletableFuture<?> use(List<ListedNode> nodes) {
       return CompletableFuture.completedFuture(null);

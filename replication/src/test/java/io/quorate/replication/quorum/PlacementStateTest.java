@@ -7,6 +7,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.codec.MalformedException;
 import io.quorate.partitioning.ConsistentHashRing;
 import io.quorate.partitioning.Member;
+import io.quorate.partitioning.Partitioner;
 import io.quorate.partitioning.PlacementOptions;
 import io.quorate.partitioning.RendezvousPartitioner;
 import io.quorate.partitioning.RingOptions;
@@ -191,5 +192,18 @@ class PlacementStateTest {
     PlacementState formed = register.form(Placement.everywhere(1, List.of(NodeId.of("a")))).join();
 
     assertThat(told).containsExactly(formed);
+  }
+
+  @Test
+  void a_successor_keeps_the_id_of_its_predecessor_in_the_stored_form() {
+    Partitioner<NodeId> ring =
+        ConsistentHashRing.of(
+            List.of(Member.of(NodeId.of("z"), "a")), RingOptions.defaults().withReplicas(1));
+    PlacementState state = PlacementState.first(new PartitionerPlacement(ring, true));
+
+    byte[] bytes = PlacementState.CODEC.encode(state);
+
+    assertThat(HexFormat.of().formatHex(bytes)).startsWith("01010003010161017a");
+    assertThat(PlacementState.CODEC.decode(bytes)).isEqualTo(state);
   }
 }

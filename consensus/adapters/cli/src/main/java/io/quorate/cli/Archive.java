@@ -4,6 +4,7 @@ import io.quorate.core.codec.BlockStream;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.MalformedException;
+import io.quorate.core.status.Survey;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -55,11 +56,7 @@ final class Archive {
 
   /** The identity of the surveyed cluster; empty if it has none. */
   static String identityOf(Survey survey) {
-    return survey.up().stream()
-        .map(node -> node.text("cluster"))
-        .filter(id -> !id.isEmpty())
-        .findFirst()
-        .orElse("");
+    return survey.up().stream().flatMap(node -> node.cluster().stream()).findFirst().orElse("");
   }
 
   static final class Writer {

@@ -2,6 +2,10 @@ package io.quorate.cli;
 
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
+import io.quorate.core.status.Detail;
+import io.quorate.core.status.Group;
+import io.quorate.core.status.Part;
+import io.quorate.core.status.Survey;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -95,7 +99,7 @@ final class Backup extends Operation {
     try {
       for (List<Part> parts : survey.ofKind("topics")) {
         Part part = survey.best(parts);
-        if (part.report().flag("selects")) {
+        if (part.status().selects()) {
           topics.put(part, session().act(part, "positions", Report.EMPTY));
         } else {
           // 4aa5a810 saves the positions with the messages.
@@ -119,8 +123,8 @@ final class Backup extends Operation {
 
   private void save(Survey survey, List<Part> parts, Archive.Writer archive) throws IOException {
     Part part = survey.best(parts);
-    if (parts.stream().allMatch(each -> each.report().has("unreported"))) {
-      throw new RefusedException(part.title() + ": " + part.report().text("unreported"));
+    if (parts.stream().allMatch(each -> each.status().unreported().isPresent())) {
+      throw new RefusedException(part.title() + ": " + part.status().unreported().orElseThrow());
     } else if (survey.isPending(part.title())) {
       out.say(part.title() + " has not begun, and has no data.");
     } else if (part.kind().equals("sharded")) {
@@ -131,7 +135,7 @@ final class Backup extends Operation {
   }
 
   private static boolean isSaved(List<Part> parts) {
-    return parts.stream().anyMatch(each -> each.report().flag("backup"));
+    return parts.stream().anyMatch(each -> each.status().backup());
   }
 
   private void save(Part part, Report arguments, Archive.Writer archive) throws IOException {
@@ -148,9 +152,9 @@ final class Backup extends Operation {
   private void saveShards(Survey survey, List<Part> parts, Archive.Writer archive)
       throws IOException {
     Part store = parts.get(0);
-    if (!survey.nodesThatAre("older").isEmpty()) {
+    if (!survey.older().isEmpty()) {
       throw new RefusedException(
-          "a backup of " + store.name() + " needs this release on " + survey.nodesThatAre("older"));
+          "a backup of " + store.name() + " needs this release on " + survey.older());
     }
     Map<String, List<String>> shards = shardsByLeader(survey, parts);
     if (shards.isEmpty()
@@ -167,7 +171,7 @@ final class Backup extends Operation {
     try {
       shards.forEach(
           (node, groups) -> {
-            Part part = new Part(node, store.report());
+            Part part = store.on(node);
             Report arguments = Report.of("groups", groups);
             begun.put(part, session().begin(part, "backup", arguments, Session.TIMEOUT));
           });
@@ -187,7 +191,12 @@ final class Backup extends Operation {
 
   private static Map<String, List<String>> shardsByLeader(Survey survey, List<Part> parts) {
     Map<String, List<String>> shards = new TreeMap<>();
-    long count = parts.stream().mapToLong(part -> part.report().number("shards")).max().orElse(0);
+    long count =
+        parts.stream()
+            .mapToLong(
+                part -> part.detail(Detail.Shards.class).map(Detail.Shards::shards).orElse(0L))
+            .max()
+            .orElse(0);
     for (int shard = 0; shard < count; shard++) {
       String group = parts.get(0).name() + "." + shard;
       String leader =
@@ -228,8 +237,8 @@ final class Backup extends Operation {
 
   private static List<String> omissions(Survey survey) {
     List<String> covered =
-        survey.components(part -> part.report().flag("backup")).stream()
-            .map(parts -> parts.get(0).report().text("group"))
+        survey.components(part -> part.status().backup()).stream()
+            .map(parts -> parts.get(0).status().group())
             .toList();
     List<String> omitted = new ArrayList<>();
     survey.groups().stream()
@@ -238,8 +247,8 @@ final class Backup extends Operation {
     survey.components(part -> !WITHOUT_DATA.contains(part.kind())).stream()
         .filter(parts -> !isSaved(parts))
         .forEach(parts -> omitted.add(parts.get(0).title()));
-    List<String> unheard = new ArrayList<>(survey.nodesThatAre("silent"));
-    unheard.addAll(survey.nodesThatAre("older"));
+    List<String> unheard = new ArrayList<>(survey.silent());
+    unheard.addAll(survey.older());
     List<String> sentences = new ArrayList<>();
     if (!unheard.isEmpty()) {
       sentences.add(

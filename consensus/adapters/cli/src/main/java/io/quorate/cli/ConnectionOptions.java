@@ -126,7 +126,7 @@ final class ConnectionOptions {
     Session session = null;
     try {
       session = open(EnvironmentOptions.of(NodeId.of(run), name).withTls(tls), addresses);
-      if (session.survey().up().stream().allMatch(node -> node.has("grants"))) {
+      if (session.survey().up().stream().allMatch(node -> node.host().orElseThrow().hasRights())) {
         return Optional.of(session);
       }
     } catch (RefusedException e) {

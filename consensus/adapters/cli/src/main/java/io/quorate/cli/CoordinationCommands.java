@@ -3,6 +3,7 @@ package io.quorate.cli;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Report;
+import io.quorate.core.status.Part;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;

@@ -1,5 +1,9 @@
 package io.quorate.cli;
 
+import io.quorate.core.status.Finding;
+import io.quorate.core.status.Judge;
+import io.quorate.core.status.StatusCodec;
+import io.quorate.core.status.Survey;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,15 +24,10 @@ final class Doctor extends Operation {
     Survey before = session().survey();
     session().pause(INTERVAL);
     Survey now = session().survey();
-    ClusterChecks cluster = new ClusterChecks(before, now);
-    List<Finding> findings = new ArrayList<>(cluster.findings());
-    findings.addAll(new GroupChecks(before, now).findings());
-    findings.addAll(new NodeChecks(before, now, session().nowMillis()).findings());
+    Judge.Assessment assessment = Judge.assess(before, now, session().nowMillis());
+    List<Finding> findings = new ArrayList<>(assessment.problems());
     findings.addAll(ModelCommands.findings(before, now));
-    if (findings.isEmpty()) {
-      findings.addAll(cluster.unready());
-    }
-    out.field("problems", findings.stream().map(Finding::report).toList());
+    out.field("problems", findings.stream().map(StatusCodec::encodeFinding).toList());
     for (Finding finding : findings) {
       out.print("Problem: ", finding.problem());
       out.print("Cause:   ", finding.cause());
@@ -36,10 +35,9 @@ final class Doctor extends Operation {
       finding.command().ifPresent(command -> out.line("           " + command));
       out.line("");
     }
-    cluster.warnings().forEach(warning -> out.say("Warning: " + warning));
-    if (!now.nodesThatAre("older").isEmpty()) {
-      out.say(
-          "Not examined, for an older release: " + Units.names(now.nodesThatAre("older")) + ".");
+    assessment.warnings().forEach(warning -> out.say("Warning: " + warning));
+    if (!now.older().isEmpty()) {
+      out.say("Not examined, for an older release: " + Units.names(now.older()) + ".");
     }
     out.say(
         (findings.isEmpty() ? "No problems" : Units.count(findings.size(), "problem"))

@@ -2,6 +2,7 @@ package io.quorate.cli;
 
 import io.quorate.core.Text;
 import io.quorate.core.admin.Report;
+import io.quorate.core.status.Part;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 import java.util.List;

@@ -1,5 +1,7 @@
 package io.quorate.cli;
 
+import io.quorate.core.status.Part;
+
 /** The kinds of components in an archive, in the order of a restore. */
 enum Layer {
   /** First, since stores may name checkpoints, such as the files of a model. */

@@ -110,6 +110,8 @@ public final class Main {
         new Status(context),
         new Doctor(context),
         new CanStop(context),
+        new CatalogCommands.Show(context),
+        new CatalogCommands.Drop(context),
         new KeyCommands.Get(context),
         new KeyCommands.Scan(context),
         new KeyCommands.Put(context),

@@ -3,6 +3,13 @@ package io.quorate.cli;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
+import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.status.Detail;
+import io.quorate.core.status.Group;
+import io.quorate.core.status.Judge;
+import io.quorate.core.status.Part;
+import io.quorate.core.status.Survey;
+import io.quorate.core.status.Words;
 import io.quorate.core.transport.Address;
 import java.time.Duration;
 import java.util.List;
@@ -17,10 +24,6 @@ import picocli.CommandLine.Parameters;
 /** The commands that change the list of nodes. */
 final class MemberCommands {
   private static final Duration POLL = Duration.ofSeconds(3);
-
-  /** The components that may acknowledge a write before another node has it. */
-  private static final List<String> WEAK_KINDS =
-      List.of("quorum", "eventual", "merging", "checkpoints", "tables");
 
   private MemberCommands() {}
 
@@ -56,17 +59,17 @@ final class MemberCommands {
               .findFirst();
       Survey survey = session().survey();
       Part part = group.isEmpty() ? list(survey) : replica(survey.requireGroup(group));
-      List<String> present = part.report().texts("members");
+      List<String> present = part.status().members();
       if (present.isEmpty()) {
         // The list begins with the members of its group.
-        present = survey.requireGroup(part.report().text("group")).members();
+        present = survey.requireGroup(part.status().group()).members();
       }
       if (present.isEmpty()) {
         throw new RefusedException(part.node() + " does not know the nodes yet; try again");
       }
       SortedSet<String> next = new TreeSet<>(present);
       next.addAll(joining);
-      if (!present.containsAll(leaving) && !part.report().flag("changing")) {
+      if (!present.containsAll(leaving) && change(part).isEmpty()) {
         throw new IllegalArgumentException(
             "NODE must be one of " + present + ", was " + leaving.get(0));
       }
@@ -75,6 +78,7 @@ final class MemberCommands {
         out.say("With fewer than three nodes, the cluster survives no failure.");
       }
       noteOthers(survey, part, leaving);
+      requireOpen(survey, leaving, next);
       noteLoss(survey, leaving);
       requireMovable(survey, leaving);
       if (confirm("Change the nodes from " + present + " to " + next + ", and move their data.")) {
@@ -84,11 +88,17 @@ final class MemberCommands {
                 .with("address", address)
                 .with("joining", joining)
                 .with("leaving", leaving)
+                .with("receipts", true)
                 .with("millis", patience.toMillis());
         String name = group.isEmpty() ? action : "change-members";
-        follow(
-            session().begin(part, name, arguments, patience.plus(Session.TIMEOUT)),
-            !joining.isEmpty());
+        Report result =
+            follow(
+                session().begin(part, name, arguments, patience.plus(Session.TIMEOUT)),
+                !joining.isEmpty());
+        if (result.has("missed")) {
+          out.say("The list has changed, but " + result.text("missed") + ".");
+          return Main.NO;
+        }
         return leaving.isEmpty() || !group.isEmpty() ? done("") : checkGone(leaving.get(0));
       }
       return Main.DONE;
@@ -102,29 +112,36 @@ final class MemberCommands {
     /** A silent node cannot hand over the data that has not reached other nodes. */
     private void noteLoss(Survey survey, List<String> leaving) {
       for (String node : leaving) {
-        List<String> weak =
-            survey.components(part -> WEAK_KINDS.contains(part.kind())).stream()
-                .filter(parts -> parts.stream().anyMatch(part -> names(part, node)))
-                .filter(parts -> parts.stream().noneMatch(part -> part.node().equals(node)))
-                .map(parts -> parts.get(0).title())
-                .toList();
+        List<ComponentId> weak = Judge.removalLosses(survey, node);
         if (group.isEmpty() && !weak.isEmpty() && !survey.isOlder(node)) {
           isLossPlanned = true;
           out.say(
               node
                   + " cannot hand over "
-                  + Units.names(weak)
+                  + Words.names(weak)
                   + ": writes that have reached no other node will be lost.");
         }
       }
     }
 
+    private void requireOpen(Survey survey, List<String> leaving, SortedSet<String> next) {
+      List<String> obstacles =
+          Judge.handoffObstacles(
+              survey.entries(),
+              survey,
+              leaving.stream().map(NodeId::of).toList(),
+              next.stream().map(NodeId::of).toList());
+      if (group.isEmpty() && !obstacles.isEmpty()) {
+        throw new RefusedException(String.join(". ", obstacles));
+      }
+    }
+
     private void requireMovable(Survey survey, List<String> leaving) {
       for (List<Part> parts : survey.ofKind("quorum")) {
-        Report store = parts.get(0).report();
+        Part store = parts.get(0);
         if (group.isEmpty()
-            && store.flag("fixed")
-            && leaving.stream().anyMatch(store.texts("members")::contains)) {
+            && store.detail(Detail.Quorum.class).filter(Detail.Quorum::fixed).isPresent()
+            && leaving.stream().anyMatch(store.status().members()::contains)) {
           throw new RefusedException(
               "the keys of "
                   + parts.get(0).title()
@@ -143,7 +160,9 @@ final class MemberCommands {
         return done(" Run quorate status before you stop " + node + ".");
       }
       if (!isLossPlanned
-          && survey.up().stream().anyMatch(each -> each.texts("missedHandOvers").contains(node))) {
+          && survey.up().stream()
+              .filter(each -> survey.withoutCatalog().contains(each.name()))
+              .anyMatch(each -> each.host().orElseThrow().missedHandoffs().contains(node))) {
         out.say(
             "The list has changed, but "
                 + node
@@ -167,15 +186,25 @@ final class MemberCommands {
       return Main.NO;
     }
 
+    private static Optional<Detail.Membership> change(Part list) {
+      return list.detail(Detail.Membership.class).filter(Detail.Membership::changing);
+    }
+
     private static boolean names(Part part, String node) {
-      return part.report().texts("members").contains(node);
+      return part.status().members().contains(node);
     }
 
     private static Part list(Survey survey) {
       if (survey.ofKind("list").isEmpty()) {
         throw new RefusedException("the cluster has no list of nodes; change each --group");
       }
-      return survey.find("list of nodes", List.of("list"), "");
+      Part best = survey.find("list of nodes", List.of("list"), "");
+      // Only nodes with a catalog check the receipts.
+      List<Part> upgraded =
+          survey.parts(best.id()).stream()
+              .filter(part -> !survey.withoutCatalog().contains(part.node()))
+              .toList();
+      return upgraded.isEmpty() ? best : survey.best(upgraded);
     }
 
     private static Part replica(Group group) {
@@ -186,17 +215,17 @@ final class MemberCommands {
       List<String> others =
           survey.groups().stream()
               .filter(each -> survey.storeOf(each).isEmpty())
-              .filter(each -> !each.newest().report().flag("listed"))
+              .filter(each -> !each.newest().replica().listed())
               .filter(each -> leaving.isEmpty() || each.members().containsAll(leaving))
               .map(Group::name)
-              .filter(name -> !name.equals(list.report().text("group")))
+              .filter(name -> !name.equals(list.status().group()))
               .toList();
       if (group.isEmpty() && !others.isEmpty()) {
         out.say("These groups do not follow the list; see --group: " + Units.names(others) + ".");
       }
     }
 
-    private void follow(CompletableFuture<Report> change, boolean adds) {
+    private Report follow(CompletableFuture<Report> change, boolean adds) {
       String shown = "";
       while (!session().awaitFor(change, POLL)) {
         String state = progress(adds);
@@ -205,22 +234,25 @@ final class MemberCommands {
         }
         shown = state;
       }
-      session().await(change);
+      return session().await(change);
     }
 
     private String progress(boolean adds) {
       try {
         Survey survey = session().survey();
-        Report list = group.isEmpty() ? list(survey).report() : Report.of("changing", true);
-        if (!list.flag("changing")) {
+        if (!group.isEmpty()) {
+          return "moving data";
+        }
+        Optional<Detail.Membership> change = change(list(survey));
+        if (change.isEmpty()) {
           return adds
               ? "waiting until the new node runs, and has found the others"
               : "waiting for the leader";
         }
-        String problem = list.text("problem");
+        String problem = change.get().problem();
         return problem.isEmpty()
             ? "moving data"
-            : problem.replaceFirst("^component (.*): has not finished$", "moving the data of $1");
+            : problem.replaceFirst("^component (.*): has not finished", "moving the data of $1");
       } catch (RefusedException e) {
         return "the progress is unknown: " + e.getMessage();
       }

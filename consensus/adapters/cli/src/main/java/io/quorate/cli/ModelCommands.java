@@ -3,6 +3,10 @@ package io.quorate.cli;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Report;
+import io.quorate.core.status.Finding;
+import io.quorate.core.status.Group;
+import io.quorate.core.status.Part;
+import io.quorate.core.status.Survey;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -24,8 +28,7 @@ final class ModelCommands {
   static Part registry(Survey survey) {
     Part first = survey.find("model registry", List.of(KIND), "");
     Optional<Group> group =
-        survey.group(
-            survey.find("coordination", List.of("coordination"), "").report().text("group"));
+        survey.group(survey.find("coordination", List.of("coordination"), "").status().group());
     return survey.ofKind(KIND).get(0).stream()
         .min(Comparator.comparing(part -> group.map(known -> known.rank(part.node())).orElse(0)))
         .orElse(first);
@@ -40,10 +43,12 @@ final class ModelCommands {
   }
 
   static Report requireModel(Part registry, String name) {
-    Report model = model(registry.report(), name);
+    Report model = model(Report.from(registry.fields()), name);
     if (!model.has("name")) {
       List<String> names =
-          registry.report().reports("models").stream().map(each -> each.text("name")).toList();
+          Report.from(registry.fields()).reports("models").stream()
+              .map(each -> each.text("name"))
+              .toList();
       throw new IllegalArgumentException(
           "the model must be one of " + names + ", was " + Text.quote(name));
     }
@@ -91,7 +96,7 @@ final class ModelCommands {
   private static SortedMap<String, SortedMap<String, Report>> lacking(Survey survey) {
     SortedMap<String, SortedMap<String, Report>> lacking = new TreeMap<>();
     for (Part part : survey.ofKind(KIND).stream().flatMap(List::stream).toList()) {
-      for (Report model : part.report().reports("models")) {
+      for (Report model : Report.from(part.fields()).reports("models")) {
         for (String version : model.texts("missing")) {
           lacking
               .computeIfAbsent(version + " of " + model.text("name"), first -> new TreeMap<>())
@@ -117,7 +122,7 @@ final class ModelCommands {
       Part registry = registry(survey);
       List<Report> models =
           name.isEmpty()
-              ? registry.report().reports("models")
+              ? Report.from(registry.fields()).reports("models")
               : List.of(requireModel(registry, name));
       out.table(
           "models",
@@ -151,7 +156,7 @@ final class ModelCommands {
     private static Report row(Report model, List<Part> nodes) {
       List<Report> replicas =
           nodes.stream()
-              .map(node -> model(node.report(), model.text("name")))
+              .map(node -> model(Report.from(node.fields()), model.text("name")))
               .filter(own -> own.flag("served") || !own.has("name"))
               .toList();
       Report row = Report.of("name", model.text("name")).with("versions", model.texts("versions"));

@@ -3,6 +3,7 @@ package io.quorate.cli;
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.admin.Report;
+import io.quorate.core.status.Part;
 import java.math.BigDecimal;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -123,7 +124,7 @@ final class ModelRelease {
         // Only the elected node knows the progress; a node that is cut off knows no elected node.
         registry =
             outcome.has("releasing")
-                ? Optional.of(new Part(outcome.text("releasing"), part.report()))
+                ? Optional.of(part.on(outcome.text("releasing")))
                 : Optional.empty();
       } catch (OperationException e) {
         if (session.nowMillis() - answeredMillis > PATIENCE_MILLIS) {

@@ -1,6 +1,9 @@
 package io.quorate.cli;
 
 import io.quorate.core.admin.Report;
+import io.quorate.core.status.Group;
+import io.quorate.core.status.Part;
+import io.quorate.core.status.Survey;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;

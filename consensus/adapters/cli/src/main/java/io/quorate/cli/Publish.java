@@ -1,6 +1,7 @@
 package io.quorate.cli;
 
 import io.quorate.core.admin.Report;
+import io.quorate.core.status.Part;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;

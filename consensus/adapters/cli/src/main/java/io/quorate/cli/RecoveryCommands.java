@@ -3,6 +3,9 @@ package io.quorate.cli;
 import io.quorate.consensus.raft.node.StoppedNode;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
+import io.quorate.core.status.Aspect;
+import io.quorate.core.status.Part;
+import io.quorate.core.status.Survey;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,14 +29,6 @@ final class RecoveryCommands {
         files.await(node.close());
       }
     }
-  }
-
-  /** The nodes of a quorum store that do not answer. */
-  static List<String> silentMembers(Survey survey, List<Part> parts) {
-    return survey.nodesThatAre("silent").stream()
-        .filter(
-            node -> parts.stream().anyMatch(part -> part.report().texts("members").contains(node)))
-        .toList();
   }
 
   private static void print(Terminal out, List<Report> groups) {
@@ -161,11 +156,11 @@ final class RecoveryCommands {
       Survey survey = session().survey();
       String title = survey.find("quorum store", List.of("quorum"), store).title();
       List<Part> parts = survey.components(part -> part.title().equals(title)).get(0);
-      List<String> silent = silentMembers(survey, parts);
+      List<String> silent = survey.silentMembers(parts);
       List<Part> waiting =
           parts.stream()
-              .filter(part -> part.report().has("keys"))
-              .filter(part -> !silent.isEmpty() || !part.report().flag("caughtUp"))
+              .filter(part -> part.status().keys().isPresent())
+              .filter(part -> !silent.isEmpty() || !part.status().is(Aspect.CAUGHT_UP))
               .toList();
       if (waiting.isEmpty()) {
         out.say("All replicas of " + store + " have caught up.");

@@ -4,6 +4,8 @@ import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
+import io.quorate.core.status.Part;
+import io.quorate.core.status.Survey;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;

@@ -2,6 +2,8 @@ package io.quorate.cli;
 
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
+import io.quorate.core.status.Part;
+import io.quorate.core.status.Survey;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -55,7 +57,7 @@ final class RestoreTargets {
     Map<String, String> sections = new TreeMap<>();
     titles.forEach(title -> sections.put(title, title));
     for (List<Part> view : survey.ofKind("view")) {
-      sections.put(view.get(0).title(), "coordination/" + view.get(0).report().text("group"));
+      sections.put(view.get(0).title(), "coordination/" + view.get(0).status().group());
     }
     sections.values().retainAll(titles);
     List<String> buses = titles.stream().filter(title -> title.startsWith("topics/")).toList();
@@ -86,12 +88,12 @@ final class RestoreTargets {
   }
 
   private void requireAble() {
-    SortedSet<String> older = new TreeSet<>(survey.nodesThatAre("older"));
+    SortedSet<String> older = new TreeSet<>(survey.older());
     for (List<Part> all : survey.components(part -> parts.containsKey(part.title()))) {
       if (all.get(0).kind().equals("topics") || selected.containsKey(all.get(0).title())) {
         // 4aa5a810 knows neither the sequences of a backup nor the choice of stores and topics.
         all.stream()
-            .filter(part -> part.report().flag("backup") && !part.report().flag("selects"))
+            .filter(part -> part.status().backup() && !part.status().selects())
             .forEach(part -> older.add(part.node()));
       }
     }

@@ -8,9 +8,16 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.NoServiceException;
+import io.quorate.core.catalog.Catalog;
 import io.quorate.core.rights.Rights;
+import io.quorate.core.status.Kinds;
+import io.quorate.core.status.NodeStatus;
+import io.quorate.core.status.Part;
+import io.quorate.core.status.StatusCodec;
+import io.quorate.core.status.Survey;
 import io.quorate.core.transport.Address;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -116,7 +123,8 @@ final class Session implements AutoCloseable {
   /** The reports of all nodes, as {@code node} can collect them. */
   Survey surveyFrom(String node) {
     Report arguments = Report.of("millis", silence.toMillis());
-    return new Survey(await(send(node, "gather", arguments, silence.multipliedBy(8))), node);
+    return StatusCodec.survey(
+        await(send(node, "gather", arguments, silence.multipliedBy(8))).toMap(), node);
   }
 
   /** The reports of all nodes. If no contact answers, asks the nodes of the last survey. */
@@ -146,15 +154,38 @@ final class Session implements AutoCloseable {
               + Rights.nameOf(environment.self())
               + "; use one of your own");
     }
-    for (Report node : survey.up()) {
-      String name = node.text("node");
-      String address = node.text("address");
+    for (NodeStatus node : survey.up()) {
+      String name = node.name();
+      String address = node.address().orElseThrow();
       if (!contacts.contains(name) && !address.equals(advertised.put(name, address))) {
         environment.transport().setPeer(NodeId.of(name), Address.parse(address));
       }
     }
-    lastUp = survey.up().stream().map(node -> node.text("node")).toList();
+    lastUp = survey.up().stream().map(NodeStatus::name).toList();
     return survey;
+  }
+
+  /** The cluster on a node that has a catalog, and is in contact with the leader if any is. */
+  static Part catalogHolder(Survey survey) {
+    return survey.parts(Kinds.CLUSTER).stream()
+        .filter(part -> !survey.withoutCatalog().contains(part.node()))
+        .min(
+            Comparator.comparingInt(
+                part ->
+                    survey
+                        .group(Kinds.COORDINATION_GROUP.name())
+                        .map(group -> group.rank(part.node()))
+                        .orElse(0)))
+        .orElseThrow(
+            () ->
+                new RefusedException("no node has a catalog; it needs a Cluster of this release"));
+  }
+
+  /** Reads the catalog linearizably. */
+  Catalog catalog(Survey survey) {
+    return StatusCodec.catalog(act(catalogHolder(survey), "catalog", Report.EMPTY).toMap())
+        .orElseThrow(
+            () -> new RefusedException("the catalog is of a newer release than this command"));
   }
 
   /** Runs an action of a component on its node. */

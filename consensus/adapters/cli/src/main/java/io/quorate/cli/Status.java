@@ -1,6 +1,12 @@
 package io.quorate.cli;
 
 import io.quorate.core.admin.Report;
+import io.quorate.core.status.Detail;
+import io.quorate.core.status.Group;
+import io.quorate.core.status.NodeStatus;
+import io.quorate.core.status.Part;
+import io.quorate.core.status.Survey;
+import io.quorate.core.status.Words;
 import java.time.Instant;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
@@ -27,12 +33,16 @@ final class Status extends Operation {
   public Integer call() {
     Survey survey = session().survey();
     out.table(
-        "nodes", survey.nodes(), "NODE,STATE,ZONE,RELEASE,DISK FREE,EXPIRES,ADDRESS", this::node);
+        "nodes",
+        survey.nodes(),
+        NodeStatus::fields,
+        "NODE,STATE,ZONE,RELEASE,DISK FREE,EXPIRES,ADDRESS",
+        this::node);
     out.line("");
     out.table(
         "groups",
         survey.groups().stream()
-            .filter(group -> shards || survey.storeOf(group).isEmpty() || !isHealthy(group))
+            .filter(group -> shards || survey.storeOf(group).isEmpty() || !group.isHealthy())
             .map(group -> describe(survey, group))
             .toList(),
         "GROUP,LEADER,INDEX,MEMBERS",
@@ -45,32 +55,32 @@ final class Status extends Operation {
             .toList(),
         "STORE,KIND,STATE",
         row -> List.of(row.text("store"), row.text("kind"), row.text("state")));
+    if (!survey.unopened().isEmpty()) {
+      out.say("Not open on any node that answers: " + Words.names(survey.unopened()) + ".");
+    }
     return Main.DONE;
   }
 
-  private List<String> node(Report node) {
-    Report disk = node.report("disk");
-    String expiry = "certificateExpiryMillis";
+  private List<String> node(NodeStatus node) {
+    Optional<NodeStatus.Host> host = node.host();
     return List.of(
-        node.text("node"),
-        node.text("state").equals("older") ? "up" : node.text("state"),
-        or(node, "zone"),
-        node.text("state").equals("older") ? "older" : or(node, "release"),
-        disk.has("usableBytes") ? Units.bytes(disk.number("usableBytes")) : "-",
-        node.has(expiry)
-            ? LocalDate.ofInstant(Instant.ofEpochMilli(node.number(expiry)), ZoneOffset.UTC) + ""
-            : "-",
-        or(node, "address"));
+        node.name(),
+        node.state() == NodeStatus.State.SILENT ? "silent" : "up",
+        node.zone().orElse("-"),
+        node.state() == NodeStatus.State.OLDER
+            ? "older"
+            : host.flatMap(NodeStatus.Host::release).orElse("-"),
+        host.flatMap(NodeStatus.Host::usableBytes).map(Units::bytes).orElse("-"),
+        host.flatMap(NodeStatus.Host::certificateExpiryMillis)
+            .map(
+                millis ->
+                    LocalDate.ofInstant(Instant.ofEpochMilli(millis), ZoneOffset.UTC).toString())
+            .orElse("-"),
+        node.address().orElse("-"));
   }
 
   private static String or(Report row, String name) {
     return row.has(name) ? row.text(name) : "-";
-  }
-
-  private static boolean isHealthy(Group group) {
-    return group.leaderName().isPresent()
-        && group.missing().isEmpty()
-        && group.replicas().stream().noneMatch(part -> part.report().has("failure"));
   }
 
   private static Report describe(Survey survey, Group group) {
@@ -93,7 +103,7 @@ final class Status extends Operation {
       return Optional.of(survey.isOlder(node) ? "older release" : "silent");
     } else if (group.on(node).isEmpty()) {
       return Optional.of("not open");
-    } else if (group.on(node).get().report().has("failure")) {
+    } else if (group.on(node).get().status().failure().isPresent()) {
       return Optional.of("stopped");
     }
     return Optional.of("no vote yet").filter(any -> group.missing().contains(node));
@@ -122,12 +132,16 @@ final class Status extends Operation {
     Part first = parts.get(0);
     String state =
         switch (first.kind()) {
-          case "store", "view" -> "in group " + first.report().text("group");
+          case "store", "view" -> "in group " + first.status().group();
           case "sharded" -> leaders(survey, first);
           default ->
               "keys: "
                   + parts.stream()
-                      .map(part -> part.report().number("keys") + " on " + part.node())
+                      .map(
+                          part ->
+                              part.status().keys().map(String::valueOf).orElse("unknown")
+                                  + " on "
+                                  + part.node())
                       .collect(Collectors.joining(", "));
         };
     return Report.of("store", first.name()).with("kind", first.kind()).with("state", state);
@@ -135,7 +149,7 @@ final class Status extends Operation {
 
   private static String leaders(Survey survey, Part store) {
     Map<String, Long> led = new TreeMap<>();
-    long shards = store.report().number("shards");
+    long shards = store.detail(Detail.Shards.class).map(Detail.Shards::shards).orElse(0L);
     for (int shard = 0; shard < shards; shard++) {
       Optional<String> leader = survey.group(store.name() + "." + shard).flatMap(Group::leaderName);
       led.merge(leader.map(node -> "led by " + node).orElse("without a leader"), 1L, Long::sum);

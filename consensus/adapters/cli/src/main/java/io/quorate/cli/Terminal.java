@@ -8,6 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
@@ -79,7 +80,17 @@ final class Terminal {
    * @param headers separated by commas
    */
   void table(String name, List<Report> rows, String headers, Function<Report, List<?>> cells) {
-    field(name, rows);
+    table(name, rows, Report::toMap, headers, cells);
+  }
+
+  /** As above, for typed rows whose JSON form is {@code fields}. */
+  <T> void table(
+      String name,
+      List<T> rows,
+      Function<T, Map<String, Object>> fields,
+      String headers,
+      Function<T, List<?>> cells) {
+    field(name, rows.stream().map(fields).toList());
     if (rows.isEmpty()) {
       line("There are no " + name + ".");
       return;

@@ -2,6 +2,7 @@ package io.quorate.cli;
 
 import io.quorate.core.Text;
 import io.quorate.core.admin.Report;
+import io.quorate.core.status.Part;
 import java.time.Duration;
 import java.time.OffsetDateTime;
 import java.time.format.DateTimeParseException;

@@ -1,6 +1,7 @@
 package io.quorate.cli;
 
 import io.quorate.core.admin.Report;
+import io.quorate.core.status.Part;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 

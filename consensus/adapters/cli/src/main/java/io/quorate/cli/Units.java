@@ -1,5 +1,6 @@
 package io.quorate.cli;
 
+import io.quorate.core.status.Words;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.Collection;
@@ -12,7 +13,6 @@ import picocli.CommandLine;
 
 /** Times, sizes and lists as people write them. */
 final class Units {
-  private static final int MAX_NAMED = 8;
 
   private Units() {}
 
@@ -49,13 +49,11 @@ final class Units {
     return unit < 0 ? count + " B" : String.format(Locale.ROOT, "%.1f %s", value, units.get(unit));
   }
 
-  /** The names with commas; a long list ends with the number of the others. */
   static String names(Collection<String> names) {
-    String some = String.join(", ", names.stream().limit(MAX_NAMED).toList());
-    return names.size() > MAX_NAMED ? some + " and " + (names.size() - MAX_NAMED) + " more" : some;
+    return Words.names(names);
   }
 
   static String count(long number, String noun) {
-    return number + " " + noun + (number == 1 ? "" : "s");
+    return Words.count(number, noun);
   }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.sim.SimNode;
+import io.quorate.core.status.NodeStatus;
 import java.time.Duration;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -32,9 +33,7 @@ class ContactsTest {
 
       cluster.node(1).kill();
 
-      assertThat(session.survey().up())
-          .extracting(node -> node.text("node"))
-          .containsOnly("n2", "n3");
+      assertThat(session.survey().up()).extracting(NodeStatus::name).containsOnly("n2", "n3");
     }
   }
 }

@@ -85,6 +85,8 @@ class ModelCommandsTest {
       unable.add("n3");
       assertThat(cluster.quorate("release ranker 3 --steps 20 --step-time 8s --execute").text())
           .contains("... loading", "20 % of the users: 0 calls", "Done.");
+      // Other replicas see the release through their watches.
+      cluster.run(1);
       assertThat(predict(cluster, "n2", "model.bin")).isEqualTo("three");
       assertThat(cluster.quorate("doctor").text(Main.NO))
           .contains("Version 3 of ranker is not loaded on n3", "not a model", "get version 1");

@@ -70,7 +70,10 @@ class ReleasedFormsTest {
   }
 
   private void add(String source, String line) {
-    forms.add((source + ": " + line.replaceAll("\\d+", "#").replaceAll("\\s+", " ")).strip());
+    // The recorded build had no version.
+    String unversioned = line.replaceFirst("^(n\\d +up +- +)\\S+", "$1unknown");
+    forms.add(
+        (source + ": " + unversioned.replaceAll("\\d+", "#").replaceAll("\\s+", " ")).strip());
   }
 
   private void addFields(String path, Object value) {

@@ -16,10 +16,16 @@ import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.status.Aspect;
+import io.quorate.core.status.Detail;
+import io.quorate.core.status.Status;
+import io.quorate.core.status.StatusCodec;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -118,13 +124,18 @@ public final class GroupOperations implements Operable {
   public CompletableFuture<Report> report() {
     return inspection
         .details()
-        .thenApply(details -> describe(node.status(), details).with(withoutData(details)));
+        .thenApply(driver -> describe(node.status(), driver.map(this::withoutData)))
+        .thenApply(StatusCodec::encode)
+        .thenApply(Report::from);
   }
 
-  private Report withoutData(Report details) {
-    return details.has("obstacle")
-        ? details.with("obstacle", withoutData(details.text("obstacle")))
-        : details;
+  private Detail.Driver withoutData(Detail.Driver driver) {
+    return new Detail.Driver(
+        driver.votes(),
+        driver.largestLag(),
+        driver.diskWaitMillis(),
+        driver.lastTerm(),
+        driver.obstacle().map(this::withoutData));
   }
 
   /** Every peer reads reports, and an exception of the application may quote a key or a value. */
@@ -136,22 +147,27 @@ public final class GroupOperations implements Operable {
         .orElse(text);
   }
 
-  private Report describe(RaftStatus status, Report details) {
+  private Status describe(RaftStatus status, Optional<Detail.Driver> driver) {
     Configuration members = status.configuration();
     // A voter with a new disk gets its vote back once it has caught up.
-    boolean counts = details.flag("votes") || !members.voters().contains(environment.self());
-    return Report.of("ready", status.leader().isPresent() && counts)
-        .with("failure", node.failure().map(Throwable::getMessage).map(this::withoutData))
-        .with("role", status.role())
-        .with("leader", status.leader())
-        .with("term", status.term())
-        .with("commitIndex", status.commitIndex())
-        .with("appliedIndex", status.appliedIndex())
-        .with("lastIndex", status.lastIndex())
-        .with("members", members.members())
-        .with("voters", members.voters())
-        .with("outgoing", members.outgoing())
-        .with("listed", GroupOwners.of(environment).ownerOf(node).isPresent());
+    boolean counts =
+        driver.filter(Detail.Driver::votes).isPresent()
+            || !members.voters().contains(environment.self());
+    Detail replica =
+        new Detail.Replica(
+            status.role().name().toLowerCase(Locale.ROOT),
+            status.leader().map(NodeId::value),
+            status.term(),
+            status.commitIndex(),
+            status.appliedIndex(),
+            status.lastIndex(),
+            Status.names(members.voters()),
+            Status.names(members.outgoing()),
+            GroupOwners.of(environment).ownerOf(node).isPresent(),
+            driver);
+    return Status.of(members.members(), replica)
+        .with(Aspect.SERVING, status.leader().isPresent() && counts)
+        .withFailure(node.failure().map(Throwable::getMessage).map(this::withoutData));
   }
 
   @Override

@@ -8,7 +8,7 @@ import io.quorate.consensus.raft.node.GroupInspection;
 import io.quorate.core.Environment;
 import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
-import io.quorate.core.admin.Report;
+import io.quorate.core.status.Detail;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
@@ -26,7 +26,11 @@ final class MemberGauges {
   private final GroupInspection inspection;
   private final Environment environment;
   private final AtomicLong nextNanos;
-  private volatile Report measured = Report.EMPTY;
+  private volatile Measurement measured = Measurement.NONE;
+
+  private record Measurement(long silent, long lag) {
+    static final Measurement NONE = new Measurement(0, 0);
+  }
 
   MemberGauges(RaftNode<?, ?, ?> node, GroupInspection inspection, Environment environment) {
     this.node = node;
@@ -35,25 +39,31 @@ final class MemberGauges {
     this.nextNanos = new AtomicLong(environment.clock().monotonicNanos() + PAUSE_NANOS);
     Metrics metrics = environment.metrics();
     metrics.describe(SILENT, "On the leader: members that do not answer.");
-    metrics.gauge(SILENT, () -> read("silent"), "group", node.group());
+    metrics.gauge(SILENT, () -> read().silent(), "group", node.group());
     metrics.describe(LAG, "On the leader: committed entries that the slowest member lacks.");
-    metrics.gauge(LAG, () -> read("largestLag"), "group", node.group());
+    metrics.gauge(LAG, () -> read().lag(), "group", node.group());
   }
 
-  private long read(String field) {
+  private Measurement read() {
     if (node.status().role() != Role.LEADER) {
-      measured = Report.EMPTY;
-      return 0;
+      measured = Measurement.NONE;
+      return measured;
     }
     long nowNanos = environment.clock().monotonicNanos();
     long dueNanos = nextNanos.get();
     if (nowNanos - dueNanos >= 0 && nextNanos.compareAndSet(dueNanos, nowNanos + PAUSE_NANOS)) {
       inspection
           .details()
-          .thenCompose(details -> silent().thenApply(count -> details.with("silent", count)))
-          .whenComplete((report, closed) -> measured = closed == null ? report : Report.EMPTY);
+          .thenCompose(
+              details ->
+                  silent()
+                      .thenApply(
+                          count ->
+                              new Measurement(
+                                  count, details.map(Detail.Driver::largestLag).orElse(0L))))
+          .whenComplete((report, closed) -> measured = closed == null ? report : Measurement.NONE);
     }
-    return measured.number(field);
+    return measured;
   }
 
   private CompletableFuture<Integer> silent() {

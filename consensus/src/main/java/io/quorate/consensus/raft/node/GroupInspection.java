@@ -12,10 +12,12 @@ import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.status.Detail;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import java.util.zip.CRC32C;
@@ -46,19 +48,21 @@ public final class GroupInspection {
     state.closed.whenComplete((done, never) -> task.run());
   }
 
-  /** The facts that the public status lacks. */
-  public CompletableFuture<Report> details() {
-    return onLoop(
+  /** The facts that the public status lacks; empty unless the group runs. */
+  public CompletableFuture<Optional<Detail.Driver>> details() {
+    return scope.call(
         () ->
-            !state.isRunning()
-                ? Report.of("running", false)
-                : Report.of("running", true)
-                    .with("votes", state.core().votes())
-                    .with("largestLag", state.core().largestLag())
-                    .with(
-                        "diskWaitMillis", state.core().diskWaitNanos(state.nowNanos()) / 1_000_000)
-                    .with("lastTerm", state.log().lastTerm())
-                    .with("obstacle", eligibility.whyNotLead()));
+            CompletableFuture.completedFuture(
+                state.isRunning() ? Optional.of(driver()) : Optional.empty()));
+  }
+
+  private Detail.Driver driver() {
+    return new Detail.Driver(
+        state.core().votes(),
+        state.core().largestLag(),
+        state.core().diskWaitNanos(state.nowNanos()) / 1_000_000,
+        state.log().lastTerm(),
+        eligibility.whyNotLead());
   }
 
   /** See {@link Input.Found}. */

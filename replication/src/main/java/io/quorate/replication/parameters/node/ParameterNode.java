@@ -1,6 +1,5 @@
 package io.quorate.replication.parameters.node;
 
-import io.quorate.core.AgreedValue;
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
 import io.quorate.core.Lifecycle;
@@ -13,6 +12,7 @@ import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.pubsub.Message;
 import io.quorate.core.pubsub.MessageBus;
@@ -20,7 +20,6 @@ import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.replication.callback.LeaderLookup;
 import io.quorate.replication.checkpoint.CheckpointStore;
-import io.quorate.replication.cluster.Adoption;
 import io.quorate.replication.parameters.Lookup;
 import io.quorate.replication.parameters.ParameterOptions;
 import io.quorate.replication.parameters.ParameterStore;
@@ -31,6 +30,7 @@ import io.quorate.replication.parameters.core.CutId;
 import io.quorate.replication.parameters.core.Job;
 import io.quorate.replication.parameters.core.LeaderCore;
 import io.quorate.replication.parameters.core.Routes;
+import io.quorate.replication.parameters.rows.RowServer;
 import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
 import java.io.InputStream;
@@ -133,8 +133,13 @@ public final class ParameterNode {
 
   /** Hands the tables over to {@code cluster}, which closes them through {@code store}. */
   public void adopt(ClusterNode cluster, Lifecycle store) {
-    AgreedValue<byte[]> used = cluster.agreed("tables-nodes." + job.name);
-    registrations.add(cluster.adopt("tables", job.name, new Adoption(used, store, operations)));
+    Spec spec =
+        Spec.of(Spec.Data.LOCAL)
+            .withDirectories(RowServer.directoryOf(options.directory(), job))
+            .withValues("tables-leader." + job.name);
+    registrations.add(
+        cluster.adopt(
+            "tables", job.name, operations.component(store, spec, "tables-nodes." + job.name)));
   }
 
   /** Opens this node's part; waits for the disk. */

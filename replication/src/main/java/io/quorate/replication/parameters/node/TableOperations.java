@@ -2,15 +2,20 @@ package io.quorate.replication.parameters.node;
 
 import io.quorate.core.Environment;
 import io.quorate.core.EventLoop;
+import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.catalog.Spec;
+import io.quorate.core.cluster.Handoff;
 import io.quorate.core.cluster.ListedNode;
-import io.quorate.replication.cluster.Adoption;
+import io.quorate.core.cluster.Reconfiguration;
 import io.quorate.replication.cluster.HandOver;
+import io.quorate.replication.cluster.NodeLists;
+import io.quorate.replication.cluster.StoreComponent;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
@@ -23,7 +28,7 @@ import java.util.function.BooleanSupplier;
  * The tables of a job as operators and the cluster see them. The methods of the interfaces may be
  * called by any thread; the state belongs to the event loop.
  */
-final class TableOperations implements Operable, Adoption.Steps {
+final class TableOperations implements Operable {
   private static final Repetition POLLING = Repetition.pausing(100_000_000L, 100_000_000L);
   private static final long PATIENCE_NANOS = 600_000_000_000L;
 
@@ -55,8 +60,23 @@ final class TableOperations implements Operable, Adoption.Steps {
     this.handOver = new HandOver(environment, "tables-handover." + job, loop, this::finish);
   }
 
+  /** The tables as their cluster drives them. */
+  StoreComponent component(Lifecycle store, Spec spec, String nodesRecord) {
+    return new StoreComponent(store, spec, nodesRecord, this) {
+      @Override
+      public CompletableFuture<Void> ready() {
+        return hasData();
+      }
+
+      @Override
+      public CompletableFuture<Handoff> converge(Reconfiguration change) {
+        return moveTo(change.nodes(), change.former());
+      }
+    };
+  }
+
   void follow(List<ListedNode> nodes) {
-    listed = Adoption.idsOf(nodes);
+    listed = NodeLists.idsOf(nodes);
   }
 
   @Override
@@ -88,8 +108,7 @@ final class TableOperations implements Operable, Adoption.Steps {
     return hasData;
   }
 
-  @Override
-  public CompletableFuture<Void> hasData() {
+  CompletableFuture<Void> hasData() {
     return await(this::isReady, "rows are still being copied", POLLING);
   }
 
@@ -103,12 +122,11 @@ final class TableOperations implements Operable, Adoption.Steps {
         rule);
   }
 
-  @Override
-  public CompletableFuture<?> use(List<ListedNode> nodes, List<NodeId> former) {
+  private CompletableFuture<Handoff> moveTo(List<ListedNode> nodes, List<NodeId> former) {
     return scope.call(
         () -> {
           handOver.beginFrom(former);
-          return handOver.await(Adoption.idsOf(nodes));
+          return handOver.await(NodeLists.idsOf(nodes));
         });
   }
 

@@ -490,4 +490,9 @@ public final class RowServer {
   public long epoch() {
     return epoch;
   }
+
+  /** The directory below {@code shared} that holds all files of {@code job}. */
+  public static String directoryOf(String shared, Job job) {
+    return CutFiles.directoryOf(shared, job);
+  }
 }

@@ -4,17 +4,19 @@ import io.quorate.core.AgreedValue;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.replication.calls.StoreName;
-import io.quorate.replication.cluster.Adoption;
 import io.quorate.replication.cluster.Background;
+import io.quorate.replication.cluster.NodeLists;
 import io.quorate.replication.quorum.Placement;
 import io.quorate.replication.quorum.PlacementRegister;
 import io.quorate.replication.quorum.PlacementState;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 /** Gives a store its first placement, from the list of its cluster. */
 final class Forming {
@@ -22,6 +24,8 @@ final class Forming {
 
   /** The time that the nodes of a new cluster have to enter their zones into the list. */
   private static final long DESCRIBING_NANOS = 10_000_000_000L;
+
+  private static final long ABSENCE_NANOS = 2_000_000_000L;
 
   private final ClusterNode cluster;
   private final Scope scope;
@@ -51,10 +55,12 @@ final class Forming {
    * @param hasFiles whether the store ran with a fixed placement before, which has no zones
    */
   CompletableFuture<PlacementState> form(boolean hasFiles) {
+    // The list answers only once the catalog names this node as a holder of the store.
     return scope.repeat(
         () ->
-            register
-                .read()
+            cluster
+                .listedNodes()
+                .thenCompose(declared -> register.read())
                 .thenCompose(
                     found ->
                         found
@@ -75,8 +81,8 @@ final class Forming {
             })
         .thenApply(
             nodes -> {
-              Placement ring = NodeChanges.ring(Adoption.idsOf(nodes));
-              return hasFiles ? ring : ZoneWatch.inZones(ring, Adoption.zonesOf(nodes));
+              Placement ring = NodeChanges.ring(NodeLists.idsOf(nodes));
+              return hasFiles ? ring : ZoneWatch.inZones(ring, NodeLists.zonesOf(nodes));
             });
   }
 
@@ -101,5 +107,32 @@ final class Forming {
           "agree on the placement",
           scope.repeat(() -> value.get().compareAndSet(0, bytes), INSISTING));
     }
+  }
+
+  /**
+   * Lets a new store begin without unreachable nodes that have never opened it. Asks the catalog
+   * until this node's replica serves.
+   *
+   * @param node empty while the store is opening
+   */
+  void excuseAbsent(String name, Supplier<Optional<QuorumNode>> node) {
+    scope.later(
+        ABSENCE_NANOS,
+        () -> {
+          if (node.get().isEmpty()) {
+            excuseAbsent(name, node);
+          } else if (!node.get().get().servesItsKeys()) {
+            // The next round repeats a read that fails.
+            scope.then(
+                cluster.holders(new ComponentId("quorum", name)),
+                (holders, failure) -> {
+                  QuorumNode own = node.get().orElseThrow();
+                  if (failure == null && !scope.isClosed() && own.topology().epoch() == 1) {
+                    own.repair().openedOnlyBy(holders);
+                  }
+                  excuseAbsent(name, node);
+                });
+          }
+        });
   }
 }

@@ -7,22 +7,28 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Repetition;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.cluster.Handoff;
+import io.quorate.core.cluster.Reconfiguration;
 import io.quorate.partitioning.ConsistentHashRing;
 import io.quorate.partitioning.Member;
 import io.quorate.partitioning.Partitioner;
 import io.quorate.partitioning.RingOptions;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.cluster.HandOver;
+import io.quorate.replication.cluster.NodeLists;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.quorum.Placement;
 import io.quorate.replication.quorum.PlacementChange;
 import io.quorate.replication.quorum.core.Partitioned;
 import io.quorate.replication.replica.CellTable;
+import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedSet;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.UnaryOperator;
 
@@ -45,6 +51,9 @@ final class NodeChanges implements AutoCloseable {
 
   /** True after an error of the disk, from which nothing can be handed over then. */
   private boolean hasFailed;
+
+  /** The hints for which the last attempt to leave had no room. */
+  private long strandedHints;
 
   NodeChanges(
       Environment environment,
@@ -93,8 +102,42 @@ final class NodeChanges implements AutoCloseable {
     return hasLeft;
   }
 
+  /** Moves the keys of a replacement in one step, so that none moves to a node that stays. */
+  CompletableFuture<Handoff> converge(Reconfiguration change) {
+    SortedSet<NodeId> nodes = new TreeSet<>(NodeLists.idsOf(change.nodes()));
+    return change.interim() && nodes.containsAll(table.topology().nodes())
+        ? CompletableFuture.completedFuture(Handoff.NONE)
+        : use(
+            nodes,
+            change.former(),
+            now -> adapted(change.inPlace() ? inherited(now, nodes) : now, nodes));
+  }
+
+  /**
+   * Gives each new node the ring positions of a node that leaves. If every node has every key, the
+   * positions do not matter.
+   */
+  private static Placement inherited(Placement placement, SortedSet<NodeId> nodes) {
+    Iterator<NodeId> successors =
+        nodes.stream().filter(node -> !placement.nodes().contains(node)).iterator();
+    if (!(placement instanceof Partitioned ring)
+        || ring.partitioner().replicas() >= nodes.size()
+        || !successors.hasNext()) {
+      return placement;
+    }
+    List<Member<NodeId>> members = new ArrayList<>();
+    for (Member<NodeId> member : ring.partitioner().members()) {
+      NodeId node =
+          nodes.contains(member.node()) || !successors.hasNext()
+              ? member.node()
+              : successors.next();
+      members.add(new Member<>(node, member.id(), member.weight(), member.zone()));
+    }
+    return ring.derive(ring.partitioner().withMembers(members).after());
+  }
+
   /** Moves the keys to {@code nodes}, and waits for the hand-over of those that have left. */
-  CompletableFuture<Void> use(
+  CompletableFuture<Handoff> use(
       SortedSet<NodeId> nodes, List<NodeId> former, UnaryOperator<Placement> onNodes) {
     return node.placing()
         .changes()
@@ -112,20 +155,28 @@ final class NodeChanges implements AutoCloseable {
 
   private CompletableFuture<Void> leave() {
     if (hasFailed) {
-      return CompletableFuture.completedFuture(null);
+      throw new HandOver.Impossible("its disk has failed");
     } else if (table.topology().nodes().contains(self)) {
       node.placing().readRegister();
       throw new RefusedException(
           "it still uses the placement of epoch " + table.topology().epoch());
     }
     hasLeft = true;
+    strandedHints = 0;
     CompletableFuture<Void> kept = CompletableFuture.completedFuture(null);
     for (NodeId target : hints.targets()) {
       for (Key key : hints.keys(target)) {
         kept = kept.thenComposeAsync(done -> keepHint(target, key), scope);
       }
     }
-    return kept.thenCompose(done -> node.repair().giveStrays());
+    return kept.thenCompose(done -> node.repair().giveStrays())
+        .thenRun(
+            () -> {
+              if (strandedHints > 0) {
+                throw new HandOver.Impossible(
+                    "its disk has no room to pass on " + strandedHints + " hints");
+              }
+            });
   }
 
   /** Turns a hint into a key of this node, which any of its replicas can take. */
@@ -141,6 +192,8 @@ final class NodeChanges implements AutoCloseable {
   private Void keep(Key key, Optional<Cell> hint) {
     if (hint.isPresent() && table.store().isWritable()) {
       table.keep(key, hint.get());
+    } else if (hint.isPresent() && hint.get().tag().compareTo(table.tagOf(key)) > 0) {
+      strandedHints++;
     }
     return null;
   }

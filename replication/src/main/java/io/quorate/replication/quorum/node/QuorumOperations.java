@@ -1,8 +1,13 @@
 package io.quorate.replication.quorum.node;
 
 import io.quorate.core.NodeId;
+import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.status.Aspect;
+import io.quorate.core.status.Condition;
+import io.quorate.core.status.Detail;
+import io.quorate.core.status.Status;
 import io.quorate.replication.quorum.Placement;
 import io.quorate.replication.quorum.PlacementState;
 import io.quorate.replication.quorum.ReplicaStatus;
@@ -10,49 +15,51 @@ import io.quorate.replication.quorum.core.QuorumSizes;
 import io.quorate.replication.scan.KeyValueActions;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 
 /** The report and the actions of a quorum store. */
-final class QuorumOperations<K, V> extends KeyValueActions<K, V> {
+final class QuorumOperations<K, V> extends KeyValueActions<K, V> implements Operable.Movable {
+  /** The source of a store's nodes. */
+  enum Nodes {
+    FIXED,
+    REGISTER,
+    CLUSTER
+  }
+
   private final TypedQuorumStore<K, V> store;
   private final NodeId self;
   private final QuorumSizes quorums;
-  private final boolean isFixed;
+  private final Nodes nodes;
 
-  QuorumOperations(TypedQuorumStore<K, V> store, Codec<K> keys, Codec<V> values, boolean isFixed) {
+  QuorumOperations(TypedQuorumStore<K, V> store, Codec<K> keys, Codec<V> values, Nodes nodes) {
     super(store, keys, values);
     this.store = store;
     this.self = store.self();
     this.quorums = store.quorums();
-    this.isFixed = isFixed;
+    this.nodes = nodes;
   }
 
   @Override
   public CompletableFuture<Report> report() {
-    return store
-        .report(QuorumOperations::readiness)
-        .thenCompose(
-            ready ->
-                ready.flag("opening")
-                    ? CompletableFuture.completedFuture(ready)
-                    : store
-                        .status()
-                        .thenCombine(store.placement(), this::describe)
-                        .thenApply(ready::with));
+    return store.report(this::describe);
   }
 
-  private static Report readiness(QuorumNode node) {
-    return Report.of("ready", node.hasData())
-        .with("lacksSources", node.repair().lacksSources())
-        .with("receiving", node.repair().isReceiving())
-        .with("problem", Optional.of(Readiness.problemOf(node)).filter(any -> !node.hasData()));
+  @Override
+  public boolean isMovable() {
+    return nodes == Nodes.REGISTER;
+  }
+
+  @Override
+  public CompletableFuture<?> use(SortedSet<NodeId> next) {
+    return store.use(next);
   }
 
   /** The partners share keys with this node; a key survives the loss of {@code spare} replicas. */
-  private Report describe(ReplicaStatus status, PlacementState state) {
+  private Status describe(QuorumNode node) {
+    ReplicaStatus status = node.status();
+    PlacementState state = node.topology().state();
     List<Placement> placements = new ArrayList<>(List.of(state.current()));
     state.next().ifPresent(placements::add);
     SortedSet<NodeId> partners = new TreeSet<>();
@@ -66,16 +73,22 @@ final class QuorumOperations<K, V> extends KeyValueActions<K, V> {
       }
     }
     partners.remove(self);
-    return Report.of("backup", true)
-        .with("fixed", isFixed)
-        .with("members", state.nodes())
-        .with("partners", partners)
-        .with("spare", spare)
-        .with("moving", state.isMoving())
-        .with("caughtUp", status.caughtUp())
-        .with("writable", status.writable())
-        .with("keys", status.keys())
-        .with("hints", status.hints());
+    Detail detail =
+        new Detail.Quorum(
+            nodes == Nodes.FIXED,
+            Status.names(partners),
+            state.isMoving(),
+            node.repair().isReceiving(),
+            node.repair().lacksSources(),
+            status.keys(),
+            status.hints());
+    return Status.of(state.nodes(), detail)
+        .withSpare(spare)
+        .with(
+            Aspect.SERVING,
+            Condition.of(node.hasData(), node.hasData() ? "" : Readiness.problemOf(node)))
+        .with(Aspect.CAUGHT_UP, status.caughtUp())
+        .with(Aspect.WRITABLE, status.writable());
   }
 
   @Override

@@ -11,9 +11,13 @@ import io.quorate.core.admin.Report;
 import io.quorate.core.argument.Bounds;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Reply;
+import io.quorate.core.catalog.Spec;
 import io.quorate.core.cluster.ClusterNode;
+import io.quorate.core.cluster.Handoff;
 import io.quorate.core.cluster.ListedNode;
+import io.quorate.core.cluster.Reconfiguration;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.status.Status;
 import io.quorate.replication.Tag;
 import io.quorate.replication.Versioned;
 import io.quorate.replication.calls.Bulk;
@@ -22,10 +26,10 @@ import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.Endings;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.calls.Values;
-import io.quorate.replication.cluster.Adoption;
 import io.quorate.replication.cluster.Gate;
-import io.quorate.replication.cluster.Moving;
+import io.quorate.replication.cluster.NodeLists;
 import io.quorate.replication.cluster.Opener;
+import io.quorate.replication.cluster.StoreComponent;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import io.quorate.replication.quorum.Consistency;
@@ -59,7 +63,6 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.SortedSet;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -138,14 +141,20 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     TypedQuorumStore<K, V> store = new TypedQuorumStore<>(environment, keys, values, options);
     StoreName name = new StoreName(options.name());
     Forming forming = new Forming(cluster, store.opener.scope(), name, register);
-    Adoption adoption =
-        new Adoption(cluster.agreed(name.service("quorum-nodes")), store, store.new Steps());
+    String directory = options.local().directory();
+    Spec spec =
+        Spec.of(Spec.Data.LOCAL)
+            .withDirectories(directory, directory + "-hints")
+            .withValues(name.service("quorum-placement"));
+    Operable operations =
+        new QuorumOperations<>(store, keys, values, QuorumOperations.Nodes.CLUSTER);
+    ClusterNode.Component component = store.new Adopted(spec, operations);
     // The cluster refuses a second store of this name, so no file may be open yet.
-    store.opener.own(cluster.adopt("quorum", store.nameForOperators(), adoption));
-    store.register(new QuorumOperations<>(store, keys, values, false));
+    store.opener.own(cluster.adopt("quorum", store.nameForOperators(), component));
     store.begin(
         Endings.untilClosed(environment, () -> new Opening(environment, options).forming(forming)));
     store.opener.own(cluster.watchNodes(store::rememberZones));
+    forming.excuseAbsent(store.nameForOperators(), () -> Optional.ofNullable(store.node));
     return store;
   }
 
@@ -158,8 +167,9 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
       boolean movable) {
     TypedQuorumStore<K, V> store = new TypedQuorumStore<>(environment, keys, values, options);
     store.begin(CompletableFuture.completedFuture(node));
-    Operable operations = new QuorumOperations<>(store, keys, values, !movable);
-    store.register(movable ? new Moving(operations, store::use) : operations);
+    QuorumOperations.Nodes nodes =
+        movable ? QuorumOperations.Nodes.REGISTER : QuorumOperations.Nodes.FIXED;
+    store.register(new QuorumOperations<>(store, keys, values, nodes));
     return store;
   }
 
@@ -182,17 +192,25 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
   }
 
   private void rememberZones(List<ListedNode> nodes) {
-    listedZones = Adoption.zonesOf(nodes);
+    listedZones = NodeLists.zonesOf(nodes);
     QuorumNode now = node;
     if (now != null) {
       now.loop().execute(() -> now.zones().remember(listedZones));
     }
   }
 
-  /** The steps by which a cluster drives this store. */
-  private final class Steps implements Adoption.Steps {
+  /** This store as its cluster drives it. */
+  private final class Adopted extends StoreComponent {
+    Adopted(Spec spec, Operable operations) {
+      super(
+          TypedQuorumStore.this,
+          spec,
+          new StoreName(options.name()).service("quorum-nodes"),
+          operations);
+    }
+
     @Override
-    public CompletableFuture<Void> hasData() {
+    public CompletableFuture<Void> ready() {
       return gate.pass(
           () ->
               node.calls()
@@ -201,22 +219,20 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     }
 
     @Override
-    public CompletableFuture<?> use(List<ListedNode> listed, List<NodeId> former) {
-      SortedSet<NodeId> nodes = new TreeSet<>(Adoption.idsOf(listed));
-      rememberZones(listed);
-      return onLoop(
-          () -> node.nodeChanges().use(nodes, former, now -> NodeChanges.adapted(now, nodes)));
+    public CompletableFuture<Handoff> converge(Reconfiguration change) {
+      rememberZones(change.nodes());
+      return onLoop(() -> node.nodeChanges().converge(change));
     }
   }
 
   /** As {@link Operable.Movable#use}, for a store that was opened with a register. */
-  private CompletableFuture<?> use(SortedSet<NodeId> nodes) {
+  CompletableFuture<?> use(SortedSet<NodeId> nodes) {
     return onLoop(
         () -> node.nodeChanges().use(nodes, List.of(), now -> PlacementChange.toNodes(now, nodes)));
   }
 
   /** Describes this node's part by {@code description}, which runs on the loop. */
-  CompletableFuture<Report> report(Function<QuorumNode, Report> description) {
+  CompletableFuture<Report> report(Function<QuorumNode, Status> description) {
     return opener.report(
         () -> onLoop(() -> CompletableFuture.completedFuture(description.apply(node))));
   }

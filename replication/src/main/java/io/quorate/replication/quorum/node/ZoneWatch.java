@@ -88,7 +88,7 @@ final class ZoneWatch {
     if (!follows || after.equals(before) || after.stream().anyMatch(m -> m.zone().isEmpty())) {
       return placement;
     }
-    return Placement.of(parts.partitioner().withMembers(after).after());
+    return parts.derive(parts.partitioner().withMembers(after).after());
   }
 
   private void compare() {

@@ -1,0 +1,147 @@
+package io.quorate.cli;
+
+import io.quorate.core.RefusedException;
+import io.quorate.core.Text;
+import io.quorate.core.admin.Report;
+import io.quorate.core.catalog.Catalog;
+import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.catalog.Spec;
+import io.quorate.core.status.StatusCodec;
+import io.quorate.core.status.Survey;
+import io.quorate.core.status.Words;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
+import java.util.Locale;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The commands that list and drop the entries of the catalog. */
+final class CatalogCommands {
+  private CatalogCommands() {}
+
+  private static String word(Enum<?> constant) {
+    return constant.name().toLowerCase(Locale.ROOT);
+  }
+
+  private static String names(Collection<?> names) {
+    return names.isEmpty() ? "-" : Words.names(names);
+  }
+
+  @Command(
+      name = "catalog",
+      description = "List all stores and jobs, open or not, and the receipts of nodes.")
+  static final class Show extends Operation {
+    Show(Context context) {
+      super(context);
+    }
+
+    @Override
+    public Integer call() {
+      Survey survey = session().survey();
+      Catalog catalog = session().catalog(survey);
+      out.table(
+          "entries",
+          List.copyOf(catalog.entries().entrySet()),
+          row -> StatusCodec.encodeEntry(row.getKey(), row.getValue()),
+          "ENTRY,PHASE,GENERATION,OPEN ON",
+          row ->
+              List.of(
+                  row.getKey(),
+                  word(row.getValue().phase()),
+                  row.getValue().generation(),
+                  names(survey.openers(row.getKey()))));
+      out.line("");
+      out.table(
+          "nodes",
+          List.copyOf(catalog.members().entrySet()),
+          row -> StatusCodec.encodeMember(row.getKey(), row.getValue()),
+          "NODE,STATE,HANDED OFF,MAY BE LOST",
+          row ->
+              List.of(
+                  row.getKey(),
+                  word(row.getValue().state()),
+                  row.getValue().handedOff().size(),
+                  names(row.getValue().lost().keySet())));
+      return Main.DONE;
+    }
+  }
+
+  @Command(name = "drop", description = "Delete a store, state machine or job on all nodes.")
+  static final class Drop extends Operation.Planned {
+    @Parameters(paramLabel = "ENTRY", description = "KIND/NAME, as quorate catalog lists it.")
+    private String name;
+
+    @Option(
+        names = "--even-if-open",
+        description = "Close the entry on the nodes that still use it.")
+    private boolean evenIfOpen;
+
+    @Option(
+        names = "--patience",
+        paramLabel = "TIME",
+        converter = Units.Time.class,
+        description = "The time to wait for the deletion. Default: 10m.")
+    private Duration timeout = Duration.ofMinutes(10);
+
+    Drop(Context context) {
+      super(context);
+    }
+
+    @Override
+    public Integer call() {
+      ComponentId id = ComponentId.parse(name);
+      Survey survey = session().survey();
+      Catalog catalog = session().catalog(survey);
+      Catalog.Entry entry = catalog.entries().get(id);
+      if (entry == null) {
+        throw new IllegalArgumentException(
+            "ENTRY must be one of "
+                + names(catalog.entries().keySet())
+                + ", was "
+                + Text.quote(name));
+      }
+      if (!survey.openers(id).isEmpty() && !evenIfOpen) {
+        throw new RefusedException(
+            id
+                + " is open on "
+                + names(survey.openers(id))
+                + "; close it there, or add --even-if-open");
+      }
+      describe(entry.spec(), survey);
+      if (confirm("Delete " + id + " and all its data. This cannot be undone.")) {
+        Report arguments =
+            Report.of("entry", name)
+                .with("evenIfOpen", evenIfOpen)
+                .with("millis", timeout.toMillis());
+        session()
+            .await(
+                session()
+                    .begin(
+                        Session.catalogHolder(survey),
+                        "drop",
+                        arguments,
+                        timeout.plus(Session.TIMEOUT)));
+        out.say("Done.");
+      }
+      return Main.DONE;
+    }
+
+    private void describe(Spec spec, Survey survey) {
+      if (spec.data() == Spec.Data.LOCAL) {
+        out.say(
+            spec.directories().isEmpty()
+                ? "Its directories are unknown. Delete them on each node before you use the name"
+                    + " again."
+                : "Its directories are " + names(spec.directories()) + ".");
+      }
+      if (!survey.silent().isEmpty()) {
+        out.say(
+            "The name stays in use until these nodes return or are removed: "
+                + names(survey.silent())
+                + ".");
+      }
+    }
+  }
+}

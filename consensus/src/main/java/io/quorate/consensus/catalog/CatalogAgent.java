@@ -1,0 +1,250 @@
+package io.quorate.consensus.catalog;
+
+import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.raft.RaftNode;
+import io.quorate.consensus.replica.Ends;
+import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.core.NodeId;
+import io.quorate.core.OperationException;
+import io.quorate.core.Registration;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
+import io.quorate.core.callback.Repetition;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.catalog.Catalog;
+import io.quorate.core.catalog.Catalog.Entry;
+import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.catalog.Phase;
+import io.quorate.core.catalog.Spec;
+import io.quorate.core.status.Kinds;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * One member's part in the catalog: it declares the node's components, keeps a copy for reports,
+ * and deletes the files of dropped entries. Thread-safe.
+ *
+ * <p>Files are deleted only after a linearizable read has shown a tombstone that names this node as
+ * a holder. This node cannot open the next generation until it has removed its name.
+ */
+public final class CatalogAgent {
+  private static final Logger log = LoggerFactory.getLogger(CatalogAgent.class);
+  private static final long IMPORT_NANOS = 10_000_000_000L;
+
+  /** The time for the application to open the stores that it still uses. */
+  private static final long OPENING_NANOS = 30_000_000_000L;
+
+  private static final long RETRY_NANOS = 2_000_000_000L;
+  private static final Repetition INSISTING =
+      Repetition.pausing(20_000_000L, 1_000_000_000L).after(failure -> !Ends.isFinal(failure));
+
+  private final NodeId self;
+  private final Scope scope;
+  private final RaftNode<?, ?, ?> group;
+  private final CatalogStore store;
+  private final LocalFiles files;
+  private final CatalogImport imports;
+  private final CompletableFuture<Void> begun = new CompletableFuture<>();
+
+  /**
+   * The entries whose directories this process has searched. Owned by the scope, as are the next
+   * fields.
+   */
+  private final Set<ComponentId> searched = new TreeSet<>();
+
+  private boolean refreshing;
+  private boolean stale;
+  private String lastFailure = "";
+
+  private volatile Function<ComponentId, CompletableFuture<?>> closing;
+  private volatile Registration watch = () -> {};
+  private volatile Catalog latest = Catalog.EMPTY;
+
+  /** Creates the agent of a member; {@code all} is the whole store of the coordination group. */
+  public CatalogAgent(
+      Raft raft, ConsistentStore<byte[], byte[]> all, NodeObserver observer, Scope scope) {
+    this.self = raft.self();
+    this.scope = scope;
+    this.group = all.node();
+    this.store = new CatalogStore(all);
+    this.files = new LocalFiles(raft, scope);
+    this.imports = new CatalogImport(store, observer, files, this::members);
+  }
+
+  public CatalogStore store() {
+    return store;
+  }
+
+  SortedSet<NodeId> members() {
+    return group.status().configuration().members();
+  }
+
+  /** The catalog as last read, without the phases of jobs. */
+  public Catalog latest() {
+    return latest;
+  }
+
+  CompletableFuture<Void> insist(Supplier<CompletableFuture<?>> step) {
+    return scope.repeat(() -> step.get().thenRun(() -> {}), INSISTING);
+  }
+
+  /**
+   * Follows the catalog from now on. Call this once the node is a member.
+   *
+   * @param closing closes a component on this node, and fails if it stays open
+   */
+  public CompletableFuture<Void> begin(Function<ComponentId, CompletableFuture<?>> closing) {
+    this.closing = closing;
+    return insist(() -> imports.fromRecords().thenCompose(done -> store.enrol(self)))
+        .thenRun(
+            () -> {
+              watch = store.watch(() -> scope.execute(this::refresh));
+              scope.execute(this::refresh);
+              scope.later(RETRY_NANOS, this::importWhileMixed);
+              begun.complete(null);
+            });
+  }
+
+  /**
+   * Also imports stores that are only on this node's disk, for a cluster that owns its environment.
+   */
+  public void searchDisk() {
+    scope.then(
+        begun,
+        (member, never) ->
+            scope.later(
+                OPENING_NANOS,
+                () -> scope.then(insist(imports::fromDirectories), (done, ended) -> {})));
+  }
+
+  private void importWhileMixed() {
+    scope.then(
+        imports.fromCluster(),
+        (mixed, failure) -> {
+          if (failure != null || mixed) {
+            scope.later(IMPORT_NANOS, this::importWhileMixed);
+          }
+        });
+  }
+
+  /**
+   * Stores this node as a holder of {@code id}, however long that takes. Completes with the reason
+   * if the catalog refuses that.
+   */
+  public CompletableFuture<Optional<String>> declare(ComponentId id, Spec spec) {
+    CatalogStore.Update update =
+        (stored, ready) ->
+            Optional.of(
+                Entries.declared(
+                    ready ? Optional.of(Entries.imported(stored, id, members())) : stored,
+                    spec,
+                    self));
+    return scope
+        .call(() -> begun)
+        .thenCompose(member -> scope.repeat(() -> store.update(id, update), INSISTING))
+        .thenApply(entry -> Entries.refusal(id, spec, entry.orElseThrow()));
+  }
+
+  /** Records that {@code id} has been ready. */
+  public CompletableFuture<Void> activate(ComponentId id) {
+    return insist(() -> store.change(id, Entries::activated));
+  }
+
+  /** The nodes that may have opened {@code id}. Nodes of earlier releases do not declare that. */
+  public CompletableFuture<SortedSet<NodeId>> holders(ComponentId id) {
+    return store
+        .unenrolled(members())
+        .thenCompose(
+            older ->
+                store
+                    .entry(id)
+                    .thenApply(
+                        found ->
+                            found
+                                .map(entry -> Entries.held(entry, older).holders())
+                                .orElseGet(this::members)));
+  }
+
+  /**
+   * Completes with whether all {@code nodes} have been upgraded, and none that answers was
+   * downgraded since.
+   */
+  CompletableFuture<Boolean> areUpgraded(Collection<NodeId> nodes) {
+    return store
+        .unenrolled(nodes)
+        .thenCombine(
+            imports.observer().survey(nodes, Kinds.CLUSTER.kind()),
+            (older, survey) -> older.isEmpty() && survey.withoutCatalog().isEmpty());
+  }
+
+  private void refresh() {
+    stale = true;
+    if (refreshing || scope.isClosed()) {
+      return;
+    }
+    refreshing = true;
+    stale = false;
+    scope.then(
+        store.read().thenComposeAsync(this::follow, scope),
+        (done, failure) -> {
+          if (failure != null
+              && !(failure instanceof OperationException)
+              && !Failures.reason(failure).equals(lastFailure)) {
+            lastFailure = Failures.reason(failure);
+            log.warn("catalog not applied, will retry reason={}", lastFailure);
+          }
+          stale |= failure != null;
+          scope.later(
+              failure == null ? 0 : RETRY_NANOS,
+              () -> {
+                refreshing = false;
+                if (stale) {
+                  refresh();
+                }
+              });
+        });
+  }
+
+  private CompletableFuture<Void> follow(Catalog catalog) {
+    latest = catalog;
+    return Futures.each(catalog.entries().keySet(), id -> follow(id, catalog.entries()));
+  }
+
+  private CompletableFuture<?> follow(ComponentId id, SortedMap<ComponentId, Entry> entries) {
+    Entry entry = entries.get(id);
+    if (entry.phase().isDropped() && entry.holders().contains(self)) {
+      return closing
+          .apply(id)
+          .thenCompose(closed -> files.delete(id, entries))
+          .thenCompose(
+              deleted -> {
+                log.info("files of a dropped component deleted component={}", id);
+                return store.change(
+                    id,
+                    now -> now.phase().isDropped() ? Entries.released(now, List.of(self)) : now);
+              });
+    } else if (entry.phase() == Phase.DROPPING) {
+      return store.finishDrop(id, LocalFiles.exclusive(id, entries), members());
+    } else if (Kinds.WEAK.contains(id.kind())
+        && entry.spec().directories().isEmpty()
+        && !searched.contains(id)) {
+      return imports.findDirectories(id).thenRunAsync(() -> searched.add(id), scope);
+    }
+    return CompletableFuture.allOf();
+  }
+
+  /** Stops following the catalog. */
+  public void close() {
+    watch.close();
+  }
+}

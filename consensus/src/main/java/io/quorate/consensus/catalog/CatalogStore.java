@@ -1,0 +1,341 @@
+package io.quorate.consensus.catalog;
+
+import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.consensus.store.Scan;
+import io.quorate.consensus.store.StoreWatch;
+import io.quorate.consensus.store.Transaction;
+import io.quorate.consensus.store.Versioned;
+import io.quorate.consensus.store.WatchOptions;
+import io.quorate.core.AgreedValue;
+import io.quorate.core.NodeId;
+import io.quorate.core.Registration;
+import io.quorate.core.callback.Futures;
+import io.quorate.core.catalog.Catalog;
+import io.quorate.core.catalog.Catalog.Entry;
+import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.catalog.JobRecord;
+import io.quorate.core.catalog.Phase;
+import io.quorate.core.catalog.Spec;
+import io.quorate.core.codec.Codec;
+import io.quorate.core.status.Kinds;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.UnaryOperator;
+
+/**
+ * The catalog in the coordination group. Earlier releases replicate these keys without reading
+ * them. Reads are linearizable, and writes succeed even on full disks. Thread-safe.
+ *
+ * <pre>
+ * catalog/entry/KIND/NAME          an entry, or its tombstone
+ * catalog/job/KIND/NAME            the record of a job
+ * catalog/receipt/NODE/KIND/NAME   the outcome of a handoff
+ * catalog/level/NODE               exists once the node declares its components
+ * </pre>
+ */
+public final class CatalogStore {
+  public static final String PREFIX = "catalog/";
+  public static final String JOBS = PREFIX + "job/";
+  private static final String ENTRIES = PREFIX + "entry/";
+  private static final String RECEIPTS = PREFIX + "receipt/";
+  private static final String LEVELS = PREFIX + "level/";
+  private static final String BEGUN = "begun/";
+  private static final int MAX_ITEMS = 100_000;
+
+  /** The number of removed nodes whose receipts are kept. */
+  private static final int MAX_REMOVED = 64;
+
+  private final ConsistentStore<String, byte[]> keys;
+  private final ConsistentStore<String, Entry> entries;
+  private final ConsistentStore<String, JobRecord> jobs;
+  private final ConsistentStore<String, Receipt> receipts;
+  private final ConsistentStore<String, Long> levels;
+  private final ConsistentStore<String, Listing> list;
+
+  /** Uses {@code all}, the whole store of the coordination group. */
+  public CatalogStore(ConsistentStore<byte[], byte[]> all) {
+    this.keys = view(all, "", Codec.BYTES);
+    this.entries = view(all, ENTRIES, CatalogCodec.ENTRY);
+    this.jobs = view(all, JOBS, CatalogCodec.JOB);
+    this.receipts = view(all, RECEIPTS, CatalogCodec.RECEIPT);
+    this.levels = view(all, LEVELS, Codec.LONG);
+    this.list = view(all, ListState.PREFIX, Listing.CODEC);
+  }
+
+  private static <V> ConsistentStore<String, V> view(
+      ConsistentStore<byte[], byte[]> all, String prefix, Codec<V> values) {
+    return all.view(Codec.STRING.encode(prefix), Codec.STRING, values);
+  }
+
+  private static <V> CompletableFuture<Scan<String, V>> scan(ConsistentStore<String, V> view) {
+    return view.scanAll(MAX_ITEMS, Read.LINEARIZABLE);
+  }
+
+  /** Reads the members and the entries, without the phases of jobs. */
+  public CompletableFuture<Catalog> read() {
+    return members()
+        .thenCombine(
+            scan(entries), (members, found) -> new Catalog(found.index(), members, byId(found)));
+  }
+
+  public CompletableFuture<SortedMap<ComponentId, Entry>> entries() {
+    return scan(entries).thenApply(CatalogStore::byId);
+  }
+
+  public CompletableFuture<Optional<Entry>> entry(ComponentId id) {
+    return entries.get(id.toString()).thenApply(found -> found.map(Versioned::value));
+  }
+
+  private static <V> SortedMap<ComponentId, V> byId(Scan<String, V> scan) {
+    SortedMap<ComponentId, V> all = new TreeMap<>();
+    scan.items().forEach(item -> all.put(ComponentId.parse(item.key()), item.value()));
+    return all;
+  }
+
+  CompletableFuture<ListState> list() {
+    return ListState.read(list, Read.LINEARIZABLE);
+  }
+
+  /** Reads the list first, so that a node that is seen as removed has all its receipts. */
+  public CompletableFuture<SortedMap<NodeId, Catalog.Member>> members() {
+    return list().thenCompose(state -> scan(receipts).thenApply(found -> members(state, found)));
+  }
+
+  private static SortedMap<NodeId, Catalog.Member> members(
+      ListState list, Scan<String, Receipt> receipts) {
+    SortedMap<NodeId, List<Receipt>> byNode = new TreeMap<>();
+    receipts
+        .items()
+        .forEach(
+            item ->
+                byNode
+                    .computeIfAbsent(item.value().node(), first -> new ArrayList<>())
+                    .add(item.value()));
+    list.leaving().forEach(node -> byNode.putIfAbsent(node, List.of()));
+    list.wanted().nodes().forEach(node -> byNode.put(node, List.of()));
+    SortedMap<NodeId, Catalog.Member> members = new TreeMap<>();
+    byNode.forEach((node, own) -> members.put(node, member(list.stateOf(node), own)));
+    return members;
+  }
+
+  private static Catalog.Member member(Catalog.Member.State state, List<Receipt> receipts) {
+    SortedSet<ComponentId> handedOff = new TreeSet<>();
+    SortedMap<ComponentId, String> lost = new TreeMap<>();
+    for (Receipt receipt : receipts) {
+      receipt
+          .loss()
+          .ifPresentOrElse(
+              reason -> lost.put(receipt.component(), reason),
+              () -> handedOff.add(receipt.component()));
+    }
+    return new Catalog.Member(state, handedOff, lost);
+  }
+
+  public AgreedValue<JobRecord> job(ComponentId id) {
+    return jobs.item(id.toString());
+  }
+
+  CompletableFuture<SortedMap<ComponentId, JobRecord>> jobs() {
+    return scan(jobs).thenApply(CatalogStore::byId);
+  }
+
+  /** Calls {@code listener} after each change of an entry, a receipt or the nodes. */
+  Registration watch(Runnable listener) {
+    List<StoreWatch> watches =
+        List.of(
+            entries.watch(WatchOptions.all(), event -> listener.run()),
+            receipts.watch(WatchOptions.all(), event -> listener.run()),
+            list.watch(WatchOptions.key(Listing.LIST), event -> listener.run()),
+            list.watch(WatchOptions.key(Listing.FOLLOWED), event -> listener.run()));
+    return () -> watches.forEach(StoreWatch::close);
+  }
+
+  /** A transition of an entry. */
+  interface Update {
+    /**
+     * Returns the next entry; empty to change nothing.
+     *
+     * @param begun true if a node of any release has recorded that the component was ready
+     */
+    Optional<Entry> apply(Optional<Entry> stored, boolean begun);
+  }
+
+  /** Changes an entry atomically, and completes with the result. */
+  CompletableFuture<Optional<Entry>> update(ComponentId id, Update update) {
+    return entries
+        .get(id.toString())
+        .thenCompose(
+            found ->
+                keys.get(BEGUN + ReleasedLayout.nameOf(id))
+                    .thenCompose(
+                        begun -> {
+                          Optional<Entry> stored = found.map(Versioned::value);
+                          Optional<Entry> next = update.apply(stored, begun.isPresent());
+                          return next.isEmpty() || next.equals(stored)
+                              ? CompletableFuture.completedFuture(stored)
+                              : write(id, found, next.get())
+                                  .commit()
+                                  .thenCompose(
+                                      outcome ->
+                                          outcome.held()
+                                              ? CompletableFuture.completedFuture(next)
+                                              : update(id, update));
+                        }));
+  }
+
+  /** As {@link #update}, for an entry that exists. */
+  CompletableFuture<Optional<Entry>> change(ComponentId id, UnaryOperator<Entry> change) {
+    return update(id, (stored, begun) -> stored.map(change));
+  }
+
+  /** Also writes {@code begun/}, which earlier releases read. Groups write their own record. */
+  private Transaction<String, byte[]> write(
+      ComponentId id, Optional<Versioned<Entry>> found, Entry next) {
+    String key = ENTRIES + id;
+    Transaction<String, byte[]> write = keys.transaction().evenIfFull();
+    found.ifPresentOrElse(
+        stored -> write.ifVersion(key, stored.version()), () -> write.ifAbsent(key));
+    if (next.phase() == Phase.ACTIVE && !id.kind().equals("group")) {
+      write.put(BEGUN + id, new byte[0]);
+    }
+    return write.put(key, CatalogCodec.ENTRY.encode(next));
+  }
+
+  /**
+   * Frees the name of a dropped component, unless one of {@code members} still has its files.
+   * Deletes the agreed values in {@code own}.
+   */
+  CompletableFuture<?> finishDrop(ComponentId id, Spec own, Collection<NodeId> members) {
+    return entries
+        .get(id.toString())
+        .thenCompose(
+            found -> {
+              Entry entry = found.orElseThrow().value();
+              if (entry.phase() != Phase.DROPPING
+                  || !Collections.disjoint(entry.holders(), members)) {
+                return CompletableFuture.allOf();
+              }
+              String name = ReleasedLayout.nameOf(id);
+              Transaction<String, byte[]> write =
+                  write(id, found, Entries.in(Phase.DROPPED, entry));
+              own.values().forEach(value -> write.delete("item/" + value));
+              // The Spring starter keeps placements under the directory of their store.
+              own.directories().forEach(directory -> write.delete("placement/" + directory));
+              return write
+                  .delete(BEGUN + name)
+                  .delete("first/" + name)
+                  .delete(JOBS + id)
+                  .commit()
+                  .thenRun(() -> {});
+            });
+  }
+
+  /** The components that have been ready on a node of any release. */
+  CompletableFuture<List<ComponentId>> begun() {
+    return keys.scanPrefix(BEGUN, MAX_ITEMS, Read.LINEARIZABLE)
+        .thenApply(
+            scan ->
+                scan.items().stream()
+                    .map(item -> ReleasedLayout.idOf(item.key().substring(BEGUN.length())))
+                    .filter(id -> !id.equals(Kinds.COORDINATION_GROUP))
+                    .toList());
+  }
+
+  /** Records that {@code node} declares its components. */
+  CompletableFuture<?> enrol(NodeId node) {
+    return levels
+        .get(node.value())
+        .thenCompose(
+            found ->
+                found.isPresent()
+                    ? CompletableFuture.allOf()
+                    : levels
+                        .transaction()
+                        .evenIfFull()
+                        .put(node.value(), 1L)
+                        .commit()
+                        .thenRun(() -> {}));
+  }
+
+  /** Those of {@code nodes} that have never run a release with a catalog. */
+  public CompletableFuture<List<NodeId>> unenrolled(Collection<NodeId> nodes) {
+    return scan(levels)
+        .thenApply(
+            scan ->
+                ListState.without(
+                    nodes, scan.items().stream().map(item -> NodeId.of(item.key())).toList()));
+  }
+
+  /** Stores a receipt that a component has given. */
+  CompletableFuture<?> record(Receipt receipt) {
+    return receipts.transaction().evenIfFull().put(keyOf(receipt), receipt).commit();
+  }
+
+  /** Stores a receipt that was inferred from reports, unless the component has given one. */
+  public CompletableFuture<?> recordIfAbsent(Receipt receipt) {
+    return receipts
+        .transaction()
+        .evenIfFull()
+        .ifAbsent(keyOf(receipt))
+        .put(keyOf(receipt), receipt)
+        .commit();
+  }
+
+  private static String keyOf(Receipt receipt) {
+    return receipt.node() + "/" + receipt.component();
+  }
+
+  /**
+   * Deletes the receipts of nodes that are listed again, and all records of nodes that were removed
+   * long ago.
+   */
+  public CompletableFuture<?> prune() {
+    return scan(receipts)
+        .thenCompose(
+            found ->
+                found.items().isEmpty()
+                    ? CompletableFuture.allOf()
+                    : list().thenCompose(state -> prune(found.items(), state)));
+  }
+
+  private CompletableFuture<Void> prune(List<Scan.Item<String, Receipt>> found, ListState state) {
+    List<NodeId> newestFirst =
+        found.stream()
+            .sorted(Comparator.comparingLong(item -> -item.version()))
+            .map(item -> item.value().node())
+            .distinct()
+            .toList();
+    List<NodeId> expired =
+        ListState.without(newestFirst, state.all()).stream().skip(MAX_REMOVED).toList();
+    List<Scan.Item<String, Receipt>> obsolete =
+        found.stream()
+            .filter(
+                item ->
+                    expired.contains(item.value().node())
+                        || state.wanted().nodes().contains(item.value().node()))
+            .toList();
+    return Futures.each(expired, this::expire)
+        .thenCompose(
+            done -> Futures.each(obsolete, item -> receipts.delete(item.key(), item.version())));
+  }
+
+  private CompletableFuture<?> expire(NodeId node) {
+    return entries()
+        .thenCompose(
+            all ->
+                Futures.each(
+                    all.keySet(),
+                    id -> change(id, entry -> Entries.released(entry, List.of(node)))))
+        .thenCompose(done -> levels.delete(node.value()));
+  }
+}

@@ -1,0 +1,245 @@
+package io.quorate.consensus.catalog;
+
+import io.quorate.consensus.raft.Configuration;
+import io.quorate.core.NodeId;
+import io.quorate.core.catalog.Catalog;
+import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.catalog.Spec;
+import io.quorate.core.cluster.ListedNode;
+import io.quorate.core.status.Judge;
+import io.quorate.core.status.Survey;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+
+/**
+ * Decides the steps that bring the components of a cluster to its list of nodes. Pure. The leader
+ * of the list's group performs the steps in order, and plans again after a failure, so every step
+ * is idempotent.
+ *
+ * <p>A replacement has two rounds. The successor joins first, since components may use each other
+ * on the predecessor. A dead predecessor leaves at once, because a component that has lost it
+ * already could not add it again.
+ */
+public final class Reconciler {
+  /** The name of the list's own group among the components; users cannot choose it. */
+  public static final String OWN = "";
+
+  /** Stands for the component in a stored {@link Hold}. */
+  public static final String CATALOG = "the catalog";
+
+  /**
+   * An operator may restart a leaving node to open a store on it, which must not count as its
+   * death.
+   */
+  private static final Duration RESTART = Duration.ofMinutes(2);
+
+  private static final int MIN_NODES = 3;
+
+  /** One step. */
+  public sealed interface Action {}
+
+  /** Writes and deletes keys of the list, unless the list or its progress has changed. */
+  public record Write(SortedMap<String, Listing> puts, List<String> deletes) implements Action {}
+
+  /**
+   * Transfers the leadership to one of {@code nodes}, which ends the plan. Does nothing if none can
+   * lead.
+   */
+  public record Transfer(SortedSet<NodeId> nodes) implements Action {}
+
+  /** Makes a component use {@code nodes}. */
+  public record Converge(String component, SortedSet<NodeId> nodes) implements Action {}
+
+  /** Stores the receipts that the components have not stored themselves. */
+  public record Certify(List<Receipt> receipts) implements Action {}
+
+  /** Publishes an obstacle, and ends the plan. */
+  public record Hold(String obstacle) implements Action {}
+
+  /**
+   * The facts that the leader has collected for a plan.
+   *
+   * @param able false if this node cannot change one of the groups
+   * @param components the components that some reachable node can change, in their order
+   * @param working the leaving nodes whose replica of the list's group works
+   * @param survey the reports of all nodes; needed only if nodes leave
+   */
+  public record Observations(
+      NodeId self,
+      boolean able,
+      List<String> components,
+      List<NodeId> working,
+      Survey survey,
+      SortedMap<NodeId, Duration> unreachable) {}
+
+  private Reconciler() {}
+
+  /**
+   * Corrects a list that does not describe its own group, whose configuration is at {@code index}.
+   */
+  public static Optional<Write> correction(ListState list, Configuration group, long index) {
+    SortedSet<NodeId> members = group.members();
+    long number = list.wanted().number();
+    boolean differs = !list.followed().nodes().equals(members);
+    SortedMap<String, Listing> puts = new TreeMap<>();
+    puts.put(Listing.LIST, Listing.of(number + 1, members));
+    if (Collections.disjoint(members, list.all())
+        || differs && list.version(Listing.FOUNDERS) > index) {
+      // There is no list yet, or the list comes from a backup with other members.
+      puts.put(Listing.FOLLOWED, Listing.of(number, members));
+      puts.put(Listing.FOUNDERS, Listing.of(1, group.voters()));
+      return Optional.of(new Write(puts, List.of()));
+    }
+    // The list must not undo a change of the members that was made without it.
+    return differs && !list.isChanging() && !group.isJoint()
+        ? Optional.of(new Write(puts, List.of()))
+        : Optional.empty();
+  }
+
+  /**
+   * The next node to remove because it has been unreachable for {@code limit}. An unreachable zone
+   * stays, because it may still accept local writes.
+   */
+  public static Optional<NodeId> eviction(
+      ListState list,
+      List<ListedNode> nodes,
+      SortedMap<NodeId, Duration> unreachable,
+      Duration limit) {
+    if (!list.leaving().isEmpty() || list.wanted().nodes().size() <= MIN_NODES) {
+      return Optional.empty();
+    }
+    return nodes.stream()
+        .filter(node -> list.wanted().nodes().contains(node.id()))
+        .filter(node -> unreachable.getOrDefault(node.id(), Duration.ZERO).compareTo(limit) >= 0)
+        .filter(
+            node ->
+                node.zone().isEmpty()
+                    || nodes.stream()
+                        .anyMatch(
+                            other ->
+                                other.zone().equals(node.zone())
+                                    && !unreachable.containsKey(other.id())))
+        .map(ListedNode::id)
+        .findFirst();
+  }
+
+  /** The steps of the next round. A node leaves the progress only after its receipts are stored. */
+  public static List<Action> plan(
+      ListState list, SortedMap<ComponentId, Catalog.Entry> entries, Observations seen) {
+    SortedSet<NodeId> nodes = new TreeSet<>(list.wanted().nodes());
+    if (!list.joining().isEmpty()) {
+      nodes.addAll(seen.working);
+    }
+    List<NodeId> departing = ListState.without(list.followed().nodes(), nodes);
+    Optional<String> obstacle = obstacle(list, entries, seen, departing);
+    if (obstacle.isPresent()) {
+      return List.of(new Hold(obstacle.get()));
+    }
+    List<Action> plan = new ArrayList<>();
+    // After a failure, this node could not repeat the change of a group that it has left.
+    if (!nodes.contains(seen.self) || !seen.able) {
+      plan.add(new Transfer(nodes));
+    }
+    List<String> order = new ArrayList<>(seen.components);
+    if (list.joining().isEmpty() && !departing.isEmpty()) {
+      Collections.reverse(order);
+    }
+    order.forEach(
+        component -> plan.add(new Converge(component, Collections.unmodifiableSortedSet(nodes))));
+    if (list.isChanging()) {
+      plan.add(new Certify(receipts(entries, seen, departing)));
+    }
+    progress(list, nodes, seen.components).ifPresent(plan::add);
+    return plan;
+  }
+
+  private static Optional<String> obstacle(
+      ListState list,
+      SortedMap<ComponentId, Catalog.Entry> entries,
+      Observations seen,
+      List<NodeId> departing) {
+    List<String> obstacles =
+        new ArrayList<>(
+            Judge.handoffObstacles(entries, seen.survey, departing, list.wanted().nodes()));
+    Listing problem = list.get(Listing.PROBLEM);
+    for (NodeId node : departing) {
+      if (!seen.survey.isSilent(node.value())) {
+        held(entries, node)
+            .filter(id -> !seen.components.contains(ReleasedLayout.nameOf(id)))
+            .forEach(id -> obstacles.add("no node can move " + id + " yet"));
+      } else if (problem.covers(list.wanted().number(), List.of(CATALOG))
+          && seen.unreachable.getOrDefault(node, RESTART).compareTo(RESTART) < 0) {
+        obstacles.add(node + " has not handed off its data, and may be restarting");
+      }
+    }
+    return obstacles.stream().findFirst();
+  }
+
+  private static Stream<ComponentId> held(
+      SortedMap<ComponentId, Catalog.Entry> entries, NodeId node) {
+    return entries.entrySet().stream()
+        .filter(each -> each.getValue().holdsData() && each.getValue().holders().contains(node))
+        .map(Map.Entry::getKey);
+  }
+
+  private static List<Receipt> receipts(
+      SortedMap<ComponentId, Catalog.Entry> entries, Observations seen, List<NodeId> departing) {
+    List<Receipt> receipts = new ArrayList<>();
+    for (NodeId node : departing) {
+      held(entries, node)
+          .forEach(
+              id ->
+                  receipts.add(
+                      new Receipt(node, id, loss(id, entries.get(id).spec(), seen, node))));
+    }
+    return receipts;
+  }
+
+  private static Optional<String> loss(ComponentId id, Spec spec, Observations seen, NodeId node) {
+    if (!seen.components.contains(ReleasedLayout.nameOf(id))) {
+      return Optional.of("no reachable node had it open");
+    } else if (spec.data() == Spec.Data.CONSENSUS) {
+      return Optional.empty();
+    }
+    return seen.survey.isSilent(node.value())
+        ? Optional.of("the node was unreachable")
+        : seen.survey.node(node.value()).part(id).flatMap(part -> part.status().failure());
+  }
+
+  private static Optional<Write> progress(
+      ListState list, SortedSet<NodeId> nodes, List<String> components) {
+    SortedMap<String, Listing> puts = new TreeMap<>();
+    if (!nodes.equals(list.wanted().nodes())) {
+      puts.put(Listing.FOLLOWED, Listing.of(list.followed().number(), nodes));
+      puts.put(Listing.SUCCESSORS, Listing.of(list.wanted().number(), list.joining()));
+      return Optional.of(new Write(puts, List.of(Listing.PROBLEM)));
+    }
+    SortedSet<String> names = new TreeSet<>(components);
+    if (!list.isChanging()) {
+      names.addAll(list.followed().components());
+    }
+    puts.put(Listing.FOLLOWED, list.wanted().withComponents(names));
+    return puts.containsValue(list.followed())
+        ? Optional.empty()
+        : Optional.of(new Write(puts, List.of(Listing.PROBLEM, Listing.SUCCESSORS)));
+  }
+
+  /**
+   * Returns whether the list has changed from {@code planned} to {@code now} in a way that undoes a
+   * step towards {@code nodes}.
+   */
+  public static boolean isUndone(ListState planned, ListState now, SortedSet<NodeId> nodes) {
+    SortedSet<NodeId> listed = now.wanted().nodes();
+    return !listed.containsAll(planned.wanted().nodes())
+        || ListState.without(planned.followed().nodes(), nodes).stream().anyMatch(listed::contains);
+  }
+}

@@ -1,0 +1,22 @@
+package io.quorate.consensus.cluster;
+
+import io.quorate.consensus.catalog.CatalogAgent;
+import io.quorate.consensus.catalog.NodeObserver;
+import io.quorate.consensus.coordination.Coordination;
+import io.quorate.core.Environment;
+import io.quorate.core.admin.Admin;
+import io.quorate.core.callback.Scope;
+
+/** The services that the parts of one {@link Cluster} share. */
+record ClusterContext(
+    Coordination coordination,
+    Scope scope,
+    Admin admin,
+    NodeObserver observer,
+    Founding founding,
+    NodeEntries nodes,
+    CatalogAgent catalog) {
+  Environment environment() {
+    return coordination.all().environment();
+  }
+}

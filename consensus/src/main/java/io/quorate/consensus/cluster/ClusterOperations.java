@@ -1,0 +1,172 @@
+package io.quorate.consensus.cluster;
+
+import io.quorate.consensus.catalog.CatalogRequests;
+import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
+import io.quorate.core.Text;
+import io.quorate.core.admin.Operable;
+import io.quorate.core.admin.Report;
+import io.quorate.core.catalog.Catalog;
+import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.catalog.Phase;
+import io.quorate.core.cluster.ListedNode;
+import io.quorate.core.identity.Identity;
+import io.quorate.core.status.Aspect;
+import io.quorate.core.status.Condition;
+import io.quorate.core.status.Detail;
+import io.quorate.core.status.Status;
+import io.quorate.core.status.StatusCodec;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * The status of a node as a part of its cluster, and the operators' actions on the catalog.
+ * Thread-safe.
+ */
+final class ClusterOperations implements Operable {
+  /** An election must not take all nodes out of service. */
+  private static final long LEADERLESS_NANOS = 6_000_000_000L;
+
+  /** Moving data can fill the links, and delay heartbeats for much longer. */
+  private static final long LEADERLESS_WHILE_MOVING_NANOS = 60_000_000_000L;
+
+  private static final long TICK_NANOS = 1_000_000_000L;
+
+  private final ClusterContext context;
+  private final OpenComponents components;
+  private final CatalogRequests requests;
+  private final SortedSet<NodeId> founders;
+  private final Identity identity;
+
+  /** The last time at which this node knew a leader of the coordination group. */
+  private volatile long ledNanos;
+
+  private volatile boolean closing;
+
+  ClusterOperations(
+      ClusterContext context,
+      OpenComponents components,
+      SortedSet<NodeId> founders,
+      Identity identity) {
+    this.context = context;
+    this.components = components;
+    this.founders = founders;
+    this.identity = identity;
+    this.requests =
+        new CatalogRequests(
+            context.catalog(), context.coordination().all(), context.observer(), context.scope());
+    this.ledNanos = context.scope().nowNanos();
+    context.scope().every(TICK_NANOS, this::noteLeader);
+  }
+
+  CatalogRequests requests() {
+    return requests;
+  }
+
+  void closing() {
+    closing = true;
+  }
+
+  private void noteLeader() {
+    if (context.coordination().node().status().leader().isPresent()) {
+      ledNanos = context.scope().nowNanos();
+    }
+  }
+
+  private Detail.Standing standing() {
+    noteLeader();
+    NodeId self = context.environment().self();
+    List<ListedNode> listed = context.nodes().latest();
+    if (closing) {
+      return Detail.Standing.CLOSING;
+    } else if (listed.isEmpty()) {
+      return Detail.Standing.JOINING;
+    } else if (!context.founding().members().contains(self)) {
+      return Detail.Standing.REMOVED;
+    } else if (listed.stream().noneMatch(node -> node.id().equals(self))) {
+      return Detail.Standing.LEAVING;
+    }
+    boolean moving =
+        context.catalog().latest().members().values().stream()
+            .map(Catalog.Member::state)
+            .anyMatch(
+                state ->
+                    state == Catalog.Member.State.JOINING || state == Catalog.Member.State.LEAVING);
+    return context.scope().nowNanos() - ledNanos
+            > (moving ? LEADERLESS_WHILE_MOVING_NANOS : LEADERLESS_NANOS)
+        ? Detail.Standing.CUT_OFF
+        : Detail.Standing.MEMBER;
+  }
+
+  @Override
+  public CompletableFuture<Report> report() {
+    List<Startup> startups = components.startups();
+    Map<ComponentId, String> awaited = new LinkedHashMap<>(components.refusals());
+    startups.stream()
+        .filter(Startup::isAwaited)
+        .forEach(each -> awaited.put(each.id(), each.reason()));
+    String reason =
+        closing
+            ? "the node is closing"
+            : awaited.entrySet().stream()
+                .findFirst()
+                .map(first -> first.getKey() + ": " + first.getValue())
+                .orElse("");
+    Detail detail =
+        new Detail.Cluster(
+            standing(),
+            Status.names(founders),
+            startups.stream().map(Startup::id).toList(),
+            List.copyOf(awaited.keySet()),
+            startups.stream().filter(Startup::isPending).map(Startup::id).toList(),
+            summary(context.catalog().latest()));
+    return CompletableFuture.completedFuture(
+        Report.from(
+            StatusCodec.encode(
+                Status.of(knownNodes(), detail)
+                    .with(Aspect.SERVING, Condition.of(reason.isEmpty(), reason)))));
+  }
+
+  /**
+   * Before the bootstrap, only the founders and a member that has called are known. Afterwards, the
+   * groups name the nodes.
+   */
+  private Collection<NodeId> knownNodes() {
+    SortedSet<NodeId> known = new TreeSet<>(founders);
+    identity.heardFrom().ifPresent(known::add);
+    return context.founding().hasLog() ? List.of() : known;
+  }
+
+  private static Catalog summary(Catalog catalog) {
+    SortedMap<NodeId, Catalog.Member> members = new TreeMap<>(catalog.members());
+    members.values().removeIf(member -> member.lost().isEmpty());
+    SortedMap<ComponentId, Catalog.Entry> entries = new TreeMap<>(catalog.entries());
+    entries.values().removeIf(entry -> entry.phase() == Phase.DROPPED);
+    return new Catalog(catalog.revision(), members, entries);
+  }
+
+  @Override
+  public CompletableFuture<Report> act(String action, Report arguments) {
+    return switch (action) {
+      case "catalog" ->
+          requests.list().thenApply(StatusCodec::encodeCatalog).thenApply(Report::from);
+      case "drop" -> {
+        ComponentId id = ComponentId.parse(arguments.text("entry"));
+        boolean force =
+            arguments.flag("evenIfOpen") && !id.equals(new ComponentId("group", Cluster.TOPICS));
+        yield requests
+            .drop(id, force, Duration.ofMillis(arguments.number("millis")))
+            .thenApply(done -> Report.EMPTY);
+      }
+      default -> throw new RefusedException("a cluster has no action " + Text.quote(action));
+    };
+  }
+}

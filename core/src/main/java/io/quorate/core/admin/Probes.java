@@ -1,0 +1,117 @@
+package io.quorate.core.admin;
+
+import io.quorate.core.NodeId;
+import io.quorate.core.Text;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.callback.Futures;
+import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.status.Judge;
+import io.quorate.core.status.NodeStatus;
+import io.quorate.core.status.StatusCodec;
+import io.quorate.core.status.Survey;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+
+/**
+ * Collects the reports for a node's probes, and asks the {@link Judge}. Each probe completes with
+ * its objection, if there is one. Thread-safe.
+ */
+final class Probes {
+  private static final String EXCLUDE = "exclude=";
+
+  private final NodeId self;
+  private final Components components;
+
+  /** Gathers the reports that a given node can reach. */
+  private final Function<NodeId, CompletableFuture<Survey>> surveys;
+
+  Probes(NodeId self, Components components, Function<NodeId, CompletableFuture<Survey>> surveys) {
+    this.self = self;
+    this.components = components;
+    this.surveys = surveys;
+  }
+
+  /** Parses a query such as {@code exclude=quorum,data}. Ignores other parameters. */
+  static Set<Judge.Check> excludedBy(String query) {
+    Set<Judge.Check> excluded = EnumSet.noneOf(Judge.Check.class);
+    for (String parameter : query.split("&", -1)) {
+      if (parameter.startsWith(EXCLUDE)) {
+        for (String name : parameter.substring(EXCLUDE.length()).split(",", -1)) {
+          excluded.add(
+              switch (name) {
+                case "data" -> Judge.Check.DATA;
+                case "quorum" -> Judge.Check.QUORUM;
+                default ->
+                    throw new IllegalArgumentException(
+                        "exclude must be data or quorum, was " + Text.quote(name));
+              });
+        }
+      }
+    }
+    return excluded;
+  }
+
+  private CompletableFuture<NodeStatus> own() {
+    return components.report().thenApply(report -> StatusCodec.node(report.toMap()));
+  }
+
+  CompletableFuture<Optional<String>> live() {
+    return own().thenApply(node -> first(Judge.stopped(node), " has stopped"));
+  }
+
+  CompletableFuture<Optional<String>> ready(Set<Judge.Check> excluded) {
+    return own()
+        .thenApply(
+            node -> {
+              Set<Judge.Check> checks = components.checks();
+              checks.removeAll(excluded);
+              List<ComponentId> unready = Judge.unready(node, checks);
+              if (unready.isEmpty()
+                  && checks.contains(Judge.Check.DATA)
+                  && node.membership().isPresent()) {
+                components.admit();
+              }
+              return first(unready, " is not ready");
+            });
+  }
+
+  private static Optional<String> first(List<ComponentId> ids, String predicate) {
+    return ids.stream().findFirst().map(id -> id.kind() + " " + id.name() + predicate);
+  }
+
+  CompletableFuture<Optional<String>> health() {
+    return surveys.apply(self).thenApply(survey -> Judge.unhealthy(survey, self.value()));
+  }
+
+  CompletableFuture<Optional<String>> canStop() {
+    return surveys
+        .apply(self)
+        .thenCompose(this::risks)
+        .thenApply(risks -> risks.stream().reduce((some, more) -> some + "\n" + more));
+  }
+
+  private CompletableFuture<List<String>> risks(Survey survey) {
+    List<String> risks = Judge.stopRisks(survey, self.value());
+    return !risks.isEmpty()
+        ? CompletableFuture.completedFuture(risks)
+        : Futures.values(
+                Judge.witnesses(survey, self.value()).stream().map(this::risksSeenBy).toList())
+            .thenApply(all -> all.stream().flatMap(List::stream).toList());
+  }
+
+  private CompletableFuture<List<String>> risksSeenBy(String witness) {
+    return surveys
+        .apply(NodeId.of(witness))
+        .thenApply(
+            survey ->
+                Judge.stopRisks(survey, self.value()).stream()
+                    .map(risk -> "Seen from " + witness + ": " + risk)
+                    .toList())
+        .exceptionally(
+            failure -> List.of(witness + " does not answer: " + Failures.reason(failure)));
+  }
+}

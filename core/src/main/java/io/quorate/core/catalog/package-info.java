@@ -1,0 +1,2 @@
+/** The agreed record of the nodes, stores and jobs of a cluster. */
+package io.quorate.core.catalog;

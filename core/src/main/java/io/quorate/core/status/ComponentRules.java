@@ -1,0 +1,185 @@
+package io.quorate.core.status;
+
+import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.catalog.Phase;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/** Finds foreign nodes, and components that some or all members do not serve in two surveys. */
+final class ComponentRules {
+  private final Survey before;
+  private final Survey now;
+  private final List<Finding> findings = new ArrayList<>();
+
+  ComponentRules(Survey before, Survey now) {
+    this.before = before;
+    this.now = now;
+  }
+
+  List<Finding> findings() {
+    checkForeign();
+    for (Gap gap : now.gaps()) {
+      // Groups have findings of their own, with more causes.
+      if (!gap.id().kind().equals("group")) {
+        checkUnopened(gap);
+      }
+    }
+    // A component is pending only after a wait, so one survey is enough.
+    now.components(part -> now.isPending(part.title())).forEach(this::checkPending);
+    now.unopened().stream().filter(before.unopened()::contains).forEach(this::noteUnopened);
+    now.up().stream()
+        .flatMap(node -> node.parts().stream())
+        .flatMap(part -> part.status().problems().stream())
+        .distinct()
+        .forEach(findings::add);
+    return findings;
+  }
+
+  private void noteUnopened(ComponentId id) {
+    Finding finding =
+        new Finding(
+            "The " + id.kind() + " " + id.name() + " is not open on any node that answers.",
+            "The catalog has it, but its data can be neither moved nor saved while it is closed.",
+            "Open it on all nodes.");
+    // An unreachable node may be using the component.
+    findings.add(
+        !now.silent().isEmpty()
+            ? finding
+            : new Finding(
+                    finding.problem(),
+                    finding.cause(),
+                    finding.remedy() + " If its data is no longer needed, delete it:")
+                .run("drop", id.toString()));
+  }
+
+  /** A component that has not begun has no members, so it leaves no gap. */
+  private void checkPending(List<Part> parts) {
+    Part first = parts.get(0);
+    if (now.gap(first.id()).unopened().isEmpty()) {
+      findings.add(
+          new Finding(
+              "The " + first.kind() + " " + first.name() + " has not begun.",
+              "Only "
+                  + Words.names(parts.stream().map(Part::node).sorted().toList())
+                  + " have opened it.",
+              "Open the same components on all nodes, or finish the update."));
+    }
+  }
+
+  /** The nodes that are not ready. Other findings give better causes, if there are any. */
+  List<Finding> unready() {
+    return now.up().stream().flatMap(node -> checkReady(node).stream()).toList();
+  }
+
+  private void checkForeign() {
+    SortedMap<String, List<String>> byCluster = new TreeMap<>();
+    now.foreign()
+        .forEach((node, id) -> byCluster.computeIfAbsent(id, first -> new ArrayList<>()).add(node));
+    byCluster.forEach(
+        (id, nodes) ->
+            findings.add(
+                new Finding(
+                    "Nodes of another cluster are refused: " + Words.names(nodes) + ".",
+                    "They belong to cluster "
+                        + id
+                        + ". They have its directories or former addresses of this one, or the"
+                        + " founders have begun a second cluster.",
+                    "Decide which cluster has the data. Stop the nodes of the other one, or start"
+                        + " them with their own or with empty directories.")));
+  }
+
+  private void checkUnopened(Gap gap) {
+    String component = gap.id().kind() + " " + gap.id().name();
+    List<String> nodes = new ArrayList<>(gap.unopened());
+    nodes.retainAll(before.gap(gap.id()).unopened());
+    if (!nodes.isEmpty()) {
+      findings.add(
+          new Finding(
+              "The " + component + " is not open on " + Words.names(nodes) + ".",
+              (gap.outage() ? "It has no quorum. " : "")
+                  + "The application does not open it on these members, or an update is adding it.",
+              "Open the same components on all nodes, or finish the update."));
+    }
+  }
+
+  /** Names a component that does not serve on {@code node}. */
+  private Optional<Finding> checkReady(NodeStatus node) {
+    // A node that was silent in the first survey was not ready either.
+    List<ComponentId> unready = new ArrayList<>(ProbeRules.notServing(node));
+    if (before.isUp(node.name())) {
+      unready.retainAll(ProbeRules.notServing(before.node(node.name())));
+    }
+    return node.parts().stream()
+        .filter(part -> unready.contains(part.id()))
+        // The cluster waits for the other components, so these have the better reasons.
+        .min(Comparator.comparing(part -> part.kind().equals("cluster")))
+        .map(ComponentRules::notReady);
+  }
+
+  private static Finding notReady(Part part) {
+    String reason = part.status().condition(Aspect.SERVING).message();
+    return new Finding(
+        "The " + part.kind() + " " + part.name() + " is not ready on " + part.node() + ".",
+        reason.isEmpty() ? "The node does not have all its data yet." : reason,
+        "Keep all nodes running, and wait. If this persists, read the log of " + part.node() + ".");
+  }
+
+  /** Risks that the cluster survives today, and that may be intended. */
+  List<String> warnings() {
+    Map<String, List<String>> groupsByZone = new TreeMap<>();
+    boolean spread = now.up().stream().map(NodeStatus::zone).distinct().count() > 1;
+    for (Group group : now.groups()) {
+      Map<String, Integer> voters = new TreeMap<>();
+      group
+          .voters()
+          .forEach(node -> voters.merge(now.node(node).zone().orElse(""), 1, Integer::sum));
+      voters.forEach(
+          (zone, count) -> {
+            if (spread && !zone.isEmpty() && 2 * count >= group.voters().size()) {
+              groupsByZone.computeIfAbsent(zone, first -> new ArrayList<>()).add(group.name());
+            }
+          });
+    }
+    List<String> warnings = new ArrayList<>(openAccess());
+    now.entries()
+        .forEach(
+            (id, entry) -> {
+              if (entry.phase() == Phase.DROPPING) {
+                warnings.add(
+                    id
+                        + " is dropped, but still has files on "
+                        + Words.names(entry.holders())
+                        + ".");
+              }
+            });
+    groupsByZone.entrySet().stream()
+        .map(
+            each ->
+                "Without zone "
+                    + each.getKey()
+                    + ", there would be no majority for "
+                    + Words.names(each.getValue())
+                    + ". Use three zones with equally many nodes.")
+        .forEach(warnings::add);
+    return warnings;
+  }
+
+  private List<String> openAccess() {
+    List<String> open =
+        now.up().stream()
+            .filter(node -> node.host().orElseThrow().unrestricted())
+            .map(NodeStatus::name)
+            .toList();
+    return open.isEmpty()
+        ? List.of()
+        : List.of(
+            "Every admitted peer may read and write all data on "
+                + Words.names(open)
+                + ", and may add itself as a node. A file of rights limits that.");
+  }
+}

@@ -1,0 +1,35 @@
+package io.quorate.core.status;
+
+/**
+ * The answer to one {@link Aspect}.
+ *
+ * @param reason for programs
+ * @param message for people; may be empty
+ */
+public record Condition(Truth value, Reason reason, String message) {
+  static final Condition NOT_STATED = new Condition(Truth.UNKNOWN, Reason.NOT_STATED, "");
+
+  /** A missing answer is neither true nor false. */
+  public enum Truth {
+    TRUE,
+    FALSE,
+    UNKNOWN
+  }
+
+  /** The origin of an answer. */
+  public enum Reason {
+    /** The component has given this answer. */
+    REPORTED,
+    /** The component is still reading its files, or waiting for the cluster. */
+    OPENING,
+    /** The component's report has failed or timed out. */
+    NO_REPORT,
+    /** The component's report does not cover the aspect. */
+    NOT_STATED
+  }
+
+  /** An answer that a component has given. */
+  public static Condition of(boolean value, String message) {
+    return new Condition(value ? Truth.TRUE : Truth.FALSE, Reason.REPORTED, message);
+  }
+}

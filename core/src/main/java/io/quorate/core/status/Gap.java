@@ -1,0 +1,64 @@
+package io.quorate.core.status;
+
+import io.quorate.core.catalog.ComponentId;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * A component, and those of its members that do not serve it.
+ *
+ * @param outage true if too few members are left for any quorum
+ * @param pending true if the component is new, and no node has served it yet
+ */
+public record Gap(
+    ComponentId id,
+    List<String> silent,
+    List<String> unopened,
+    List<String> unready,
+    boolean outage,
+    boolean pending) {
+  /** Compares the members that most {@code parts} name with the reports of these members. */
+  static Optional<Gap> of(Survey survey, List<Part> parts) {
+    ComponentId id = parts.get(0).id();
+    Status known = mostCommon(parts);
+    List<String> silent = new ArrayList<>();
+    List<String> unopened = new ArrayList<>();
+    List<String> unready = new ArrayList<>();
+    for (String member : known.members()) {
+      Optional<Part> own = parts.stream().filter(part -> part.node().equals(member)).findFirst();
+      if (own.isPresent()) {
+        if (!own.get().status().isReady()) {
+          unready.add(member);
+        }
+      } else if (!survey.isOlder(member)) {
+        (survey.isUp(member) ? unopened : silent).add(member);
+      }
+    }
+    int missing = silent.size() + unopened.size() + unready.size();
+    boolean outage =
+        known.spare().filter(spare -> known.members().size() - missing <= spare).isPresent();
+    return missing == 0 || !known.conditions().containsKey(Aspect.SERVING)
+        ? Optional.empty()
+        : Optional.of(
+            new Gap(id, silent, unopened, unready, outage, survey.isPending(id.toString())));
+  }
+
+  /** A node that has left may name former members. */
+  private static Status mostCommon(List<Part> parts) {
+    Map<List<String>, Integer> counts = new LinkedHashMap<>();
+    Status best = parts.get(0).status();
+    int most = 0;
+    for (Part part : parts) {
+      List<String> members = part.status().members();
+      int count = members.isEmpty() ? 0 : counts.merge(members, 1, Integer::sum);
+      if (count > most) {
+        most = count;
+        best = part.status();
+      }
+    }
+    return best;
+  }
+}

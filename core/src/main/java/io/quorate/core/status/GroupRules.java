@@ -1,0 +1,228 @@
+package io.quorate.core.status;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/** Finds the problems of Raft groups that show in two surveys, some seconds apart. */
+final class GroupRules {
+  /** Stands for the names of the groups, so that equal findings can be merged. */
+  private static final String GROUPS = "{groups}";
+
+  private final Survey before;
+  private final Survey now;
+  private final Map<Finding, List<String>> found = new LinkedHashMap<>();
+
+  /** The groups without a majority, by the node that has the most of their logs. */
+  private final Map<String, List<Group>> lost = new TreeMap<>();
+
+  GroupRules(Survey before, Survey now) {
+    this.before = before;
+    this.now = now;
+  }
+
+  List<Finding> findings() {
+    for (Group group : now.groups()) {
+      before.group(group.name()).ifPresent(earlier -> check(earlier, group));
+    }
+    now.ofKind("sharded").forEach(parts -> checkShards(parts.get(0)));
+    List<Finding> findings = new ArrayList<>();
+    lost.forEach((survivor, groups) -> findings.add(majorityLost(survivor, groups)));
+    found.forEach(
+        (finding, groups) ->
+            findings.add(
+                new Finding(
+                    finding.problem().replace(GROUPS, Words.names(groups)),
+                    finding.cause(),
+                    finding.remedy(),
+                    finding.command())));
+    return findings;
+  }
+
+  private void add(String group, Finding finding) {
+    found.computeIfAbsent(finding, first -> new ArrayList<>()).add(group);
+  }
+
+  private void check(Group earlier, Group group) {
+    for (Part replica : group.replicas()) {
+      if (replica.status().failure().isPresent()) {
+        add(group.name(), stopped(group, replica));
+      } else if (Group.hangs(replica)) {
+        add(
+            group.name(),
+            new Finding(
+                replica.node() + " stores no writes of " + GROUPS + ".",
+                "Its disk has not answered for seconds, or is full.",
+                "Check the disk of " + replica.node() + ", or replace the node."));
+      }
+    }
+    if (!group.hasLog()) {
+      if (now.storeOf(group).isEmpty() && !isStopped(group)) {
+        add(group.name(), notBegun());
+      }
+    } else if (!group.hasQuorum() && !earlier.hasQuorum()) {
+      lost.computeIfAbsent(survivorOf(group), first -> new ArrayList<>()).add(group);
+    } else if (group.leaderName().isEmpty() && earlier.leaderName().isEmpty()) {
+      add(group.name(), leaderless(group));
+    } else if (leaders(group) > 1 && leaders(earlier) > 1) {
+      add(
+          group.name(),
+          new Finding(
+              "Two nodes lead " + GROUPS + ".",
+              "Nodes with directories from before a recovery form a second cluster.",
+              "Stop these nodes, and start them with empty directories."));
+    } else {
+      group.members().stream().filter(now::isUp).forEach(node -> check(earlier, group, node));
+    }
+  }
+
+  private static boolean isStopped(Group group) {
+    return group.replicas().stream().allMatch(part -> part.status().failure().isPresent());
+  }
+
+  private static long leaders(Group group) {
+    return group.replicas().stream().filter(part -> part.replica().leads()).count();
+  }
+
+  /** Among equal logs the first name wins, so that one command covers many groups. */
+  private static String survivorOf(Group group) {
+    Detail.Replica newest = group.newest().replica();
+    return group.replicas().stream()
+        .filter(part -> part.replica().lastTerm() == newest.lastTerm())
+        .filter(part -> part.replica().lastIndex() == newest.lastIndex())
+        .map(Part::node)
+        .min(String::compareTo)
+        .orElseThrow();
+  }
+
+  private void check(Group earlier, Group group, String node) {
+    Optional<Part> replica = group.on(node);
+    if (replica.isEmpty()) {
+      if (before.isUp(node) && earlier.on(node).isEmpty()) {
+        add(
+            group.name(),
+            new Finding(
+                node + " has not opened " + GROUPS + ".",
+                "It is a member, but its application does not use these groups, or is starting.",
+                "Open the same components on all nodes."));
+      }
+      return;
+    }
+    Detail.Replica report = replica.get().replica();
+    Optional<Part> former = earlier.on(node);
+    if (report.driver().isEmpty()
+        || !replica.get().status().is(Aspect.RUNNING)
+        || former.isEmpty()) {
+      return;
+    }
+    if (report.obstacle().isPresent()) {
+      add(
+          group.name(),
+          new Finding(
+              node + " cannot lead " + GROUPS + ".",
+              report.obstacle().get(),
+              "Check the disk of " + node + ": free space, delete data, or replace the node."));
+    } else if (report.appliedIndex() < earlier.commitIndex()
+        || isCutOff(report) && isCutOff(former.get().replica())) {
+      add(group.name(), behind(former.get(), replica.get()));
+    }
+  }
+
+  private static boolean isCutOff(Detail.Replica replica) {
+    return replica.driver().isPresent() && replica.leader().isEmpty();
+  }
+
+  private static Finding behind(Part earlier, Part replica) {
+    String node = replica.node();
+    String problem = node + " is behind in " + GROUPS + ".";
+    if (replica.replica().leader().isEmpty()) {
+      return new Finding(
+          problem, "It does not hear the leader.", "Repair the links of " + node + ".");
+    }
+    return replica.replica().appliedIndex() > earlier.replica().appliedIndex()
+        ? new Finding(
+            problem,
+            "It is catching up, or is slower than the writes.",
+            "If this persists, check its disk, its links and its CPU.")
+        : new Finding(
+            problem,
+            "It applies nothing: it receives a snapshot, or its disk, link or state machine hangs.",
+            "If this persists, take a thread dump of " + node + ", and restart it.");
+  }
+
+  private static Finding stopped(Group group, Part replica) {
+    return new Finding(
+        replica.node() + " has stopped in " + GROUPS + ".",
+        replica.status().failure().orElseThrow().replaceFirst("^\\Q" + group.name() + "\\E: ", ""),
+        "Restart " + replica.node() + ". If its disk is broken, start it with an empty directory.");
+  }
+
+  private Finding notBegun() {
+    List<String> silent = now.silent();
+    return silent.isEmpty()
+        ? new Finding(
+            "No node has data of " + GROUPS + ".",
+            "Too few nodes have opened these groups, or the nodes name different founders.",
+            "Run all nodes with the same components and founders.")
+        : new Finding(
+            "No node that answers has data of " + GROUPS + ".",
+            "A new cluster begins once its founders run, and an existing one needs its disks.",
+            "Start " + Words.names(silent) + ".");
+  }
+
+  private static Finding leaderless(Group group) {
+    return new Finding(
+        "There is no leader for " + GROUPS + ".",
+        group.replicas().stream()
+            .filter(part -> part.replica().obstacle().isPresent())
+            .map(part -> "On " + part.node() + ", " + part.replica().obstacle().orElseThrow())
+            .findFirst()
+            .orElse("A majority runs, but its nodes do not hear each other in time."),
+        "Check the disks of the voters, and the links between them.");
+  }
+
+  private Finding majorityLost(String survivor, List<Group> groups) {
+    List<String> missing =
+        groups.stream().flatMap(group -> group.missing().stream()).distinct().sorted().toList();
+    List<String> names = groups.stream().map(Group::name).toList();
+    List<String> command = new ArrayList<>(List.of("recover", now.directoryOf(survivor)));
+    boolean all =
+        now.groups().stream()
+            .filter(group -> group.on(survivor).isPresent() && group.hasLog())
+            .allMatch(groups::contains);
+    if (!all) {
+      command.addAll(List.of("--group", String.join(",", names)));
+    }
+    return new Finding(
+            "There is no majority for " + Words.names(names) + ".",
+            "These voters are silent, have stopped or have lost their data: "
+                + Words.names(missing)
+                + ".",
+            "Start them with their directories. Only if these are lost for good: stop "
+                + survivor
+                + ", run this on its machine, and start it again. Recent writes may be lost.")
+        .run(command.toArray(String[]::new));
+  }
+
+  private void checkShards(Part store) {
+    for (int shard = 0;
+        shard < store.detail(Detail.Shards.class).map(Detail.Shards::shards).orElse(0L);
+        shard++) {
+      String name = store.name() + "." + shard;
+      if (now.group(name).filter(Group::hasLog).isEmpty()
+          && before.group(name).filter(Group::hasLog).isEmpty()
+          && now.older().isEmpty()) {
+        add(
+            name,
+            new Finding(
+                "No node that answers has the shards " + GROUPS + ".",
+                "All their replicas are silent, or have lost their data.",
+                "Start these nodes with their directories, or restore a backup into a new"
+                    + " cluster."));
+      }
+    }
+  }
+}

@@ -1,0 +1,87 @@
+package io.quorate.core.status;
+
+import io.quorate.core.catalog.ComponentId;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+
+/**
+ * The state of one node, or the reason why it is unknown.
+ *
+ * @param reason the failure of the request; empty if the node is up
+ * @param host empty unless the node is up
+ * @param fields the whole report, for output as JSON
+ */
+public record NodeStatus(
+    String name,
+    State state,
+    String reason,
+    Optional<Host> host,
+    List<Part> parts,
+    Map<String, Object> fields) {
+  /** The outcome of a request for a node's report. */
+  public enum State {
+    UP,
+    /** The node is unreachable. */
+    SILENT,
+    /** The node answers, but runs e35e56a9 or an earlier release, which makes no reports. */
+    OLDER
+  }
+
+  /**
+   * The facts about a node's process and machine.
+   *
+   * @param cluster the agreed id of the node's cluster
+   * @param foreign the cluster of each node that this node has lately refused
+   * @param missedHandoffs the removed nodes that may still have the only copy of some writes
+   * @param unrestricted true if peers on other machines need no grants
+   * @param hasRights false for 4aa5a810, which has neither access control nor cluster ids
+   */
+  public record Host(
+      Optional<String> address,
+      Optional<String> zone,
+      Optional<String> cluster,
+      Optional<String> release,
+      Optional<Long> wallMillis,
+      Optional<Long> certificateExpiryMillis,
+      Optional<Long> usableBytes,
+      SortedMap<String, String> foreign,
+      List<String> missedHandoffs,
+      boolean unrestricted,
+      boolean hasRights) {}
+
+  public boolean isUp() {
+    return state == State.UP;
+  }
+
+  public Optional<String> address() {
+    return host.flatMap(Host::address);
+  }
+
+  public Optional<String> zone() {
+    return host.flatMap(Host::zone);
+  }
+
+  public Optional<String> cluster() {
+    return host.flatMap(Host::cluster);
+  }
+
+  public Optional<Part> part(ComponentId id) {
+    return parts.stream().filter(part -> part.id().equals(id)).findFirst();
+  }
+
+  /** Empty for a node without a {@code Cluster}, or without a report of it. */
+  public Optional<Detail.Cluster> membership() {
+    return part(Kinds.CLUSTER).flatMap(part -> part.detail(Detail.Cluster.class));
+  }
+
+  /**
+   * Returns whether the node has opened {@code id}. An older node is assumed to open everything.
+   */
+  public boolean hasOpened(ComponentId id) {
+    return state == State.OLDER
+        || part(id).isPresent()
+        || membership().filter(cluster -> cluster.opened().contains(id)).isPresent();
+  }
+}

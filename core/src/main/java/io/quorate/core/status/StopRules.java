@@ -1,0 +1,139 @@
+package io.quorate.core.status;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** Finds the data that would lose its quorum if {@code node} stopped. */
+record StopRules(String node) {
+  private static final int MAX_WITNESSES = 6;
+
+  List<String> risks(Survey survey) {
+    List<String> reasons = new ArrayList<>(groupsAtRisk(survey));
+    for (List<Part> parts : survey.components(part -> !part.kind().equals("group"))) {
+      String kind = parts.get(0).kind();
+      if (matters(survey, parts) && kind.equals("quorum")) {
+        addKeysAtRisk(survey, parts, reasons);
+      } else if (matters(survey, parts) && !List.of("cluster", "sharded").contains(kind)) {
+        addCopiesAtRisk(survey, parts.get(0), reasons);
+      }
+    }
+    addUnknown(survey, reasons);
+    return reasons;
+  }
+
+  /** A component loses nothing with a node that has not opened it, or before it has begun. */
+  private boolean matters(Survey survey, List<Part> parts) {
+    return !survey.isPending(parts.get(0).title())
+        && (!survey.isUp(node) || parts.stream().anyMatch(part -> part.node().equals(node)));
+  }
+
+  /** A member that is still fetching its data may need the copy on this node. */
+  private void addCopiesAtRisk(Survey survey, Part component, List<String> reasons) {
+    List<String> unready = survey.gap(component.id()).unready();
+    if (!unready.isEmpty() && !unready.contains(node) && survey.isUp(node)) {
+      reasons.add(
+          "The "
+              + component.kind()
+              + " "
+              + component.name()
+              + " is not ready on "
+              + Words.names(unready)
+              + ".");
+    }
+  }
+
+  /** Data that cannot be examined may be at risk. */
+  private void addUnknown(Survey survey, List<String> reasons) {
+    if (survey.isEmpty()) {
+      reasons.add("No node has opened a component yet.");
+    }
+    List<String> late =
+        survey.components(part -> List.of("group", "quorum").contains(part.kind())).stream()
+            .flatMap(List::stream)
+            .filter(part -> part.status().unreported().isPresent())
+            .map(Part::node)
+            .distinct()
+            .toList();
+    if (!late.isEmpty()) {
+      reasons.add("The reports of " + Words.names(late) + " are incomplete; try again.");
+    }
+    List<String> silent = survey.silent().stream().filter(other -> !other.equals(node)).toList();
+    if (survey.isOlder(node) && !silent.isEmpty()) {
+      reasons.add(
+          node + " runs an older release, and may share data with " + Words.names(silent) + ".");
+    }
+  }
+
+  private List<String> groupsAtRisk(Survey survey) {
+    Map<String, List<String>> byCause = new TreeMap<>();
+    for (Group group : survey.groups()) {
+      boolean votes =
+          group.voters().contains(node) || group.newest().replica().outgoing().contains(node);
+      if (votes && matters(survey, group.replicas()) && !group.hasQuorumWithout(node)) {
+        List<String> others = group.missing().stream().filter(each -> !each.equals(node)).toList();
+        String cause =
+            others.isEmpty()
+                ? "there are only " + Words.count(group.voters().size(), "voter")
+                : Words.names(others) + " cannot vote";
+        byCause.computeIfAbsent(cause, first -> new ArrayList<>()).add(group.name());
+      }
+    }
+    return byCause.entrySet().stream()
+        .map(
+            each ->
+                Words.names(each.getValue()) + " would have no majority: " + each.getKey() + ".")
+        .toList();
+  }
+
+  private void addKeysAtRisk(Survey survey, List<Part> parts, List<String> reasons) {
+    // A replica that is still opening knows no placement.
+    List<Part> placed = parts.stream().filter(part -> part.status().spare().isPresent()).toList();
+    if (placed.isEmpty()) {
+      return;
+    }
+    Status store = placed.get(0).status();
+    // A node without a report may share keys with any member.
+    List<String> partners =
+        placed.stream()
+            .filter(part -> part.node().equals(node))
+            .findFirst()
+            .flatMap(own -> own.detail(Detail.Quorum.class))
+            .map(Detail.Quorum::partners)
+            .orElse(store.members());
+    List<String> down =
+        partners.stream()
+            .filter(partner -> !partner.equals(node) && !survey.isOlder(partner))
+            .filter(partner -> parts.stream().noneMatch(part -> serves(part, partner)))
+            .toList();
+    if (store.members().contains(node) && down.size() >= store.spare().orElseThrow()) {
+      reasons.add(
+          "Keys of "
+              + parts.get(0).name()
+              + " would have no quorum: "
+              + (down.isEmpty()
+                  ? "they have too few replicas"
+                  : Words.names(down) + " cannot serve")
+              + ".");
+    }
+  }
+
+  private static boolean serves(Part part, String node) {
+    return part.node().equals(node)
+        && part.status().is(Aspect.RUNNING)
+        && part.status().is(Aspect.CAUGHT_UP)
+        && part.status().is(Aspect.WRITABLE);
+  }
+
+  /** Some voters that stay. They must reach each other, which no other node can tell. */
+  List<String> witnesses(Survey survey) {
+    return survey.groups().stream()
+        .filter(group -> group.voters().contains(node))
+        .flatMap(group -> group.voters().stream())
+        .filter(other -> !other.equals(node) && survey.isUp(other))
+        .distinct()
+        .limit(MAX_WITNESSES)
+        .toList();
+  }
+}
