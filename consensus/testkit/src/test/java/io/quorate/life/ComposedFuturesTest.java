@@ -13,7 +13,10 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
+import io.quorate.replication.quorum.QuorumStore;
 import java.time.Duration;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
@@ -159,6 +162,7 @@ class ComposedFuturesTest {
   @Test
   @Tag("slow")
   void a_node_works_while_all_its_callback_threads_are_blocked() throws Exception {
+    var prices = cluster.open(each -> QuorumStore.open(each, "prices", Codec.STRING, OWN)).get(0);
     CountDownLatch blocked = new CountDownLatch(1_024);
     CompletableFuture<Void> end = new CompletableFuture<>();
     for (int i = 0; i < 1_024; i++) {
@@ -175,6 +179,8 @@ class ComposedFuturesTest {
       var held =
           within(node.coordination().lock("short", Duration.ofSeconds(3)).tryAcquire())
               .orElseThrow();
+      within(prices.putAll(Map.of("mug", "3")));
+      assertThat(within(prices.getAll(List.of("mug"))).get("mug").value()).contains("3");
       within(store.put("a", "b"));
       assertThat(within(store.get("a"))).isPresent();
       assertThat(within(node.coordination().counter("placed").add(1))).isEqualTo(1);

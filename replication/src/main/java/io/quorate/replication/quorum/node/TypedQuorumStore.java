@@ -269,13 +269,16 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     Map<K, Versioned<V>> found = Collections.synchronizedMap(new LinkedHashMap<>());
     required("keys", keys).forEach(key -> found.put(key, Versioned.absent()));
     BulkPace pace = pace(options.timeout());
-    return Bulk.each(
-            new ArrayList<>(found.keySet()).iterator(),
-            pace,
-            (K key) ->
-                pace.read(size -> get(values.keyOf(key), options, true, size))
-                    .thenAccept(its -> found.put(key, its)))
-        .thenApply(read -> found);
+    return Reply.ofSteps(
+        environment,
+        () ->
+            Bulk.each(
+                    new ArrayList<>(found.keySet()).iterator(),
+                    pace,
+                    (K key) ->
+                        pace.read(size -> get(values.keyOf(key), options, true, size))
+                            .thenAccept(its -> found.put(key, its)))
+                .thenApply(read -> found));
   }
 
   @Override
@@ -291,14 +294,17 @@ public final class TypedQuorumStore<K, V> implements QuorumStore<K, V> {
     required("entries", entries)
         .forEach((key, value) -> copy.add(new SimpleImmutableEntry<>(key, value)));
     BulkPace pace = pace(options.timeout());
-    return Bulk.write(
-        copy.iterator(),
-        pace,
-        (Map.Entry<K, V> entry) -> {
-          Key key = values.keyOf(entry.getKey());
-          byte[] bytes = values.bytesOf(entry.getValue());
-          return pace.write(bytes.length, () -> put(key, bytes, options, true));
-        });
+    return Reply.ofSteps(
+        environment,
+        () ->
+            Bulk.write(
+                copy.iterator(),
+                pace,
+                (Map.Entry<K, V> entry) -> {
+                  Key key = values.keyOf(entry.getKey());
+                  byte[] bytes = values.bytesOf(entry.getValue());
+                  return pace.write(bytes.length, () -> put(key, bytes, options, true));
+                }));
   }
 
   private BulkPace pace(Duration timeout) {
