@@ -6,6 +6,10 @@ import java.util.Locale;
 
 /** A table of {@link SpeedTable}. The first product is compared with each of the others. */
 enum Subject {
+  PROCESSES("Cluster with TLS, three processes", "cluster", "jgroups-raft"),
+  LEADER("Cluster with TLS, leader", "cluster-leader", "one-group"),
+  FOLLOWER("Cluster with TLS, follower", "cluster-follower", "one-group"),
+  CLUSTER_SHARDS("Cluster with TLS, shards", "cluster-sharded", "cluster-store"),
   SINGLE("Raft", "quorate", "jgroups-raft", "sofa-jraft", "bare"),
   RAFT("Raft", "quorate", "jgroups-raft", "sofa-jraft"),
   BIG("Raft", "quorate", "bare-stream"),
@@ -18,7 +22,9 @@ enum Subject {
   YCSB_CONSISTENT("ConsistentStore", "consistent", "etcd"),
   YCSB_QUORUM("QuorumStore", "quorum", "hazelcast"),
   STORE("QuorumStore", "forced", "hazelcast"),
-  TOPICS("Topic", "quorate", "kafka", "hazelcast");
+  TOPICS("Topic, defaults", "quorate", "kafka", "hazelcast"),
+  TOPICS_TUNED("Topic, tuned", "quorate-tuned", "kafka-tuned"),
+  CREDITS("Topic, default credits", "quorate", "quorate-tuned");
 
   final String title;
   final List<String> products;
@@ -41,11 +47,12 @@ enum Subject {
     switch (this) {
       case SINGLE -> add(rows, SpeedRow.What.PUT, 100, 1);
       case RAFT -> {
-        add(rows, SpeedRow.What.PUT, 100, 64, 1024);
+        add(rows, SpeedRow.What.PUT, 100, 64, 256, 1024);
         add(rows, SpeedRow.What.PUT, 1024, 64, 1024);
       }
       case BIG -> add(rows, SpeedRow.What.PUT, 100 << 10, 64);
-      case YOUNG -> add(rows, SpeedRow.What.PUT, 100, 256);
+      case LEADER, FOLLOWER -> add(rows, SpeedRow.What.PUT, 100, 64);
+      case YOUNG, PROCESSES, CLUSTER_SHARDS -> add(rows, SpeedRow.What.PUT, 100, 256);
       case READS -> add(rows, SpeedRow.What.READ, 100, 256);
       case SHARDS -> add(rows, SpeedRow.What.PUT, 100, 64, 1024);
       case LARGE_HEAP, LARGE_DISK -> add(rows, SpeedRow.What.PUT, 200, 256);
@@ -60,7 +67,7 @@ enum Subject {
         add(rows, SpeedRow.What.WRITE, 100, 256);
         add(rows, SpeedRow.What.MIXED, 100, 256);
       }
-      case TOPICS -> {
+      case TOPICS, TOPICS_TUNED, CREDITS -> {
         for (int bytes : new int[] {100, 1024, 16 << 10}) {
           add(rows, SpeedRow.What.PUBLISH, bytes, 4096);
         }
@@ -82,9 +89,9 @@ enum Subject {
     return switch (this) {
       case YCSB_CONSISTENT, YCSB_QUORUM -> product.equals("etcd") ? 8 : 18;
       case SINGLE -> product.equals("bare") ? 4 : 15;
-      case SHARDS -> 12;
+      case SHARDS, LEADER, FOLLOWER, CLUSTER_SHARDS -> 12;
       case DISK -> 4;
-      case YOUNG -> 0;
+      case YOUNG, PROCESSES -> 0;
       default -> 8;
     };
   }

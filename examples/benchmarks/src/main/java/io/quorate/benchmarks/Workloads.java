@@ -33,9 +33,11 @@ final class Workloads {
     byte[] value = subject.rows().get(0).value();
     long keys = product.equals(subject.products.get(0)) ? MANY_KEYS : FEW_KEYS;
     return switch (subject) {
-      case SINGLE, RAFT, SHARDS -> raft(Products.all().get(product).start(directory), FEW_KEYS);
+      case SINGLE, RAFT, SHARDS, LEADER, FOLLOWER, CLUSTER_SHARDS ->
+          raft(Products.all().get(product).start(directory), FEW_KEYS);
       case BIG -> raft(Products.all().get(product).start(directory), BIG_KEYS);
-      case YOUNG -> new YoungMembers(product, directory);
+      case YOUNG -> new YoungMembers(product, directory, 8);
+      case PROCESSES -> new YoungMembers(product, directory, 40);
       case READS -> filled(product, directory, FEW_KEYS, value);
       case LARGE_HEAP -> filled("quorate", directory, keys, value);
       case LARGE_DISK -> filled("quorate-disk", directory, keys, value);
@@ -45,7 +47,7 @@ final class Workloads {
               : DiskReads.quorate(directory, value);
       case YCSB_CONSISTENT, YCSB_QUORUM -> Ycsb.on(RemoteMap.start(product, directory), value);
       case STORE -> store(Comparison.start(product, directory));
-      case TOPICS -> topic(TopicPeer.start(product, directory));
+      case TOPICS, TOPICS_TUNED, CREDITS -> topic(TopicPeer.start(product, directory));
     };
   }
 

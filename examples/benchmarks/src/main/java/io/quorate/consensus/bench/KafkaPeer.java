@@ -19,7 +19,10 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /** One Kafka broker (KRaft) in a JVM of its own, acks=all, three consumers; it does not fsync. */
 final class KafkaPeer implements TopicPeer {
-  private static final String TOPIC = "bench";
+  /** Batches as large as the broker accepts, no wait for more, and room for all in flight. */
+static final Map<String, Object> TUNED = Map.of("batch.size", 1_000_000, "linger.ms", 0, "buffer.memory", 128L << 20);
+
+private static final String TOPIC = "bench";
 
   private final Process broker;
   private final KafkaProducer<byte[], byte[]> producer;
@@ -27,7 +30,7 @@ final class KafkaPeer implements TopicPeer {
   private final AtomicLong assigned = new AtomicLong();
   private volatile boolean closed;
 
-  KafkaPeer(String jars, Path directory) throws Exception {
+  KafkaPeer(String jars, Path directory, Map<String, Object> tuning) throws Exception {
     int port = Servers.freePort();
     int controller = Servers.freePort();
     Path data = directory.resolve("data");
@@ -63,10 +66,9 @@ final class KafkaPeer implements TopicPeer {
         .waitFor();
     broker = java(directory, classPath, "kafka.Kafka", config.toString());
     Map<String, Object> common = Map.of("bootstrap.servers", "127.0.0.1:" + port);
-    // With the default linger of 5 ms, a closed loop would measure little but that wait.
     producer =
         new KafkaProducer<>(
-            with(common, Map.of("acks", "all", "linger.ms", 0, "max.block.ms", 60_000)),
+            with(common, tuning),
             new ByteArraySerializer(),
             new ByteArraySerializer());
     producer.send(new ProducerRecord<>(TOPIC, new byte[1])).get(60, TimeUnit.SECONDS);

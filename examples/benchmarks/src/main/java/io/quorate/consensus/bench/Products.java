@@ -22,6 +22,11 @@ public final class Products {
     products.put("quorate-disk", at -> new QuoratePeer(at, true, 1, true));
     products.put("one-group", products.get("quorate"));
     products.put("sharded", ShardedPeer::new);
+    products.put("cluster-leader", at -> new ClusterPeer(at, 3, ClusterPeer.Route.LEADER));
+    products.put("cluster-follower", at -> new ClusterPeer(at, 3, ClusterPeer.Route.FOLLOWER));
+    products.put("cluster-store", at -> new ClusterPeer(at, 3, ClusterPeer.Route.ALL_NODES));
+    products.put(
+        "cluster-sharded", at -> new ClusterPeer(at, 3, ClusterPeer.Route.SHARDS_ON_ALL_NODES));
     products.put("bare", BarePeer::new);
     products.put("bare-stream", BareStreamPeer::new);
     products.put("jgroups-raft", at -> new JGroupsRaftPeer(at, true));

@@ -27,7 +27,7 @@ final class QuorateTopicPeer implements TopicPeer {
   private final AtomicLong delivered = new AtomicLong();
   private final ReplicatedTopics publisher;
 
-  QuorateTopicPeer(Path directory) throws Exception {
+  QuorateTopicPeer(Path directory, SubscribeOptions subscription) throws Exception {
     List<NodeId> ids = List.of(NodeId.of("a"), NodeId.of("b"), NodeId.of("c"));
     for (NodeId id : ids) {
       environments.add(
@@ -47,7 +47,7 @@ final class QuorateTopicPeer implements TopicPeer {
     for (ReplicatedTopics each : topics) {
       each.subscribe(
               TOPIC,
-              SubscribeOptions.defaults().withCredits(8_192),
+              subscription,
               delivery -> delivered.incrementAndGet())
           .get(30, TimeUnit.SECONDS);
     }

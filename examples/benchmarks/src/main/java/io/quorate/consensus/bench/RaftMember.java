@@ -1,5 +1,6 @@
 package io.quorate.consensus.bench;
 
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.store.ConsistentStore;
@@ -11,6 +12,7 @@ import io.quorate.core.transport.Address;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import org.jgroups.raft.RaftHandle;
@@ -24,9 +26,20 @@ public record RaftMember(
   /** Starts the member with {@code number}; the three listen on loopback from {@code firstPort}. */
   public static RaftMember start(String product, Path directory, int firstPort, int number)
       throws Exception {
-    return product.equals("quorate")
-        ? quorate(directory, firstPort, number)
-        : jgroups(directory, firstPort, number);
+    return switch (product) {
+      case "quorate" -> quorate(directory, firstPort, number);
+      case "cluster" -> cluster(directory, firstPort, number);
+      case "jgroups-raft" -> jgroups(directory, firstPort, number);
+      default -> throw new IllegalArgumentException("unknown product " + product);
+    };
+  }
+
+  private static RaftMember cluster(Path directory, int firstPort, int number) throws Exception {
+    Cluster node =
+        TlsCluster.open(directory, List.of(firstPort, firstPort + 1, firstPort + 2), number);
+    ConsistentStore<byte[], byte[]> store = node.store("map", Codec.BYTES, Codec.BYTES);
+    node.ready().get(1, TimeUnit.MINUTES);
+    return new RaftMember(() -> store.node().status().role() == Role.LEADER, store::put);
   }
 
   private static RaftMember quorate(Path directory, int firstPort, int number) {

@@ -1,0 +1,67 @@
+package io.quorate.consensus.bench;
+
+import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.core.transport.Certificates;
+import io.quorate.core.transport.TlsOptions;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/** Nodes as applications open them: a {@link Cluster} with TLS and default options, on loopback. */
+public final class TlsCluster {
+  private TlsCluster() {}
+
+  /** Writes the certificates of {@code count} nodes into {@code directory}. */
+  public static void prepare(Path directory, int count) throws IOException {
+    Certificates authority =
+        new Certificates(Files.createDirectories(directory.resolve("issued")), "bench");
+    for (int number = 0; number < count; number++) {
+      TlsOptions issued = authority.node(name(number));
+      TlsOptions wanted = tls(directory, number);
+      Files.copy(issued.certificates(), wanted.certificates());
+      Files.copy(issued.privateKey(), wanted.privateKey());
+      Files.copy(issued.authorities(), wanted.authorities());
+    }
+  }
+
+  /** Opens one of the {@linkplain #prepare prepared} nodes, which listen on {@code ports}. */
+  static Cluster open(Path directory, List<Integer> ports, int number) {
+    String founders =
+        IntStream.range(0, ports.size())
+            .mapToObj(i -> name(i) + "=127.0.0.1:" + ports.get(i))
+            .collect(Collectors.joining(","));
+    return Cluster.open(
+        ClusterOptions.of(name(number), founders)
+            .withDirectory(directory.resolve(name(number)))
+            .withTls(tls(directory, number)));
+  }
+
+  /** Opens all nodes in this JVM. */
+  static List<Cluster> openAll(Path directory, int count) throws IOException {
+    prepare(directory, count);
+    Set<Integer> ports = new TreeSet<>();
+    while (ports.size() < count) {
+      ports.add(Servers.freePort());
+    }
+    return IntStream.range(0, count).mapToObj(i -> open(directory, List.copyOf(ports), i)).toList();
+  }
+
+  static String name(int number) {
+    return String.format(Locale.ROOT, "node%02d", number);
+  }
+
+  private static TlsOptions tls(Path directory, int number) {
+    String name = name(number);
+    return TlsOptions.of(
+        directory.resolve(name + ".crt"),
+        directory.resolve(name + ".key"),
+        directory.resolve(name + ".ca"));
+  }
+}
