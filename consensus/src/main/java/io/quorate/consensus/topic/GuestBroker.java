@@ -46,6 +46,7 @@ final class GuestBroker implements Broker {
   private final RemoteBroker members;
   private final GuestSessions sessions;
   private final FittingCredits credits;
+  private final FastSubscribers fast;
 
   /** True once a member has confirmed that the group takes messages for later. */
   private volatile boolean knowsTime;
@@ -70,6 +71,7 @@ final class GuestBroker implements Broker {
     this.members = new RemoteBroker(environment, present, hostedName(name), TIMEOUT);
     this.sessions = new GuestSessions(environment, name, present);
     this.credits = FittingCredits.of(environment);
+    this.fast = new FastSubscribers(environment);
   }
 
   /** Offers {@code broker} to processes outside the group while this replica has a leader. */
@@ -88,6 +90,7 @@ final class GuestBroker implements Broker {
 
   @Override
   public CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration patience) {
+    fast.observe(command, this);
     if (command instanceof BrokerCommand.OpenSession open) {
       return open(open, patience);
     }

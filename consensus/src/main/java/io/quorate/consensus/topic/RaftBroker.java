@@ -28,6 +28,7 @@ final class RaftBroker implements Broker {
   private final Releases releases;
   private final Admission admission;
   private final FittingCredits credits;
+  private final FastSubscribers fast;
   private final Runnable whenClosed;
   private final GroupClock clock;
 
@@ -48,6 +49,7 @@ final class RaftBroker implements Broker {
       Releases releases,
       Admission admission,
       FittingCredits credits,
+      FastSubscribers fast,
       Runnable whenClosed) {
     this.node = node;
     this.outbound = outbound;
@@ -55,6 +57,7 @@ final class RaftBroker implements Broker {
     this.releases = releases;
     this.admission = admission;
     this.credits = credits;
+    this.fast = fast;
     this.whenClosed = whenClosed;
     this.clock = new GroupClock(this, releases);
   }
@@ -66,6 +69,7 @@ final class RaftBroker implements Broker {
 
   @Override
   public CompletableFuture<List<Outcome>> submit(BrokerCommand command, Duration patience) {
+    fast.observe(command, this);
     Supplier<CompletableFuture<List<Outcome>>> submission = () -> submitNow(command, patience);
     if (command instanceof BrokerCommand.Create create) {
       return outbound.requireRoom(this, create.topic(), create.options(), submission);

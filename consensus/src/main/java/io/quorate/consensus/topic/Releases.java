@@ -47,6 +47,9 @@ final class Releases implements AutoCloseable {
   /** Supports restores that keep the sequences of messages; 4aa5a810 does not. */
   private static final int SEQUENCES = 5;
 
+  /** Supports extra credits for small messages; 0f55ed9e does not. */
+  private static final int READ_AHEAD = 6;
+
   private static final Duration SHORT_PATIENCE = Duration.ofSeconds(1);
 
   private static final Duration PATIENCE = Duration.ofSeconds(5);
@@ -74,7 +77,7 @@ final class Releases implements AutoCloseable {
                   public void onRequest(Request request) {
                     request.respond(
                         new ByteWriter(1 + Long.BYTES)
-                            .int8(SEQUENCES)
+                            .int8(READ_AHEAD)
                             .int64(clock.wallMillis())
                             .toByteArray());
                   }
@@ -92,6 +95,9 @@ final class Releases implements AutoCloseable {
   }
 
   private static int levelOf(BrokerCommand command) {
+    if (command instanceof BrokerCommand.ReadAhead) {
+      return READ_AHEAD;
+    }
     if (command instanceof BrokerCommand.Load load && !load.sequences().isEmpty()) {
       return SEQUENCES;
     }
@@ -168,6 +174,7 @@ final class Releases implements AutoCloseable {
             case CHANGES -> "topics are changed and deleted";
             case MESSAGES_FOR_LATER -> "messages for later are accepted";
             case REPAIRS, SEQUENCES -> "topics are restored and groups are moved";
+            case READ_AHEAD -> "subscribers read ahead";
             default -> "lower size limits take effect at once";
           };
       throw new RefusedException(

@@ -143,6 +143,7 @@ public final class ReplicatedTopics extends TopicsBus {
             releases,
             new Admission(environment, "messages on their way", true),
             FittingCredits.of(environment),
+            new FastSubscribers(environment),
             () -> {
               machine.close();
               lags.close();

@@ -7,6 +7,12 @@ import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.sharded.ShardOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.pubsub.Message;
+import io.quorate.core.pubsub.MessageBus;
+import io.quorate.core.pubsub.Retention;
+import io.quorate.core.pubsub.SubscribeOptions;
+import io.quorate.core.pubsub.TopicKind;
+import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.sim.DiskOptions;
 import io.quorate.core.sim.NetworkOptions;
 import io.quorate.core.sim.SimNode;
@@ -108,9 +114,45 @@ class DefaultSpeedTest {
     }
   }
 
+  @Test
+  @Tag("slow")
+  void a_default_subscriber_reads_nearly_as_fast_as_a_tuned_one() {
+    var buses = start(3, Duration.ofMillis(2), Cluster::topics);
+    MessageBus bus =
+        buses.stream()
+            .filter(each -> each.node().status().role() == Role.FOLLOWER)
+            .findFirst()
+            .orElseThrow();
+    await(
+        bus.create(
+            "t",
+            TopicOptions.of(TopicKind.DURABLE)
+                .withRetention(Retention.defaults().withMaxMessages(100_000))));
+    for (int part = 0; part < 10; part++) {
+      IntStream.range(0, 10_000)
+          .mapToObj(i -> bus.publish("t", Message.of(VALUE)))
+          .toList()
+          .forEach(this::await);
+    }
+
+    double usual = secondsForLastHalf(bus, SubscribeOptions.group("usual"));
+    double tuned = secondsForLastHalf(bus, SubscribeOptions.group("tuned").withCredits(8_192));
+
+    assertThat(figure("default against tuned subscriber", tuned / usual)).isGreaterThan(0.9);
+  }
+
   @AfterEach
   void close() {
     sim.close();
+  }
+
+  private double secondsForLastHalf(MessageBus bus, SubscribeOptions options) {
+    int[] received = {0};
+    await(bus.subscribe("t", options, delivery -> received[0]++));
+    sim.runUntil(() -> received[0] >= 50_000, Duration.ofMinutes(1));
+    long startNanos = sim.nowNanos();
+    sim.runUntil(() -> received[0] == 100_000, Duration.ofMinutes(1));
+    return (sim.nowNanos() - startNanos) / 1e9;
   }
 
   /** Gives each node 64 calls at once, every 5 ms. The first pass finds the leaders. */

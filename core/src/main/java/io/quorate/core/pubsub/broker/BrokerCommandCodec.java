@@ -42,6 +42,7 @@ import java.util.function.Function;
  * 21 Load        text topic | varint partition | varint groups | text* | varint messages | Message*
  * 22 Seek        text topic | text group | varint partitions | varint*
  * 23 Load        as 21 | varint sequences | varint*
+ * 26 ReadAhead   text session | varint subscription | varint bytes; unknown up to 0f55ed9e
  * </pre>
  *
  * <p>16 and 17 are unknown to 0.1, 18 and 19 to all releases up to 8c4e70f, and 20 to 22 to those up
@@ -147,6 +148,8 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
       Fields.write(out.int8(17).text(change.topic()), change.options());
     } else if (command instanceof BrokerCommand.Trim trim) {
       out.int8(20).text(trim.topic());
+    } else if (command instanceof BrokerCommand.ReadAhead ahead) {
+      out.int8(26).text(ahead.session()).varint(ahead.subscription()).varint(ahead.bytes());
     } else if (command instanceof BrokerCommand.Load load) {
       out.int8(load.sequences().isEmpty() ? 21 : 23);
       out.text(load.topic()).varint(load.partition()).varint(load.settledBy().size());
@@ -212,6 +215,7 @@ public final class BrokerCommandCodec implements Codec<BrokerCommand> {
       case 18 -> new BrokerCommand.Schedule(Fields.name(in), Fields.producer(in), scheduled(in));
       case 19 -> new BrokerCommand.Clock(in.varint());
       case 20 -> new BrokerCommand.Trim(Fields.name(in));
+      case 26 -> new BrokerCommand.ReadAhead(Fields.name(in), in.varint(), Fields.number(in));
       case 21, 23 ->
           new BrokerCommand.Load(
               Fields.name(in),

@@ -244,6 +244,9 @@ public final class BrokerMachine {
     if (command instanceof BrokerCommand.Delete delete) {
       return new TopicChanges(turn).delete(delete.topic());
     }
+    if (command instanceof BrokerCommand.ReadAhead ahead) {
+      return withSession(ahead.session(), session -> ExtraCredits.grant(session, ahead));
+    }
     if (command instanceof BrokerCommand.Trim trim) {
       return new TopicChanges(turn).trim(trim.topic());
     }

@@ -32,6 +32,9 @@ final class BrokerSubscription implements Comparable<BrokerSubscription> {
   /** Cursors that could hand out something; not empty only if there are no credits. */
   final Set<Cursor> starving = new LinkedHashSet<>();
 
+  /** Null unless {@link #credits} includes extra ones for small messages. */
+  ExtraCredits extra;
+
   int credits;
   long nextTag = 1;
 

@@ -147,7 +147,7 @@ final class Cursor extends Timed {
         lostFrom = NEVER;
         lostTo = 0;
       }
-      if (owner.credits == 0) {
+      if (owner.credits == 0 || owner.extra != null && owner.extra.isPaused(owner)) {
         // Gaps wait for a credit as well: a reader that is overtaken for ever hears of one.
         if (!ready.isEmpty() || next < log.end()) {
           owner.starving.add(this);
@@ -214,6 +214,9 @@ final class Cursor extends Timed {
     owner.credits--;
     long tag = owner.nextTag++;
     owner.outstanding.put(tag, new BrokerSubscription.Outstanding(this, entry.sequence()));
+    if (owner.extra != null) {
+      owner.extra.handedOut(owner, tag, entry.message().sizeBytes());
+    }
     int failures = 0;
     if (!settledWhenHandedOut()) {
       long sequence = entry.sequence();

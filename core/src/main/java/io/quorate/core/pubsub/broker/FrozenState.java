@@ -53,6 +53,7 @@ public final class FrozenState {
 
   static FrozenState of(Turn turn, SortedMap<String, BrokerSession> sessions) {
     ByteWriter out = new ByteWriter(1 << 12);
+    ExtraCredits.write(out, sessions.values());
     out.int8(turn.level);
     BrokerStateCodec.write(out, turn, sessions);
     List<List<PartitionLog.Slice>> logs = new ArrayList<>();
@@ -130,12 +131,14 @@ public final class FrozenState {
 
   static Restored read(InputStream in, Messages messages, MessageMemory memory) throws IOException {
     ByteReader state = new ByteReader(readBlock(in));
+    List<ExtraCredits.Saved> extra = ExtraCredits.read(state);
     int version = state.uint8();
     if (version < 1 || version > Turn.MAX_LEVEL) {
       throw state.malformed(
           "broker snapshot of version " + version + ", this release reads 1 to " + Turn.MAX_LEVEL);
     }
     Restored restored = BrokerStateCodec.read(state, version, messages, memory);
+    ExtraCredits.restore(extra, restored.sessions(), state);
     for (Topic topic : restored.turn().topics.values()) {
       for (Topic.Partition partition : topic.partitions) {
         readLog(in, partition.log, restored.turn());

@@ -41,6 +41,7 @@ public final class TopicRights {
             || command instanceof BrokerCommand.Resume
             || command instanceof BrokerCommand.Unsubscribe
             || command instanceof BrokerCommand.Settle
+            || command instanceof BrokerCommand.ReadAhead
             || command instanceof BrokerCommand.Answer;
     return ofSession ? List.of() : List.of(Need.toWrite(Need.ALL));
   }

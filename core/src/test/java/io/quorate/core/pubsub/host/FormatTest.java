@@ -68,6 +68,7 @@ class FormatTest {
     all.put("create", new BrokerCommand.Create("t", options));
     all.put("delete", new BrokerCommand.Delete("t"));
     all.put("change", new BrokerCommand.Change("t", options));
+    all.put("ahead", new BrokerCommand.ReadAhead("s", 2, 300));
     all.put("trim", new BrokerCommand.Trim("t"));
     all.put("load", new BrokerCommand.Load("t", 2, List.of("g"), List.of(MESSAGE)));
     all.put("seek", new BrokerCommand.Seek("t", "g", List.of(3L, 300L)));
@@ -121,6 +122,7 @@ class FormatTest {
                     "change",
                     "011101740104904e808080088088b2a002000105b0ea01802001648080408008e807"),
                 Map.entry("delete", "01100174"),
+                Map.entry("ahead", "011a017302ac02"),
                 Map.entry("trim", "01140174"),
                 Map.entry("seek", "0116017401670203ac02"),
                 Map.entry("load", "011501740201016701016b0101680176010170ac02026869"),
