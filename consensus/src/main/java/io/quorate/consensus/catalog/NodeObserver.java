@@ -1,7 +1,10 @@
 package io.quorate.consensus.catalog;
 
+import io.quorate.consensus.raft.client.ClientService;
+import io.quorate.consensus.raft.client.NodeQueries;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Failures;
@@ -12,7 +15,9 @@ import io.quorate.core.status.NodeStatus;
 import io.quorate.core.status.StatusCodec;
 import io.quorate.core.status.Survey;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
+import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -26,6 +31,7 @@ public final class NodeObserver {
   private final Environment environment;
   private final Admin admin;
   private final Timeouts timeouts;
+  private final NodeQueries queries;
 
   /** The time of the first of a node's consecutive unanswered requests. */
   private final SortedMap<NodeId, Long> unreachableSinceNanos = new ConcurrentSkipListMap<>();
@@ -33,6 +39,7 @@ public final class NodeObserver {
   public NodeObserver(Environment environment, Admin admin) {
     this.environment = environment;
     this.admin = admin;
+    this.queries = new NodeQueries(environment);
     this.timeouts = new Timeouts(environment.clock(), Duration.ofSeconds(3));
   }
 
@@ -84,5 +91,56 @@ public final class NodeObserver {
   /** Discards the failures of all other nodes, which the caller no longer asks regularly. */
   public void retain(Collection<NodeId> nodes) {
     unreachableSinceNanos.keySet().retainAll(nodes);
+  }
+
+  /**
+   * Fails with the reason unless {@code node} answers that its replicas of {@code groups} work.
+   * Cheaper than a survey, and every release answers it.
+   */
+  public CompletableFuture<?> probe(NodeId node, List<String> groups) {
+    return Futures.each(groups, group -> probe(node, group));
+  }
+
+  private CompletableFuture<Void> probe(NodeId node, String group) {
+    long id = ClientService.idOf(group);
+    return queries
+        .roster(id, node)
+        // Nodes of 4aa5a810 and earlier refuse this query, and count as working.
+        .thenCompose(
+            runs -> queries.state(id, node).handle((state, old) -> old != null || state.works()))
+        .thenAccept(
+            works -> {
+              if (!works) {
+                throw new RefusedException(
+                    "group " + group + " has not started on " + node + ", or its disk is broken");
+              }
+            });
+  }
+
+  /**
+   * The first {@code count} of {@code candidates} that pass a probe, or fewer if there are no more.
+   */
+  public CompletableFuture<List<NodeId>> first(
+      int count, Collection<NodeId> candidates, List<String> groups) {
+    List<NodeId> found = new ArrayList<>();
+    CompletableFuture<Void> asked = CompletableFuture.allOf();
+    for (NodeId node : candidates) {
+      asked =
+          asked.thenCompose(
+              done ->
+                  found.size() >= count
+                      ? CompletableFuture.allOf()
+                      : probe(node, groups)
+                          .thenRun(() -> found.add(node))
+                          .exceptionally(down -> null));
+    }
+    return asked.thenApply(done -> found);
+  }
+
+  /** The zones of those of {@code nodes} that answer; none if this node has no zone. */
+  public CompletableFuture<SortedMap<NodeId, String>> zones(Collection<NodeId> nodes) {
+    return environment.zone().isPresent()
+        ? queries.zones(nodes)
+        : CompletableFuture.completedFuture(new TreeMap<>());
   }
 }

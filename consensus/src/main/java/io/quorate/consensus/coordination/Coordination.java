@@ -111,8 +111,17 @@ public final class Coordination implements Lifecycle {
    * voters, which the next call of {@link #open} returns instead of failing.
    */
   public static Coordination openOrShare(Raft raft) {
-    return OpenCoordination.of(raft.environment())
-        .share(() -> start(raft, List.of(), StoreOptions.defaults()));
+    return openOrShare(raft, StoreOptions.defaults());
+  }
+
+  /**
+   * As {@link #openOrShare(Raft)}, with this node's settings for the stores of a new instance.
+   *
+   * @since 0.2.0
+   */
+  public static Coordination openOrShare(Raft raft, StoreOptions options) {
+    Objects.requireNonNull(options, "options");
+    return OpenCoordination.of(raft.environment()).share(() -> start(raft, List.of(), options));
   }
 
   private static Coordination start(Raft raft, Collection<NodeId> members, StoreOptions options) {

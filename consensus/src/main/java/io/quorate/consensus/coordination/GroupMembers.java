@@ -1,5 +1,6 @@
 package io.quorate.consensus.coordination;
 
+import io.quorate.consensus.catalog.NodeObserver;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.Ends;
@@ -19,6 +20,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.IntUnaryOperator;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** A Raft group of which all nodes are members, and a few of them voters. */
 final class GroupMembers implements NodeList.Component {
@@ -32,7 +34,10 @@ final class GroupMembers implements NodeList.Component {
   /** The number of voters, given the number of listed nodes. */
   private final IntUnaryOperator voters;
 
-  private final RunningNodes running;
+  private final NodeObserver observer;
+
+  /** The groups that must work on a voter: this one, and that of the list. */
+  private final List<String> needed;
 
   /** True if a change has failed since this node was removed; its own log may not show that. */
   private final AtomicBoolean removed = new AtomicBoolean();
@@ -43,10 +48,12 @@ final class GroupMembers implements NodeList.Component {
   /** The zones of the nodes that answered the last probe. */
   private volatile Map<NodeId, String> zones = new TreeMap<>();
 
-  GroupMembers(RaftNode<?, ?, ?> group, IntUnaryOperator voters, RunningNodes running) {
+  GroupMembers(
+      RaftNode<?, ?, ?> group, IntUnaryOperator voters, NodeObserver observer, String listGroup) {
     this.group = group;
     this.voters = voters;
-    this.running = running;
+    this.observer = observer;
+    this.needed = Stream.of(listGroup, group.group()).distinct().toList();
   }
 
   /** Returns whether this node's part in the group has stopped, so that it cannot change it. */
@@ -70,10 +77,12 @@ final class GroupMembers implements NodeList.Component {
       unanswered.keySet().retainAll(probed);
     }
     if (!probed.isEmpty()) {
-      running.zones(nodes).whenComplete((known, never) -> zones = known);
+      observer.zones(nodes).whenComplete((known, never) -> zones = known);
     }
     for (NodeId voter : probed) {
-      running.ask(voter).whenComplete((answer, failure) -> recordProbe(voter, failure == null));
+      observer
+          .probe(voter, needed)
+          .whenComplete((answer, failure) -> recordProbe(voter, failure == null));
     }
   }
 
@@ -141,8 +150,8 @@ final class GroupMembers implements NodeList.Component {
     }
     List<NodeId> kept = nodes.stream().filter(present::contains).toList();
     List<NodeId> others = nodes.stream().filter(node -> !present.contains(node)).toList();
-    return running
-        .first(count, kept.stream().filter(node -> !absent.contains(node)).toList())
+    return observer
+        .first(count, kept.stream().filter(node -> !absent.contains(node)).toList(), needed)
         .thenCompose(
             up -> {
               List<NodeId> down =
@@ -150,8 +159,8 @@ final class GroupMembers implements NodeList.Component {
                       .filter(node -> !up.contains(node) && !absent.contains(node))
                       .limit(count - up.size())
                       .collect(Collectors.toCollection(ArrayList::new));
-              return running
-                  .first(count - up.size() - down.size(), others)
+              return observer
+                  .first(count - up.size() - down.size(), others, needed)
                   .thenCompose(
                       added -> {
                         absent.stream()

@@ -103,7 +103,7 @@ public final class NodeList implements AutoCloseable {
   private final ConsistentStore<String, Listing> store;
   private final String groupName;
   private final Scope scope;
-  private final RunningNodes running;
+  private final NodeObserver observer;
 
   /** The group of the list; empty if this process is outside it, and then so is the driver. */
   private final Optional<RaftNode<?, ?, ?>> group;
@@ -128,7 +128,7 @@ public final class NodeList implements AutoCloseable {
     this.scope =
         new Scope(
             store.environment().eventLoop(LOOP), store.environment().clock(), "the list of nodes");
-    this.running = new RunningNodes(store.environment(), groupName);
+    this.observer = new NodeObserver(store.environment(), Admin.of(store.environment()));
     this.driver = group.map(own -> new ReconcilerDriver(store, catalog, scope, minVoters));
     if (group.isPresent()) {
       owned.add(GroupOwners.of(store.environment()).own(group.get(), this::changeOwnGroup));
@@ -239,10 +239,8 @@ public final class NodeList implements AutoCloseable {
   }
 
   private void follow(String name, RaftNode<?, ?, ?> member, IntUnaryOperator voters) {
-    String own = Objects.requireNonNull(member, "member").group();
-    follow(
-        name,
-        new GroupMembers(member, voters, new RunningNodes(store.environment(), groupName, own)));
+    Objects.requireNonNull(member, "member");
+    follow(name, new GroupMembers(member, voters, observer, groupName));
     if (group.isPresent()) {
       owned.add(
           GroupOwners.of(store.environment())
@@ -434,8 +432,6 @@ public final class NodeList implements AutoCloseable {
     private final List<NodeId> joining;
     private final Duration patience;
     private final long deadlineNanos;
-    private final NodeObserver observer =
-        new NodeObserver(store.environment(), Admin.of(store.environment()));
 
     private final Reply<Void> reply = new Reply<>(store.environment());
 
@@ -497,7 +493,7 @@ public final class NodeList implements AutoCloseable {
             "node " + edit.leaving.get(0) + " cannot be replaced, the listed nodes are " + listed);
       }
       NodeId node = joining.get(0);
-      return repeat(() -> running.ask(node))
+      return repeat(() -> observer.probe(node, List.of(groupName)))
           .exceptionally(
               failure -> {
                 throw new RefusedException(
@@ -621,8 +617,8 @@ public final class NodeList implements AutoCloseable {
       if (joining.isEmpty()) {
         return CompletableFuture.completedFuture(null);
       }
-      return running
-          .ask(joining.get(0))
+      return observer
+          .probe(joining.get(0), List.of(groupName))
           .handle(
               (answer, failure) -> {
                 if (failure != null) {

@@ -78,7 +78,7 @@ final class ReconcilerDriver {
   private final Environment environment;
   private final Scope scope;
   private final Followers followers;
-  private final RunningNodes running;
+
   private final NodeObserver observer;
   private final RemoteComponents remote;
   private final ClientService clients;
@@ -110,12 +110,13 @@ final class ReconcilerDriver {
     this.environment = store.environment();
     this.scope = scope;
     this.followers = new Followers(store);
-    this.running = new RunningNodes(environment, group.group());
+
     this.observer = new NodeObserver(environment, Admin.of(environment));
     this.remote = new RemoteComponents(environment, group.group(), scope, followers);
     this.clients = ClientService.of(environment);
     this.minVoters = minVoters;
-    followers.add(Reconciler.OWN, new GroupMembers(group, listed -> voters, running));
+    followers.add(
+        Reconciler.OWN, new GroupMembers(group, listed -> voters, observer, group.group()));
     scope.every(ROUND_NANOS, this::round);
   }
 
@@ -137,6 +138,10 @@ final class ReconcilerDriver {
 
   private boolean leads() {
     return group.status().role() == Role.LEADER;
+  }
+
+  private CompletableFuture<List<NodeId>> firstWorking(int count, List<NodeId> candidates) {
+    return observer.first(count, candidates, List.of(group.group()));
   }
 
   private void round() {
@@ -372,7 +377,7 @@ final class ReconcilerDriver {
       CompletableFuture<Survey> survey =
           observer.survey(needsReports ? list.all() : List.<NodeId>of());
       CompletableFuture<List<NodeId>> working =
-          running.first(list.joining().isEmpty() ? 0 : list.leaving().size(), list.leaving());
+          firstWorking(list.joining().isEmpty() ? 0 : list.leaving().size(), list.leaving());
       return remote
           .find(list.isChanging() ? asked : List.of())
           .thenCombineAsync(
@@ -431,8 +436,7 @@ final class ReconcilerDriver {
       heirs.remove(environment.self());
       // The heir may be unable too, so the voters take turns.
       Collections.rotate(heirs, transfers++);
-      return running
-          .first(1, heirs)
+      return firstWorking(1, heirs)
           .thenCompose(
               heir ->
                   heir.isEmpty()
@@ -486,12 +490,10 @@ final class ReconcilerDriver {
       if (successors.isEmpty() || leaving.isEmpty()) {
         return CompletableFuture.completedFuture(null);
       }
-      return running
-          .first(1, leaving)
+      return firstWorking(1, leaving)
           .thenCompose(
               old ->
-                  running
-                      .first(old.isEmpty() ? 0 : successors.size(), successors)
+                  firstWorking(old.isEmpty() ? 0 : successors.size(), successors)
                       .thenAccept(
                           up -> {
                             successors.removeAll(up);

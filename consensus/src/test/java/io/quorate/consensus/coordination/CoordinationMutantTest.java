@@ -107,8 +107,8 @@ class CoordinationMutantTest {
             mutant(
                 "voters that leave are not replaced",
                 "coordination.GroupMembers",
-                ".first(count - up.size() - down.size(), others)",
-                ".first(up.isEmpty() ? 1 : 0, others)"),
+                ".first(count - up.size() - down.size(), others, needed)",
+                ".first(up.isEmpty() ? 1 : 0, others, needed)"),
             LIST,
             "voters on"));
   }
