@@ -97,6 +97,8 @@
             <id>default-compile</id>
             <configuration>
               <proc>full</proc>
+              <!-- Actuator finds the selector of an endpoint by its name. -->
+              <parameters>true</parameters>
               <compilerArgs combine.self="override">
                 <!-- The processor leaves Spring's other annotations alone. -->
                 <arg>-Xlint:all,-processing</arg>

@@ -1,6 +1,5 @@
 package io.quorate.consensus.cluster;
 
-import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Transaction;
 import io.quorate.consensus.store.Versioned;
@@ -36,14 +35,16 @@ final class AgreedIdentity {
   /** False if the log is in memory. The id must then end with it, or no cluster could begin. */
   private final boolean durable;
 
-  AgreedIdentity(
-      Coordination coordination, Scope scope, Founding founding, int founders, boolean durable) {
-    this.environment = coordination.all().environment();
-    this.identity = Identity.of(environment);
-    this.scope = scope;
-    this.founding = founding;
+  AgreedIdentity(ClusterContext context, int founders, boolean durable) {
+    this.environment = context.environment();
+    this.identity = context.identity();
+    this.scope = context.scope();
+    this.founding = context.founding();
     this.store =
-        coordination.all().view(Codec.STRING.encode("cluster/"), Codec.STRING, ClusterId.CODEC);
+        context
+            .coordination()
+            .all()
+            .view(Codec.STRING.encode("cluster/"), Codec.STRING, ClusterId.CODEC);
     this.founders = founders;
     this.durable = durable;
   }

@@ -39,17 +39,15 @@ import io.quorate.core.identity.CheckedEnvironment;
 import io.quorate.core.identity.Identity;
 import io.quorate.core.status.Kinds;
 import io.quorate.core.transport.Address;
-import io.quorate.core.transport.TransportOptions;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.function.Consumer;
@@ -105,36 +103,40 @@ public final class Cluster implements ClusterNode, Lifecycle {
   private TopicsOptions topicsOptions;
   private volatile boolean ownsEnvironment;
 
-  private Cluster(Raft raft, Coordination coordination, StoreOptions stores, Founding.Start start) {
+  private Cluster(Raft raft, Coordination coordination, ClusterOptions options) {
     Environment environment = raft.environment();
+    Identity identity = Identity.of(environment);
+    if (raft.options().durable()) {
+      identity.load(environment.storage());
+    }
+    Founding.Start start = Founding.Start.of(options, environment);
     this.raft = raft;
     this.coordination = coordination;
-    this.stores = stores;
+    this.stores = options.stores();
     this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), "the cluster");
-    this.founding = new Founding(environment, scope, coordination);
-    this.entries = new NodeEntries(coordination, scope, founding);
     Admin admin = Admin.of(environment);
     NodeObserver observer = new NodeObserver(environment, admin);
+    this.founding = new Founding(coordination, scope, identity, admin);
+    this.entries = new NodeEntries(coordination, scope, founding, observer);
     CatalogAgent catalog = new CatalogAgent(raft, coordination.all(), observer, scope);
     this.context =
-        new ClusterContext(coordination, scope, admin, observer, founding, entries, catalog);
+        new ClusterContext(
+            coordination, scope, identity, admin, observer, founding, entries, catalog);
     this.components = new OpenComponents(context);
-    this.operations =
-        new ClusterOperations(context, components, start.founders(), Identity.of(environment));
+    this.operations = new ClusterOperations(context, components, start.founders());
     this.end = new JointEnd(environment);
     end.failWith(coordination.ended());
-    Identity.of(environment).join(new IdentityMember());
-    AgreedIdentity identity =
-        new AgreedIdentity(
-            coordination, scope, founding, start.checksum(), raft.options().durable());
+    identity.join(new IdentityMember());
+    AgreedIdentity agreedId =
+        new AgreedIdentity(context, start.checksum(), raft.options().durable());
     this.begun = raft.ready().thenCompose(opened -> founding.begin(start));
     this.joined =
         begun
-            .thenCompose(member -> identity.begin())
+            .thenCompose(member -> agreedId.begin())
             .thenCompose(agreed -> CompletableFuture.allOf(entries.begin(), components.begin()));
     components.await(
         Kinds.COORDINATION_GROUP, () -> joined.thenCompose(member -> coordination.ready()));
-    Registration calls = FounderCalls.start(environment, scope, coordination.node(), start);
+    Registration calls = FounderCalls.start(context, start);
     Registration report = admin.register(Kinds.CLUSTER.kind(), Kinds.CLUSTER.name(), operations);
     closeInOrder(
         () -> {
@@ -157,6 +159,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
               return CompletableFuture.allOf();
             }));
     parts.push(ClosingStage.JOBS.add(environment, coordination::drain));
+    options.removalAfter().ifPresent(limit -> nodes().removeUnreachable(limit, entries::latest));
   }
 
   /** Closes a part with the cluster or its environment. Returns a way to release the part. */
@@ -241,15 +244,7 @@ public final class Cluster implements ClusterNode, Lifecycle {
     }
     Raft raft = Raft.open(environment, options.raft());
     Coordination coordination = Coordination.open(raft, List.of(), options.stores());
-    TransportOptions transport = options.environment().transport();
-    List<Address> peers = transport.peers().orElse(List.of());
-    int known = 1 + (int) peers.stream().distinct().filter(peer -> !isOwn(peer, transport)).count();
-    SortedSet<NodeId> founders = options.founders();
-    List<Address> addresses = options.addresses().isEmpty() ? peers : options.addresses();
-    Founding.Start start =
-        new Founding.Start(
-            founders, founders.size(), known, addresses, () -> nodesAt(peers, environment));
-    Cluster cluster = new Cluster(raft, coordination, options.stores(), start);
+    Cluster cluster = new Cluster(raft, coordination, options);
     cluster.ownsEnvironment = true;
     cluster.topics(options.topics());
     cluster
@@ -259,27 +254,8 @@ public final class Cluster implements ClusterNode, Lifecycle {
             (title, store) -> cluster.components.offer(ComponentId.parse(title), store),
             title -> cluster.components.release(ComponentId.parse(title)));
     cluster.context.catalog().searchDisk();
-    options
-        .removalAfter()
-        .ifPresent(limit -> cluster.nodes().removeUnreachable(limit, cluster.entries::latest));
+
     return cluster;
-  }
-
-  private static boolean isOwn(Address address, TransportOptions transport) {
-    return address.equals(transport.listen())
-        || address.port() == transport.listen().port()
-            && transport.advertise().equals(Optional.of(address.host()));
-  }
-
-  private static CompletableFuture<List<NodeId>> nodesAt(List<Address> peers, Environment node) {
-    CompletableFuture<List<NodeId>> all = CompletableFuture.completedFuture(List.of());
-    for (Address peer : peers) {
-      all =
-          all.thenCombine(
-              node.transport().meet(peer),
-              (some, more) -> Stream.concat(some.stream(), more.stream()).toList());
-    }
-    return all;
   }
 
   /**
@@ -292,21 +268,37 @@ public final class Cluster implements ClusterNode, Lifecycle {
    */
   public static Cluster open(
       Raft raft, Coordination coordination, Collection<NodeId> founders, Collection<NodeId> nodes) {
-    if (founders.isEmpty()) {
-      throw new IllegalArgumentException("founders must not be empty");
+    return open(raft, coordination, ClusterOptions.of(raft, founders).withMajorityBootstrap(nodes));
+  }
+
+  /**
+   * As {@link #open(Raft, Coordination, Collection, Collection)}, with the founders, the bootstrap
+   * rule, the settings of sharded stores and the removal time of {@code options}.
+   *
+   * @since 0.2.0
+   */
+  public static Cluster open(Raft raft, Coordination coordination, ClusterOptions options) {
+    return new Cluster(raft, coordination, Objects.requireNonNull(options, "options"));
+  }
+
+  /**
+   * Starts a whole cluster in this process, on loopback ports: for first programs and tests.
+   * Returns at once. Close each node.
+   *
+   * @param directory has the files of each node, in a directory of its name
+   * @param founders the number of nodes, counted from the first, that bootstrap the cluster. The
+   *     others wait until they are added
+   * @since 0.2.0
+   */
+  public static List<Cluster> local(Path directory, int founders, String... names) {
+    if (founders < 1 || founders > names.length) {
+      throw new IllegalArgumentException(
+          "founders must be 1 to " + names.length + ", was " + founders);
     }
-    SortedSet<NodeId> first = new TreeSet<>(founders);
-    CompletableFuture<List<NodeId>> others = CompletableFuture.completedFuture(List.copyOf(nodes));
-    Identity identity = Identity.of(raft.environment());
-    if (raft.options().durable()) {
-      identity.load(raft.environment().storage());
-    }
-    List<Address> peers = identity.settings().peers();
-    return new Cluster(
-        raft,
-        coordination,
-        StoreOptions.defaults(),
-        new Founding.Start(first, first.size() / 2 + 1, first.size(), peers, () -> others));
+    List<NodeId> first = Stream.of(names).limit(founders).map(NodeId::of).toList();
+    return Environment.local(directory, names).stream()
+        .map(node -> openOn(node, ClusterOptions.of(Raft.open(node), first)))
+        .toList();
   }
 
   /**

@@ -10,7 +10,6 @@ import io.quorate.core.catalog.Catalog;
 import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.catalog.Phase;
 import io.quorate.core.cluster.ListedNode;
-import io.quorate.core.identity.Identity;
 import io.quorate.core.status.Aspect;
 import io.quorate.core.status.Condition;
 import io.quorate.core.status.Detail;
@@ -44,22 +43,17 @@ final class ClusterOperations implements Operable {
   private final OpenComponents components;
   private final CatalogRequests requests;
   private final SortedSet<NodeId> founders;
-  private final Identity identity;
 
   /** The last time at which this node knew a leader of the coordination group. */
   private volatile long ledNanos;
 
   private volatile boolean closing;
 
-  ClusterOperations(
-      ClusterContext context,
-      OpenComponents components,
-      SortedSet<NodeId> founders,
-      Identity identity) {
+  ClusterOperations(ClusterContext context, OpenComponents components, SortedSet<NodeId> founders) {
     this.context = context;
     this.components = components;
     this.founders = founders;
-    this.identity = identity;
+
     this.requests =
         new CatalogRequests(
             context.catalog(), context.coordination().all(), context.observer(), context.scope());
@@ -141,7 +135,7 @@ final class ClusterOperations implements Operable {
    */
   private Collection<NodeId> knownNodes() {
     SortedSet<NodeId> known = new TreeSet<>(founders);
-    identity.heardFrom().ifPresent(known::add);
+    context.identity().heardFrom().ifPresent(known::add);
     return context.founding().hasLog() ? List.of() : known;
   }
 

@@ -1,5 +1,6 @@
 package io.quorate.consensus.cluster;
 
+import io.quorate.consensus.raft.Raft;
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.consensus.store.StoreOptions;
 import io.quorate.consensus.time.Spans;
@@ -7,11 +8,13 @@ import io.quorate.consensus.topic.TopicsOptions;
 import io.quorate.core.EnvironmentOptions;
 import io.quorate.core.NodeId;
 import io.quorate.core.Text;
+import io.quorate.core.identity.Identity;
 import io.quorate.core.transport.Address;
 import io.quorate.core.transport.TlsOptions;
 import io.quorate.core.transport.TransportOptions;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
@@ -35,6 +38,8 @@ import java.util.stream.Stream;
  * @param stores the settings of this node's strong and sharded stores
  * @param addresses the addresses of the founders in the order of their names, which always belong
  *     to the node's peers
+ * @param witnesses present if a majority of the founders may bootstrap; see {@link
+ *     #withMajorityBootstrap}
  */
 public record ClusterOptions(
     EnvironmentOptions environment,
@@ -43,8 +48,10 @@ public record ClusterOptions(
     TopicsOptions topics,
     Optional<Duration> removalAfter,
     StoreOptions stores,
-    List<Address> addresses) {
+    List<Address> addresses,
+    Optional<List<NodeId>> witnesses) {
   public ClusterOptions {
+    witnesses = witnesses.map(List::copyOf);
     Objects.requireNonNull(environment, "environment");
     founders = Collections.unmodifiableSortedSet(new TreeSet<>(founders));
     if (founders.isEmpty()) {
@@ -61,6 +68,36 @@ public record ClusterOptions(
           environment.withPeers(
               Stream.concat(addresses.stream(), peers.stream()).distinct().toList());
     }
+  }
+
+  /** Creates settings with which all founders bootstrap the cluster together. */
+  public ClusterOptions(
+      EnvironmentOptions environment,
+      SortedSet<NodeId> founders,
+      RaftOptions raft,
+      TopicsOptions topics,
+      Optional<Duration> removalAfter,
+      StoreOptions stores,
+      List<Address> addresses) {
+    this(environment, founders, raft, topics, removalAfter, stores, addresses, Optional.empty());
+  }
+
+  /**
+   * The settings for a node whose log is open already, with its name and peers.
+   *
+   * @since 0.2.0
+   */
+  public static ClusterOptions of(Raft raft, Collection<NodeId> founders) {
+    Identity.Settings node = Identity.of(raft.environment()).settings();
+    EnvironmentOptions environment =
+        EnvironmentOptions.of(raft.self(), node.name().isEmpty() ? "quorate" : node.name())
+            .withPeers(node.peers());
+    return new ClusterOptions(
+        environment,
+        new TreeSet<>(founders),
+        raft.options(),
+        TopicsOptions.defaults(),
+        Optional.empty());
   }
 
   /** Creates settings with stores in the heap, and with the founders' addresses among the peers. */
@@ -163,7 +200,8 @@ public record ClusterOptions(
    * Changes the settings of this node's strong and sharded stores, such as keeping them on disk.
    */
   public ClusterOptions withStores(StoreOptions stores) {
-    return new ClusterOptions(environment, founders, raft, topics, removalAfter, stores, addresses);
+    return new ClusterOptions(
+        environment, founders, raft, topics, removalAfter, stores, addresses, witnesses);
   }
 
   /** Keeps the files of this node in {@code directory}. */
@@ -179,22 +217,52 @@ public record ClusterOptions(
   /** Changes other settings of the node, such as its zone, its metrics or further peers. */
   public ClusterOptions withEnvironment(UnaryOperator<EnvironmentOptions> change) {
     return new ClusterOptions(
-        change.apply(environment), founders, raft, topics, removalAfter, stores, addresses);
+        change.apply(environment),
+        founders,
+        raft,
+        topics,
+        removalAfter,
+        stores,
+        addresses,
+        witnesses);
   }
 
   /** Changes the settings of all Raft groups. */
   public ClusterOptions withRaft(RaftOptions raft) {
-    return new ClusterOptions(environment, founders, raft, topics, removalAfter, stores, addresses);
+    return new ClusterOptions(
+        environment, founders, raft, topics, removalAfter, stores, addresses, witnesses);
   }
 
   /** Changes the settings of the topics. */
   public ClusterOptions withTopics(TopicsOptions topics) {
-    return new ClusterOptions(environment, founders, raft, topics, removalAfter, stores, addresses);
+    return new ClusterOptions(
+        environment, founders, raft, topics, removalAfter, stores, addresses, witnesses);
   }
 
   /** Sets {@link #removalAfter}. */
   public ClusterOptions withRemovalAfter(Duration silence) {
     return new ClusterOptions(
-        environment, founders, raft, topics, Optional.of(silence), stores, addresses);
+        environment, founders, raft, topics, Optional.of(silence), stores, addresses, witnesses);
+  }
+
+  /**
+   * Lets a majority of the founders bootstrap the cluster, instead of all. The first start then
+   * tolerates a missing node. In return, a majority with empty disks starts a second cluster if it
+   * reaches no node with data.
+   *
+   * @param witnesses further nodes that are asked for the data of an existing cluster, in place of
+   *     the peers
+   * @since 0.2.0
+   */
+  public ClusterOptions withMajorityBootstrap(Collection<NodeId> witnesses) {
+    return new ClusterOptions(
+        environment,
+        founders,
+        raft,
+        topics,
+        removalAfter,
+        stores,
+        addresses,
+        Optional.of(List.copyOf(witnesses)));
   }
 }

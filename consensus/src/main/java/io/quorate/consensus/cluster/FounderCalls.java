@@ -32,6 +32,7 @@ final class FounderCalls implements Handler {
   private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
   private final Environment environment;
+  private final Identity identity;
   private final Scope scope;
   private final RaftNode<?, ?, ?> group;
   private final SortedSet<NodeId> founders;
@@ -43,11 +44,11 @@ final class FounderCalls implements Handler {
 
   private final SortedSet<NodeId> calling = new TreeSet<>();
 
-  private FounderCalls(
-      Environment environment, Scope scope, RaftNode<?, ?, ?> group, Founding.Start start) {
-    this.environment = environment;
-    this.scope = scope;
-    this.group = group;
+  private FounderCalls(ClusterContext context, Founding.Start start) {
+    this.environment = context.environment();
+    this.identity = context.identity();
+    this.scope = context.scope();
+    this.group = context.coordination().node();
     this.founders = start.founders();
     this.addresses = start.addresses();
     this.endpoint =
@@ -57,13 +58,12 @@ final class FounderCalls implements Handler {
   }
 
   /** Starts the calls, unless another cluster object on this environment makes them. */
-  static Registration start(
-      Environment environment, Scope scope, RaftNode<?, ?, ?> group, Founding.Start start) {
-    AtomicBoolean running = environment.shared(Running.class, Running::new).flag;
+  static Registration start(ClusterContext context, Founding.Start start) {
+    AtomicBoolean running = context.environment().shared(Running.class, Running::new).flag;
     if (!running.compareAndSet(false, true)) {
       return () -> {};
     }
-    FounderCalls calls = new FounderCalls(environment, scope, group, start);
+    FounderCalls calls = new FounderCalls(context, start);
     return () -> {
       calls.endpoint.close();
       running.set(false);
@@ -75,7 +75,7 @@ final class FounderCalls implements Handler {
   }
 
   private void round() {
-    if (reached.containsAll(founders) || Identity.of(environment).id().isEmpty()) {
+    if (reached.containsAll(founders) || identity.id().isEmpty()) {
       return;
     }
     RaftStatus status = group.status();

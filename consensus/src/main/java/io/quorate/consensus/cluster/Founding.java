@@ -30,6 +30,7 @@ import io.quorate.core.status.NodeStatus;
 import io.quorate.core.status.Part;
 import io.quorate.core.status.StatusCodec;
 import io.quorate.core.transport.Address;
+import io.quorate.core.transport.TransportOptions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -68,13 +69,17 @@ final class Founding {
 
   private final Environment environment;
   private final Scope scope;
+  private final Identity identity;
+  private final Admin admin;
   private final Coordination coordination;
   private final ConsistentStore<String, String> firstVoters;
   private final ConsistentStore<String, String> begunGroups;
   private final NodeQueries queries;
 
-  Founding(Environment environment, Scope scope, Coordination coordination) {
-    this.environment = environment;
+  Founding(Coordination coordination, Scope scope, Identity identity, Admin admin) {
+    this.environment = coordination.all().environment();
+    this.identity = identity;
+    this.admin = admin;
     this.scope = scope;
     this.queries = new NodeQueries(environment);
     this.coordination = coordination;
@@ -123,6 +128,41 @@ final class Founding {
       int known,
       List<Address> addresses,
       Supplier<CompletableFuture<List<NodeId>>> witnesses) {
+    static Start of(ClusterOptions options, Environment node) {
+      TransportOptions transport = options.environment().transport();
+      List<Address> peers = transport.peers().orElse(List.of());
+      SortedSet<NodeId> founders = options.founders();
+      List<Address> addresses = options.addresses().isEmpty() ? peers : options.addresses();
+      if (options.witnesses().isPresent()) {
+        return new Start(
+            founders,
+            founders.size() / 2 + 1,
+            founders.size(),
+            addresses,
+            () -> CompletableFuture.completedFuture(options.witnesses().get()));
+      }
+      int known =
+          1 + (int) peers.stream().distinct().filter(peer -> !isOwn(peer, transport)).count();
+      return new Start(founders, founders.size(), known, addresses, () -> nodesAt(peers, node));
+    }
+
+    private static boolean isOwn(Address address, TransportOptions transport) {
+      return address.equals(transport.listen())
+          || address.port() == transport.listen().port()
+              && transport.advertise().equals(Optional.of(address.host()));
+    }
+
+    private static CompletableFuture<List<NodeId>> nodesAt(List<Address> peers, Environment node) {
+      CompletableFuture<List<NodeId>> all = CompletableFuture.completedFuture(List.of());
+      for (Address peer : peers) {
+        all =
+            all.thenCombine(
+                node.transport().meet(peer),
+                (some, more) -> Stream.concat(some.stream(), more.stream()).toList());
+      }
+      return all;
+    }
+
     /** Equal for clusters whose founders have the same names and addresses. */
     int checksum() {
       return (founders + " " + addresses).hashCode();
@@ -141,7 +181,7 @@ final class Founding {
     } else if (!start.founders().contains(environment.self())) {
       throw new RefusedException("this node waits until it is added");
     }
-    Optional<String> existing = Identity.of(environment).knownCluster();
+    Optional<String> existing = identity.knownCluster();
     if (existing.isPresent()) {
       throw new RefusedException(
           existing.get()
@@ -360,7 +400,7 @@ final class Founding {
               // Nodes of 4aa5a810 refuse the query, and describe their groups in reports.
               return state != Replica.SILENT
                   ? CompletableFuture.completedFuture(state)
-                  : Admin.of(environment)
+                  : admin
                       .ask(node, "report", Report.EMPTY, Duration.ofNanos(timeoutNanos))
                       .thenApply(report -> stateOf(group, StatusCodec.node(report.toMap())))
                       .exceptionally(again -> stateAfter(again, askedNanos, timeoutNanos));

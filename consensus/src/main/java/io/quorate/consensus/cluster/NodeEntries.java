@@ -1,5 +1,6 @@
 package io.quorate.consensus.cluster;
 
+import io.quorate.consensus.catalog.NodeObserver;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
@@ -9,8 +10,6 @@ import io.quorate.consensus.store.WatchOptions;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
-import io.quorate.core.admin.Admin;
-import io.quorate.core.admin.Report;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.LateRegistration;
 import io.quorate.core.callback.Listeners;
@@ -19,10 +18,7 @@ import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.ByteWriter;
 import io.quorate.core.codec.Codec;
-import io.quorate.core.flow.Timeouts;
-import io.quorate.core.status.StatusCodec;
 import io.quorate.core.transport.Address;
-import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -79,7 +75,7 @@ final class NodeEntries {
   private final Coordination coordination;
   private final Founding founding;
   private final ConsistentStore<String, ListedNode> store;
-  private final Timeouts timeouts;
+  private final NodeObserver observer;
   private final Listeners<List<ListedNode>> listeners;
 
   /** The labels of this node. Any thread. */
@@ -96,13 +92,13 @@ final class NodeEntries {
   private CompletableFuture<Void> last = new CompletableFuture<>();
   private final CompletableFuture<Void> begun = last;
 
-  NodeEntries(Coordination coordination, Scope scope, Founding founding) {
+  NodeEntries(Coordination coordination, Scope scope, Founding founding, NodeObserver observer) {
     this.environment = coordination.all().environment();
     this.scope = scope;
     this.coordination = coordination;
     this.founding = founding;
     this.store = coordination.all().view(Codec.STRING.encode("entry/"), Codec.STRING, CODEC);
-    this.timeouts = new Timeouts(environment.clock(), Duration.ofSeconds(2));
+    this.observer = observer;
     this.listeners = Listeners.ofState(environment, "list of nodes");
   }
 
@@ -257,10 +253,9 @@ final class NodeEntries {
 
   /** A silent node gets an empty entry, which tells it later that components lack its zone. */
   private CompletableFuture<ListedNode> ask(NodeId id) {
-    return timeouts
-        .ask(id, timeout -> Admin.of(environment).ask(id, "report", Report.EMPTY, timeout))
-        .exceptionally(silent -> Report.EMPTY)
-        .thenApply(report -> StatusCodec.node(report.toMap()))
+    return observer
+        .survey(List.of(id), "node")
+        .thenApply(survey -> survey.node(id.value()))
         .thenApply(
             report ->
                 new ListedNode(

@@ -70,19 +70,19 @@ public final class Admin {
   /** An answer for an HTTP server. */
   public record Page(int status, String contentType, String body) {}
 
-  private Admin(Environment environment) {
+  private Admin(Environment environment, Identity identity, Rights rights) {
     this.environment = environment;
     EventLoop loop = environment.eventLoop("admin");
     this.scope = new Scope(loop, environment.clock(), "admin service");
-    this.components = new Components(environment, scope);
+    this.components = new Components(environment, scope, identity, rights);
     this.probes = new Probes(environment.self(), components, this::surveyFrom);
     this.transfers = new Transfers(environment, scope);
-    this.rights = Rights.of(environment);
+    this.rights = rights;
     this.transport = ActiveTransport.of(environment);
     transport.follow(next -> serveOn(next, loop));
     this.storeIdentity =
-        Identity.of(environment).hasDirectory()
-            ? Optional.of(new StoreIdentity(environment, loop, components))
+        identity.hasDirectory()
+            ? Optional.of(new StoreIdentity(environment, loop, components, identity))
             : Optional.empty();
     if (transport.current().certificateExpiry().isPresent()) {
       environment.metrics().describe(EXPIRY, "End of the certificate's validity, since 1970.");
@@ -102,7 +102,9 @@ public final class Admin {
 
   /** The service of a node. */
   public static Admin of(Environment environment) {
-    return environment.shared(Admin.class, () -> new Admin(environment));
+    return environment.shared(
+        Admin.class,
+        () -> new Admin(environment, Identity.of(environment), Rights.of(environment)));
   }
 
   /** Lets the peers with these names run actions; their certificates prove the names. */

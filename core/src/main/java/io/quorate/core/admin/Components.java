@@ -42,6 +42,8 @@ final class Components {
 
   private final Environment environment;
   private final Scope scope;
+  private final Identity identity;
+  private final Rights rights;
   private final SortedMap<String, Entry> entries = new ConcurrentSkipListMap<>();
   private final List<Listener> listeners = new CopyOnWriteArrayList<>();
 
@@ -63,7 +65,9 @@ final class Components {
     }
   }
 
-  Components(Environment environment, Scope scope) {
+  Components(Environment environment, Scope scope, Identity identity, Rights rights) {
+    this.identity = identity;
+    this.rights = rights;
     this.environment = environment;
     this.scope = scope;
   }
@@ -137,7 +141,7 @@ final class Components {
   }
 
   private Report node(Report disk, List<Report> parts) {
-    Identity identity = Identity.of(environment);
+
     List<Report> foreign = new ArrayList<>();
     identity
         .foreign()
@@ -151,7 +155,7 @@ final class Components {
             .with("cluster", identity.id().filter(ClusterId::isAgreed).map(ClusterId::text))
             .with("foreign", foreign)
             .with("missedHandOvers", List.of())
-            .with("grants", Rights.of(environment).needGrants())
+            .with("grants", rights.needGrants())
             .with("local", ActiveTransport.of(environment).current().isLocal())
             .with("release", LibraryBuild.CURRENT.version())
             .with("commit", LibraryBuild.CURRENT.commit())

@@ -51,9 +51,9 @@ final class StoreIdentity implements Handler {
   private boolean looking;
   private boolean draws;
 
-  StoreIdentity(Environment environment, EventLoop loop, Components components) {
+  StoreIdentity(Environment environment, EventLoop loop, Components components, Identity identity) {
     this.environment = environment;
-    this.identity = Identity.of(environment);
+    this.identity = identity;
     this.scope = new Scope(loop, environment.clock(), "identity");
     this.components = components;
     this.timeouts = new Timeouts(environment.clock(), Duration.ofSeconds(2));

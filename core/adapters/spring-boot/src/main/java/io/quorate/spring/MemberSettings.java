@@ -7,6 +7,8 @@ import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.status.NodeStatus;
+import io.quorate.core.status.StatusCodec;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Collection;
@@ -108,9 +110,9 @@ final class MemberSettings implements AutoCloseable {
         .gather(PROBE)
         .thenAccept(
             all ->
-                all.reports("nodes").stream()
-                    .filter(node -> !node.text("state").equals("silent"))
-                    .forEach(node -> silent.remove(NodeId.of(node.text("node")))))
+                StatusCodec.survey(all.toMap(), self.value()).nodes().stream()
+                    .filter(node -> node.state() != NodeStatus.State.SILENT)
+                    .forEach(node -> silent.remove(NodeId.of(node.name()))))
         .thenComposeAsync(
             asked -> silentAmong(List.copyOf(silent), probes - 1),
             CompletableFuture.delayedExecutor(PROBE.toSeconds(), TimeUnit.SECONDS, Runnable::run));

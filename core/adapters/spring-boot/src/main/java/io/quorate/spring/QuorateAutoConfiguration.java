@@ -65,7 +65,7 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
     })
 @EnableConfigurationProperties({
   QuorateProperties.class,
-  GrowthProperties.class,
+  ClusterProperties.class,
   ZoneProperties.class
 })
 public class QuorateAutoConfiguration {
@@ -86,7 +86,7 @@ public class QuorateAutoConfiguration {
       QuorateProperties properties,
       ZoneProperties zones,
       Metrics metrics,
-      WatchedGroups groups,
+      NodeAdmin admin,
       QuorateShutdown shutdown) {
     NodeId self = properties.self(QuorateAutoConfiguration::hostName);
     EnvironmentOptions options =
@@ -118,7 +118,7 @@ public class QuorateAutoConfiguration {
       options = options.withPeers(List.copyOf(properties.addresses().values()));
     }
     Environment node = Environment.real(zones.applyTo(options));
-    groups.watch(node);
+    admin.started(node);
     shutdown.noteNode();
     properties
         .addresses()
@@ -144,20 +144,20 @@ public class QuorateAutoConfiguration {
   MemberSettings quorateMembers(
       Raft raft,
       QuorateProperties properties,
-      GrowthProperties growth,
+      ClusterProperties settings,
       ListableBeanFactory beans,
-      WatchedGroups groups,
+      NodeAdmin admin,
       QuorateShutdown shutdown) {
     SortedSet<NodeId> members = new TreeSet<>(properties.addresses().keySet());
     if (members.isEmpty()) {
       members.add(raft.self());
     }
-    List<NodeId> initial = growth.initialMembers().stream().map(NodeId::of).toList();
+
     Optional<Coordination> given = applicationsCoordination(raft, beans);
-    Coordination coordination = given.orElseGet(() -> Coordination.openOrShare(raft));
-    Cluster cluster =
-        Cluster.open(raft, coordination, initial.isEmpty() ? members : initial, members);
-    groups.watch(raft.environment());
+    Coordination coordination =
+        given.orElseGet(() -> Coordination.openOrShare(raft, settings.stores()));
+    Cluster cluster = Cluster.open(raft, coordination, settings.options(raft, members));
+    admin.started(raft.environment());
     shutdown.noteCluster(cluster);
     return new MemberSettings(cluster, members, given.isEmpty());
   }
@@ -193,8 +193,8 @@ public class QuorateAutoConfiguration {
   @Lazy
   @ConditionalOnMissingBean
   QuorateStores quorateStores(
-      MemberSettings members, WatchedGroups groups, ListableBeanFactory beans) {
-    return new QuorateStores(members, groups, beans);
+      MemberSettings members, ClusterProperties settings, ListableBeanFactory beans) {
+    return new QuorateStores(members, settings.stores(), beans);
   }
 
   /**
@@ -203,22 +203,16 @@ public class QuorateAutoConfiguration {
   @Bean
   @Lazy
   @ConditionalOnMissingBean(MessageBus.class)
-  ReplicatedTopics quorateTopics(
-      MemberSettings members, WatchedGroups groups, ObjectProvider<TopicsOptions> options) {
-    ReplicatedTopics topics =
-        members.cluster().topics(options.getIfAvailable(TopicsOptions::defaults));
-    groups.add("quorate-topics", topics.node());
-    return topics;
+  ReplicatedTopics quorateTopics(MemberSettings members, ObjectProvider<TopicsOptions> options) {
+    return members.cluster().topics(options.getIfAvailable(TopicsOptions::defaults));
   }
 
   /** Locks, semaphores, counters, limits, daily jobs and elections that all members share. */
   @Bean
   @Lazy
   @ConditionalOnMissingBean
-  Coordination quorateCoordination(MemberSettings members, WatchedGroups groups) {
-    Coordination coordination = members.cluster().coordination();
-    groups.add("coordination", coordination.node());
-    return coordination;
+  Coordination quorateCoordination(MemberSettings members) {
+    return members.cluster().coordination();
   }
 
   /** The list of nodes, for components of the application. It closes with its coordination. */
@@ -239,11 +233,11 @@ public class QuorateAutoConfiguration {
     return new QuorateShutdown(context);
   }
 
-  /** A child context shares the node of its parent, and therefore its groups. */
+  /** A child context shares the node of its parent. */
   @Bean
   @ConditionalOnMissingBean
-  WatchedGroups quorateGroups() {
-    return new WatchedGroups();
+  NodeAdmin quorateNodeAdmin() {
+    return new NodeAdmin();
   }
 
   /** One breaker for each name. */
@@ -260,10 +254,11 @@ public class QuorateAutoConfiguration {
     return new QuorateBalancers(properties.balancers());
   }
 
-  /** Takes the application out of service while its stores cannot serve. */
+  /** Publishes the node's readiness and liveness. */
   @Bean
-  QuorateReadiness quorateReadiness(WatchedGroups groups, ApplicationEventPublisher events) {
-    return new QuorateReadiness(groups, events);
+  QuorateReadiness quorateReadiness(
+      NodeAdmin admin, ClusterProperties settings, ApplicationEventPublisher events) {
+    return new QuorateReadiness(admin, settings.readyWithoutQuorum(), events);
   }
 
   private static String hostName() {
@@ -331,8 +326,8 @@ public class QuorateAutoConfiguration {
   @ConditionalOnClass(org.springframework.boot.actuate.endpoint.annotation.Endpoint.class)
   static class Reports {
     @Bean
-    QuorateEndpoint quorateEndpoint(WatchedGroups groups, ObjectProvider<Environment> node) {
-      return new QuorateEndpoint(groups, node);
+    QuorateEndpoint quorateEndpoint(NodeAdmin admin) {
+      return new QuorateEndpoint(admin);
     }
   }
 
@@ -342,8 +337,8 @@ public class QuorateAutoConfiguration {
   @Conditional(HealthEnabled.class)
   static class Boot3 {
     @Bean
-    Boot3Health quorateHealthIndicator(WatchedGroups groups, List<BreakerRegistry> breakers) {
-      return new Boot3Health(new QuorateHealth(groups, breakers));
+    Boot3Health quorateHealthIndicator(NodeAdmin admin, List<BreakerRegistry> breakers) {
+      return new Boot3Health(new QuorateHealth(admin, breakers));
     }
   }
 
@@ -354,8 +349,8 @@ public class QuorateAutoConfiguration {
   @Conditional(HealthEnabled.class)
   static class Boot4 {
     @Bean
-    Boot4Health quorateHealthIndicator(WatchedGroups groups, List<BreakerRegistry> breakers) {
-      return new Boot4Health(new QuorateHealth(groups, breakers));
+    Boot4Health quorateHealthIndicator(NodeAdmin admin, List<BreakerRegistry> breakers) {
+      return new Boot4Health(new QuorateHealth(admin, breakers));
     }
   }
 }

@@ -1,7 +1,9 @@
 package io.quorate.spring;
 
-import io.quorate.consensus.raft.RaftNode;
-import io.quorate.core.NodeId;
+import io.quorate.core.status.NodeStatus;
+import io.quorate.core.status.Part;
+import io.quorate.core.status.StatusCodec;
+import io.quorate.core.status.Survey;
 import io.quorate.resilience.BreakerRegistry;
 import io.quorate.resilience.CircuitBreaker;
 import java.util.LinkedHashMap;
@@ -14,7 +16,7 @@ import java.util.Optional;
  * the node is not ready or a store has no quorum. Open breakers are listed but do not affect the
  * status, since they indicate the failure of another system.
  */
-record QuorateHealth(WatchedGroups groups, List<BreakerRegistry> registries) {
+record QuorateHealth(NodeAdmin admin, List<BreakerRegistry> registries) {
   enum Condition {
     UP,
     OUT_OF_SERVICE,
@@ -26,10 +28,10 @@ record QuorateHealth(WatchedGroups groups, List<BreakerRegistry> registries) {
 
   /** Asks all nodes, and blocks for up to two seconds. */
   State state() {
-    Optional<String> problem = groups.problem();
+    Optional<String> problem = objection("/health");
     Map<String, Object> details = details();
     problem.ifPresent(text -> details.put("problem", text));
-    if (groups.hasFailed()) {
+    if (objection("/live").isPresent()) {
       return new State(Condition.DOWN, details);
     }
     return new State(problem.isEmpty() ? Condition.UP : Condition.OUT_OF_SERVICE, details);
@@ -37,7 +39,7 @@ record QuorateHealth(WatchedGroups groups, List<BreakerRegistry> registries) {
 
   Map<String, Object> details() {
     Map<String, Object> details = new LinkedHashMap<>();
-    groups.byName().forEach((name, group) -> details.put(name, describe(group)));
+    admin.get().ifPresent(own -> addGroups(StatusCodec.node(own.report().join().toMap()), details));
     List<String> open =
         registries.stream()
             .flatMap(registry -> registry.breakers().stream())
@@ -50,11 +52,27 @@ record QuorateHealth(WatchedGroups groups, List<BreakerRegistry> registries) {
     return details;
   }
 
-  private static String describe(RaftNode<?, ?, ?> group) {
+  private Optional<String> objection(String path) {
+    return admin
+        .get()
+        .map(own -> own.page(path).join())
+        .filter(page -> page.status() != 200)
+        .map(page -> page.body().strip());
+  }
+
+  private static void addGroups(NodeStatus node, Map<String, Object> details) {
+    Survey own = new Survey(List.of(node), node.name());
+    own.groups().stream()
+        .filter(group -> own.storeOf(group).isEmpty())
+        .forEach(group -> details.put(group.name(), describe(group.newest())));
+  }
+
+  private static String describe(Part group) {
     return group
+        .status()
         .failure()
-        .map(failure -> "failed: " + failure.getMessage())
-        .or(() -> group.status().leader().map(NodeId::value).map(leader -> "led by " + leader))
+        .map(failure -> "failed: " + failure)
+        .or(() -> group.replica().leader().map(leader -> "led by " + leader))
         .orElse("no leader");
   }
 }

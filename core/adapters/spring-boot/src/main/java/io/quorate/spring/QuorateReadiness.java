@@ -1,19 +1,41 @@
 package io.quorate.spring;
 
+import io.quorate.core.admin.Admin;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.boot.availability.AvailabilityChangeEvent;
+import org.springframework.boot.availability.AvailabilityState;
+import org.springframework.boot.availability.LivenessState;
 import org.springframework.boot.availability.ReadinessState;
 import org.springframework.context.ApplicationEventPublisher;
 import org.springframework.context.event.EventListener;
 
-/** Refuses traffic while this node is not ready; otherwise the application decides. */
+/**
+ * Publishes the node's probes as availability states. The application decides while the node is
+ * ready. The first probe waits until the application has started, and so has opened its stores.
+ */
 final class QuorateReadiness implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(QuorateReadiness.class);
 
-  private final WatchedGroups groups;
+  private static final int OK = 200;
+  private static final Executor SOON =
+      CompletableFuture.delayedExecutor(100, TimeUnit.MILLISECONDS, Runnable::run);
+  private static final Executor LATER =
+      CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS, Runnable::run);
+
+  private final NodeAdmin admin;
+  private final String path;
   private final ApplicationEventPublisher events;
-  private final Runnable unsubscribe;
+  private volatile boolean closed;
+
+  /** The last answers of the node. Guarded by this, as is {@link #polling}. */
+  private boolean ready;
+
+  private boolean live = true;
+  private boolean polling;
 
   /** The state requested by the application. Guarded by this. */
   private boolean accepting;
@@ -21,15 +43,16 @@ final class QuorateReadiness implements AutoCloseable {
   /** True if this class has overridden that state. Guarded by this. */
   private boolean refusing;
 
-  QuorateReadiness(WatchedGroups groups, ApplicationEventPublisher events) {
-    this.groups = groups;
+  QuorateReadiness(NodeAdmin admin, boolean withoutQuorum, ApplicationEventPublisher events) {
+    this.admin = admin;
+    this.path = withoutQuorum ? "/ready?exclude=quorum" : "/ready";
     this.events = events;
-    this.unsubscribe = groups.onChange(this::look);
+    admin.whenStarted(this::look);
   }
 
   @Override
   public void close() {
-    unsubscribe.run();
+    closed = true;
   }
 
   @EventListener
@@ -45,18 +68,50 @@ final class QuorateReadiness implements AutoCloseable {
   }
 
   private synchronized void look() {
-    boolean refuse = accepting && !groups.isReady();
-    if (accepting && refuse != refusing) {
-      refusing = refuse;
-      try {
-        AvailabilityChangeEvent.publish(
-            events,
-            this,
-            refuse ? ReadinessState.REFUSING_TRAFFIC : ReadinessState.ACCEPTING_TRAFFIC);
-      } catch (RuntimeException e) {
-        // The caller may be opening a store, which must not fail because of a listener.
-        log.warn("readiness listener failed", e);
-      }
+    if (closed || !accepting || admin.get().isEmpty()) {
+      return;
+    }
+    if (refusing == ready) {
+      refusing = !ready;
+      publish(ready ? ReadinessState.ACCEPTING_TRAFFIC : ReadinessState.REFUSING_TRAFFIC);
+    }
+    if (!polling) {
+      polling = true;
+      poll(admin.get().get());
+    }
+  }
+
+  private void poll(Admin node) {
+    node.page(path)
+        .thenCombine(
+            node.page("/live"),
+            (readiness, liveness) -> answered(readiness.status() == OK, liveness.status() == OK))
+        .whenComplete(
+            (serves, ended) -> {
+              if (ended != null) {
+                answered(false, false);
+              } else if (!closed) {
+                (serves ? LATER : SOON).execute(() -> poll(node));
+              }
+            });
+  }
+
+  private synchronized boolean answered(boolean isReady, boolean isLive) {
+    ready = isReady;
+    if (live != isLive && accepting && !closed) {
+      live = isLive;
+      publish(live ? LivenessState.CORRECT : LivenessState.BROKEN);
+    }
+    look();
+    return ready;
+  }
+
+  private void publish(AvailabilityState state) {
+    try {
+      AvailabilityChangeEvent.publish(events, this, state);
+    } catch (RuntimeException e) {
+      // The caller may be opening a store, which must not fail because of a listener.
+      log.warn("readiness listener failed", e);
     }
   }
 }

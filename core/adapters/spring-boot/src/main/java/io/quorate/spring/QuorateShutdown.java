@@ -7,9 +7,12 @@ import org.springframework.context.event.ContextClosedEvent;
 import org.springframework.context.event.EventListener;
 
 /**
- * Lets the node's hooks and jobs finish after the web server has stopped, before any bean closes.
+ * Lets the node's hooks and jobs finish after the web server has stopped, before any client stops.
  */
 final class QuorateShutdown implements SmartLifecycle {
+  /** Just below the phases of the web server. Higher phases stop first. */
+  private static final int PHASE = DEFAULT_PHASE - 4_096;
+
   private final ApplicationContext context;
   private volatile boolean running;
   private volatile boolean closing;
@@ -57,6 +60,6 @@ final class QuorateShutdown implements SmartLifecycle {
 
   @Override
   public int getPhase() {
-    return Integer.MIN_VALUE;
+    return PHASE;
   }
 }

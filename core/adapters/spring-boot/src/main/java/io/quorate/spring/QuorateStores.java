@@ -2,6 +2,7 @@ package io.quorate.spring;
 
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.store.ConsistentStore;
+import io.quorate.consensus.store.StoreOptions;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.eventual.EventualOptions;
 import io.quorate.replication.eventual.EventualStore;
@@ -24,15 +25,15 @@ import org.springframework.beans.factory.ListableBeanFactory;
  */
 public final class QuorateStores {
   private final MemberSettings members;
-  private final WatchedGroups groups;
+  private final StoreOptions storeOptions;
   private final ListableBeanFactory beans;
 
   /** Null until a quorum store needs it. Guarded by this. */
   private Placements placements;
 
-  QuorateStores(MemberSettings members, WatchedGroups groups, ListableBeanFactory beans) {
+  QuorateStores(MemberSettings members, StoreOptions storeOptions, ListableBeanFactory beans) {
     this.members = members;
-    this.groups = groups;
+    this.storeOptions = storeOptions;
     this.beans = beans;
   }
 
@@ -40,8 +41,7 @@ public final class QuorateStores {
   public <K, V> ConsistentStore<K, V> strong(String name, Codec<K> keys, Codec<V> values) {
     Cluster cluster = members.cluster();
     ConsistentStore<K, V> store =
-        ConsistentStore.open(cluster.raft(), name, List.of(), keys, values);
-    groups.add(name, store.node());
+        ConsistentStore.open(cluster.raft(), name, List.of(), keys, values, storeOptions);
     cluster.follow(store.node());
     return store;
   }

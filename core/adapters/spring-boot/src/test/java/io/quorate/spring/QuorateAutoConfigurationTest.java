@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.quorate.consensus.cluster.Cluster;
+import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.consensus.coordination.Coordination;
 import io.quorate.consensus.coordination.NodeList;
 import io.quorate.consensus.coordination.SharedLimit;
@@ -44,6 +45,7 @@ import java.time.ZoneId;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -56,9 +58,11 @@ import org.springframework.boot.LazyInitializationBeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.availability.ApplicationAvailabilityBean;
 import org.springframework.boot.availability.AvailabilityChangeEvent;
+import org.springframework.boot.availability.LivenessState;
 import org.springframework.boot.availability.ReadinessState;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.ApplicationContext;
+import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 
@@ -228,7 +232,8 @@ class QuorateAutoConfigurationTest {
               assertThat(context.getBean(SharedLimit.class).acquire(1, patience).join()).isTrue();
               assertThat(context.getBean(NodeList.class).current().join())
                   .containsExactly(NodeId.of("local"));
-              assertThat(context.getBean(WatchedGroups.class).byName()).containsKey("coordination");
+              assertThat(context.getBean(Boot3Health.class).node().details())
+                  .containsKey("coordination");
             });
   }
 
@@ -611,7 +616,8 @@ class QuorateAutoConfigurationTest {
           context.getBean(Cluster.class).ready().get(1, TimeUnit.MINUTES);
           assertThat(context.getBean(Boot3Health.class).node().state().condition())
               .isEqualTo(QuorateHealth.Condition.UP);
-          assertThat(context.getBean(WatchedGroups.class).haveLeaders()).isTrue();
+          assertThat(context.getBean(Boot3Health.class).node().details())
+              .doesNotContainKey("prices");
         });
   }
 
@@ -774,5 +780,94 @@ class QuorateAutoConfigurationTest {
                       registry.get("resilience.balancer.replica.calls").functionCounter().count())
                   .isEqualTo(1);
             });
+  }
+
+  private static final class Client implements SmartLifecycle {
+    private volatile boolean running;
+
+    @Override
+    public void start() {
+      running = true;
+    }
+
+    @Override
+    public void stop() {
+      running = false;
+    }
+
+    @Override
+    public boolean isRunning() {
+      return running;
+    }
+
+    @Override
+    public int getPhase() {
+      return 0;
+    }
+  }
+
+  @Test
+  void the_node_drains_before_its_clients_stop() {
+    Client client = new Client();
+    CompletableFuture<Boolean> usable = new CompletableFuture<>();
+    application
+        .withBean(Client.class, () -> client)
+        .run(
+            context ->
+                context
+                    .getBean(Cluster.class)
+                    .environment()
+                    .onClose(
+                        () -> {
+                          usable.complete(client.isRunning());
+                          return usable;
+                        }));
+
+    assertThat(usable).isCompletedWithValue(true);
+  }
+
+  @Test
+  void properties_become_cluster_options_and_the_only_node_may_not_stop() {
+    application
+        .withPropertyValues(
+            "quorate.bootstrap=all", "quorate.stores-on-disk=true", "quorate.removal-after=1h")
+        .run(
+            context -> {
+              prices(context).put("tea", "9.50").get(1, TimeUnit.MINUTES);
+              Raft raft = context.getBean(Raft.class);
+              ClusterOptions options =
+                  context
+                      .getBean(ClusterProperties.class)
+                      .options(raft, new TreeSet<>(List.of(raft.self())));
+
+              assertThat(options.stores().onDisk()).isTrue();
+              assertThat(options.witnesses()).isEmpty();
+              assertThat(options.removalAfter()).contains(Duration.ofHours(1));
+              assertThat(context.getBean(QuorateEndpoint.class).probe("can-stop").getStatus())
+                  .isEqualTo(503);
+            });
+  }
+
+  @Test
+  void a_stopped_component_breaks_the_liveness() {
+    application.run(
+        context -> {
+          CompletableFuture<Object> liveness = new CompletableFuture<>();
+          context.addApplicationListener(
+              event -> {
+                if (event instanceof AvailabilityChangeEvent<?> change
+                    && change.getState() instanceof LivenessState) {
+                  liveness.complete(change.getState());
+                }
+              });
+          Admin.of(context.getBean(Cluster.class).environment())
+              .register(
+                  "quorum",
+                  "features",
+                  () -> CompletableFuture.completedFuture(Report.of("failure", "disk")));
+          AvailabilityChangeEvent.publish(context, ReadinessState.ACCEPTING_TRAFFIC);
+
+          assertThat(liveness.get(1, TimeUnit.MINUTES)).isEqualTo(LivenessState.BROKEN);
+        });
   }
 }

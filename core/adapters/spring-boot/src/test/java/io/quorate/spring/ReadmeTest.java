@@ -63,7 +63,7 @@ class ReadmeTest {
     NodeId single =
         new Binder(List.of()).bindOrCreate("quorate", QuorateProperties.class).self(() -> "shop-0");
 
-    assertThat(yaml(1).bind("quorate", GrowthProperties.class).get().initialMembers())
+    assertThat(yaml(1).bind("quorate", ClusterProperties.class).get().initialMembers())
         .containsExactly(single.value());
     assertThat(yaml(1).bind("quorate", QuorateProperties.class).get().addresses())
         .hasSize(3)

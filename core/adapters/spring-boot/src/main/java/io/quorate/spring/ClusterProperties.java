@@ -1,0 +1,49 @@
+package io.quorate.spring;
+
+import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.store.StoreOptions;
+import io.quorate.core.NodeId;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
+import java.util.SortedSet;
+import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.DefaultValue;
+
+/**
+ * The settings that become {@link ClusterOptions}, and the readiness rule.
+ *
+ * @param initialMembers the members with which the cluster began, if others were added later
+ * @param bootstrap the initial members that must run before a new cluster begins
+ * @param storesOnDisk whether strong and sharded stores keep their data on disk instead of in the
+ *     heap
+ * @param removalAfter the time after which an unreachable member is removed; never by default
+ * @param readyWithoutQuorum whether the application takes traffic while it cannot reach a majority
+ */
+@ConfigurationProperties("quorate")
+record ClusterProperties(
+    @DefaultValue List<String> initialMembers,
+    @DefaultValue("majority") Bootstrap bootstrap,
+    @DefaultValue("false") boolean storesOnDisk,
+    Duration removalAfter,
+    @DefaultValue("false") boolean readyWithoutQuorum) {
+  enum Bootstrap {
+    MAJORITY,
+    ALL
+  }
+
+  StoreOptions stores() {
+    return StoreOptions.defaults().withOnDisk(storesOnDisk);
+  }
+
+  ClusterOptions options(Raft raft, SortedSet<NodeId> members) {
+    Collection<NodeId> founders =
+        initialMembers.isEmpty() ? members : initialMembers.stream().map(NodeId::of).toList();
+    ClusterOptions options = ClusterOptions.of(raft, founders).withStores(stores());
+    if (removalAfter != null) {
+      options = options.withRemovalAfter(removalAfter);
+    }
+    return bootstrap == Bootstrap.MAJORITY ? options.withMajorityBootstrap(members) : options;
+  }
+}
