@@ -1,4 +1,4 @@
-# Three nodes that find each other by the name of their service. KUBERNETES.md explains the settings.
+# Three members of a Cluster. KUBERNETES.md explains the settings.
 apiVersion: v1
 kind: Service
 metadata:
@@ -33,7 +33,7 @@ metadata:
 spec:
   serviceName: quorate
   replicas: 3
-  # One after the other, the first would wait for a majority that is never started.
+  # One after the other, the first would wait for founders that are never started.
   podManagementPolicy: Parallel
   selector:
     matchLabels:
@@ -47,7 +47,7 @@ spec:
         prometheus.io/port: "8101"
     spec:
       # The pause before stopping, 30 s for hooks and jobs, and the hand-over.
-      terminationGracePeriodSeconds: 45
+      terminationGracePeriodSeconds: 120
       affinity:
         # One machine must not take a majority with it.
         podAntiAffinity:
@@ -77,12 +77,10 @@ spec:
             - -XX:MaxRAMPercentage=50
             - -jar
             - /examples.jar
-            - node
-            - --id=$(POD_NAME)
-            - --cluster=quorate-0,quorate-1,quorate-2
-            - --peers=quorate:7101
-            # Pods beyond the first three are added to the cluster.
-            - --join=quorate-0.quorate:8101,quorate-1.quorate:8101
+            - member
+            - --node=$(POD_NAME)=$(POD_NAME).quorate:7101
+            # The initial members. Do not edit this setting when you scale.
+            - --founders=quorate-0=quorate-0.quorate:7101,quorate-1=quorate-1.quorate:7101,quorate-2=quorate-2.quorate:7101
             # IPv6 addresses need the brackets, and IPv4 addresses may have them.
             - --listen=[$(POD_IP)]:7101
             - --http=[$(POD_IP)]:8101
@@ -94,20 +92,23 @@ spec:
             - name: http
               containerPort: 8101
           lifecycle:
-            # Services stop sending requests to a pod only some seconds after its deletion.
+            # Waits for 5 s, and then for up to a minute until /can-stop agrees.
             preStop:
-              sleep:
-                seconds: 5
+              httpGet:
+                path: /pre-stop
+                port: http
           readinessProbe:
             httpGet:
               path: /ready
               port: http
             periodSeconds: 2
+            timeoutSeconds: 2
           livenessProbe:
             httpGet:
-              path: /status
+              path: /live
               port: http
             initialDelaySeconds: 60
+            timeoutSeconds: 5
             failureThreshold: 6
           resources:
             requests:

@@ -29,6 +29,8 @@ module io.quorate.examples {
       info.picocli;
   opens io.quorate.examples.jobs to
       info.picocli;
+  opens io.quorate.examples.member to
+      info.picocli;
   opens io.quorate.examples.node to
       info.picocli;
   opens io.quorate.examples.partition to

@@ -4,6 +4,7 @@ import io.quorate.examples.breaker.BreakerProgram;
 import io.quorate.examples.cli.Release;
 import io.quorate.examples.embeddings.EmbeddingsProgram;
 import io.quorate.examples.jobs.JobsProgram;
+import io.quorate.examples.member.MemberProgram;
 import io.quorate.examples.node.NodeProgram;
 import io.quorate.examples.partition.PartitionProgram;
 import io.quorate.examples.platform.PlatformProgram;
@@ -26,6 +27,7 @@ import picocli.CommandLine.Command;
     subcommands = {
       PlatformProgram.class,
       NodeProgram.class,
+      MemberProgram.class,
       TrainingProgram.class,
       EmbeddingsProgram.class,
       ServingProgram.class,
@@ -44,7 +46,7 @@ public final class Main implements Runnable {
   /** Runs the program named first, {@code platform} if none is; exits with 2 on bad arguments. */
   public static void main(String[] args) {
     String[] whole = withProgram(args);
-    if (!whole[0].equals("node") && System.getProperty(LOG_LEVEL) == null) {
+    if (!whole[0].matches("node|member") && System.getProperty(LOG_LEVEL) == null) {
       // The others break their nodes themselves, and say so: a warning of each would drown it.
       System.setProperty(LOG_LEVEL, "error");
     }

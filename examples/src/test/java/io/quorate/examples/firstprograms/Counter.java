@@ -1,7 +1,7 @@
 package io.quorate.examples.firstprograms;
 
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.raft.*;
-import io.quorate.core.Environment;
 import io.quorate.core.codec.Codec;
 import java.io.*;
 import java.nio.file.*;
@@ -25,13 +25,14 @@ final class Counter implements StateMachine<Long, Long> {
   }
 
   public static void main(String... args) throws Exception {
-    List<Environment> nodes = Environment.local(Files.createTempDirectory("nodes"), "a", "b", "c");
-    var ids = nodes.stream().map(Environment::self).toList();
-    var groups = nodes.stream().map(node -> Raft.open(node).group("counter").members(ids));
+    var nodes = Cluster.local(Files.createTempDirectory("nodes"), 3, "a", "b", "c");
+    var groups = nodes.stream().map(node -> node.raft().group("counter"));
     var counters = groups.map(its -> its.open(new Counter(), Codec.LONG, Codec.LONG)).toList();
+    nodes.forEach(node -> node.follow(counters.get(nodes.indexOf(node))));
+    nodes.forEach(node -> node.ready().join());
     System.out.println(counters.get(0).submit(40L).get());
     System.out.println(counters.get(1).submit(2L).get());
     System.out.println(counters.get(2).read(counter -> counter.value, Read.LINEARIZABLE).get());
-    nodes.forEach(Environment::close);
+    nodes.forEach(Cluster::close);
   }
 }

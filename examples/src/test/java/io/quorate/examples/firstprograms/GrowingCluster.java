@@ -1,8 +1,7 @@
 package io.quorate.examples.firstprograms;
 
-import io.quorate.consensus.raft.Raft;
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.store.ConsistentStore;
-import io.quorate.core.*;
 import io.quorate.core.codec.Codec;
 import java.nio.file.*;
 import java.time.Duration;
@@ -12,13 +11,12 @@ import java.util.*;
 final class GrowingCluster {
   public static void main(String... args) throws Exception {
     Path files = Files.createTempDirectory("nodes");
-    List<Environment> nodes = Environment.local(files, "a", "b", "c", "d", "e");
+    List<Cluster> nodes = Cluster.local(files, 1, "a", "b", "c", "d", "e");
+    nodes.get(0).ready().get();
     List<ConsistentStore<String, String>> stores = new ArrayList<>();
-    for (Environment node : nodes) {
-      List<NodeId> founders = stores.isEmpty() ? List.of(node.self()) : List.of();
-      Raft raft = Raft.open(node);
-      stores.add(ConsistentStore.open(raft, "towns", founders, Codec.STRING, Codec.STRING));
-      stores.get(0).node().addMember(node.self(), Duration.ofMinutes(1)).get();
+    for (Cluster node : nodes) {
+      nodes.get(0).nodes().add(node.environment().self(), Duration.ofMinutes(1)).get();
+      stores.add(node.store("towns", Codec.STRING, Codec.STRING));
       stores.get(0).put("members", "" + stores.size()).get();
     }
     nodes.get(0).close();
@@ -27,6 +25,6 @@ final class GrowingCluster {
     System.out.println(survivor.get("members").get().orElseThrow().value() + " members");
     survivor.put("members", "3 of 5").get();
     System.out.println(survivor.get("members").get().orElseThrow().value() + " are left");
-    nodes.forEach(Environment::close);
+    nodes.forEach(Cluster::close);
   }
 }

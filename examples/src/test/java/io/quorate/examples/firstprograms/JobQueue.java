@@ -1,8 +1,6 @@
 package io.quorate.examples.firstprograms;
 
-import io.quorate.consensus.raft.Raft;
-import io.quorate.consensus.topic.ReplicatedTopics;
-import io.quorate.core.*;
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.pubsub.*;
 import java.nio.file.*;
 import java.util.*;
@@ -11,12 +9,9 @@ import java.util.concurrent.*;
 /** A job queue on three nodes, which all work on the jobs. One node dies, and no job is lost. */
 final class JobQueue {
   public static void main(String... args) throws Exception {
-    List<Environment> nodes = Environment.local(Files.createTempDirectory("nodes"), "a", "b", "c");
-    List<NodeId> ids = nodes.stream().map(Environment::self).toList();
-    List<MessageBus> queues = new ArrayList<>();
-    for (Environment node : nodes) {
-      queues.add(ReplicatedTopics.open(Raft.open(node), "queue", ids));
-    }
+    var nodes = Cluster.local(Files.createTempDirectory("nodes"), 3, "a", "b", "c");
+    nodes.forEach(node -> node.ready().join());
+    var queues = nodes.stream().map(Cluster::topics).toList();
     queues.get(0).create("jobs", TopicOptions.of(TopicKind.DEDUP)).get();
     BlockingQueue<String> results = new LinkedBlockingQueue<>();
     Subscriber worker = job -> results.add(job.message().text() + " done");
@@ -34,6 +29,6 @@ final class JobQueue {
       done.add(results.take());
     }
     System.out.println(done.size() + " jobs done");
-    nodes.forEach(Environment::close);
+    nodes.forEach(Cluster::close);
   }
 }

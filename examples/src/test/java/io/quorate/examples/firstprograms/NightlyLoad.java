@@ -1,6 +1,6 @@
 package io.quorate.examples.firstprograms;
 
-import io.quorate.core.Environment;
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.codec.Codec;
 import io.quorate.replication.quorum.*;
 import java.io.OutputStream;
@@ -13,10 +13,9 @@ final class NightlyLoad {
 
   public static void main(String... args) throws Exception {
     int profiles = args.length > 0 ? Integer.parseInt(args[0]) : 1_000_000;
-    Environment node = Environment.local(Files.createTempDirectory("nodes"), "a").get(0);
-    Placement here = Placement.everywhere(1, List.of(node.self()));
-    QuorumOptions options = QuorumOptions.in("profiles");
-    var store = QuorumStore.open(node, here, Codec.STRING, Codec.STRING, options).get();
+    Cluster node = Cluster.local(Files.createTempDirectory("nodes"), 1, "a").get(0);
+    var store = QuorumStore.open(node, "profiles", Codec.STRING, Codec.STRING);
+    node.ready().get();
     for (int first = 0; first < profiles; first += BATCH) {
       Map<String, String> batch = new HashMap<>();
       for (int i = first; i < Math.min(first + BATCH, profiles); i++) {

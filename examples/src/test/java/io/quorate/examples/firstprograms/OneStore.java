@@ -1,8 +1,7 @@
 package io.quorate.examples.firstprograms;
 
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.coordination.Coordination;
-import io.quorate.consensus.raft.Raft;
-import io.quorate.core.*;
 import io.quorate.core.codec.Codec;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -12,9 +11,9 @@ import java.util.concurrent.*;
 /** Typed stores and an election share one group: the elected node writes, and all nodes read. */
 final class OneStore {
   public static void main(String... args) throws Exception {
-    var nodes = Environment.local(Files.createTempDirectory("nodes"), "a", "b", "c");
-    var members = nodes.stream().map(Environment::self).toList();
-    var shared = nodes.stream().map(env -> Coordination.open(Raft.open(env), members)).toList();
+    var nodes = Cluster.local(Files.createTempDirectory("nodes"), 3, "a", "b", "c");
+    nodes.forEach(node -> node.ready().join());
+    var shared = nodes.stream().map(Cluster::coordination).toList();
     CompletableFuture<Coordination> elected = new CompletableFuture<>();
     for (Coordination node : shared) {
       node.election("indexer", Duration.ofSeconds(5))
@@ -26,6 +25,6 @@ final class OneStore {
     var weights = shared.get(2).store("weights", Codec.STRING, Codec.LONG);
     System.out.println(models.get("ranker").get().orElseThrow().value());
     System.out.println(weights.get("ranker").get().orElseThrow().value());
-    nodes.forEach(Environment::close);
+    nodes.forEach(Cluster::close);
   }
 }

@@ -1,8 +1,6 @@
 package io.quorate.examples.firstprograms;
 
-import io.quorate.consensus.raft.Raft;
-import io.quorate.consensus.topic.ReplicatedTopics;
-import io.quorate.core.Environment;
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.core.pubsub.*;
 import java.nio.file.Files;
 import java.time.*;
@@ -12,8 +10,9 @@ import java.util.concurrent.*;
 /** One reminder is due while many wait for tomorrow. Argument: thousands of waiting reminders. */
 final class Reminders {
   public static void main(String... args) throws Exception {
-    Environment node = Environment.local(Files.createTempDirectory("nodes"), "a").get(0);
-    MessageBus bus = ReplicatedTopics.open(Raft.open(node), "mail", List.of(node.self()));
+    Cluster node = Cluster.local(Files.createTempDirectory("nodes"), 1, "a").get(0);
+    node.ready().get();
+    MessageBus bus = node.topics();
     bus.create("reminders", TopicOptions.of(TopicKind.DURABLE)).get();
     BlockingQueue<String> due = new LinkedBlockingQueue<>();
     Subscriber mailer = reminder -> due.add(reminder.message().text());

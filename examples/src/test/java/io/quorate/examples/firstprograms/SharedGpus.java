@@ -1,8 +1,7 @@
 package io.quorate.examples.firstprograms;
 
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.coordination.Coordination;
-import io.quorate.consensus.raft.Raft;
-import io.quorate.core.Environment;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.*;
@@ -22,9 +21,9 @@ final class SharedGpus {
   }
 
   public static void main(String... args) throws Exception {
-    var nodes = Environment.local(Files.createTempDirectory("nodes"), "a", "b", "c");
-    var members = nodes.stream().map(Environment::self).toList();
-    var shared = nodes.stream().map(env -> Coordination.open(Raft.open(env), members)).toList();
+    var nodes = Cluster.local(Files.createTempDirectory("nodes"), 3, "a", "b", "c");
+    nodes.forEach(node -> node.ready().join());
+    var shared = nodes.stream().map(Cluster::coordination).toList();
     List<Thread> jobs = new ArrayList<>();
     for (int i = 0; i < 20; i++) {
       Coordination node = shared.get(i % 3);
@@ -34,6 +33,6 @@ final class SharedGpus {
     for (Thread job : jobs) job.join();
     long done = shared.get(0).counter("jobs").get().join();
     System.out.println(done + " jobs done, at most " + MOST + " GPUs in use");
-    nodes.forEach(Environment::close);
+    nodes.forEach(Cluster::close);
   }
 }

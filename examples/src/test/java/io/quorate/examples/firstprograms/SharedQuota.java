@@ -1,8 +1,7 @@
 package io.quorate.examples.firstprograms;
 
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.coordination.*;
-import io.quorate.consensus.raft.Raft;
-import io.quorate.core.Environment;
 import java.nio.file.Files;
 import java.time.*;
 import java.util.concurrent.CountDownLatch;
@@ -10,9 +9,9 @@ import java.util.concurrent.CountDownLatch;
 /** Three processes make at most 100 calls a minute together. One of them runs a job each day. */
 final class SharedQuota {
   public static void main(String... args) throws Exception {
-    var nodes = Environment.local(Files.createTempDirectory("nodes"), "a", "b", "c");
-    var members = nodes.stream().map(Environment::self).toList();
-    var shared = nodes.stream().map(env -> Coordination.open(Raft.open(env), members)).toList();
+    var nodes = Cluster.local(Files.createTempDirectory("nodes"), 3, "a", "b", "c");
+    nodes.forEach(node -> node.ready().join());
+    var shared = nodes.stream().map(Cluster::coordination).toList();
     CountDownLatch ran = new CountDownLatch(1);
     LocalTime soon = LocalTime.now(ZoneOffset.UTC).plusSeconds(3);
     for (Coordination node : shared) {
@@ -28,6 +27,6 @@ final class SharedQuota {
     System.out.println(calls + " calls");
     ran.await();
     System.out.println("the daily job ran");
-    nodes.forEach(Environment::close);
+    nodes.forEach(Cluster::close);
   }
 }

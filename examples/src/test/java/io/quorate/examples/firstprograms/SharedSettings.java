@@ -1,9 +1,7 @@
 package io.quorate.examples.firstprograms;
 
+import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.coordination.Coordination;
-import io.quorate.consensus.raft.Raft;
-import io.quorate.core.Environment;
-import io.quorate.core.NodeId;
 import io.quorate.core.codec.Codec;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -20,9 +18,9 @@ final class SharedSettings {
   }
 
   public static void main(String... args) throws Exception {
-    List<Environment> nodes = Environment.local(Files.createTempDirectory("nodes"), "a", "b", "c");
-    List<NodeId> members = nodes.stream().map(Environment::self).toList();
-    var shared = nodes.stream().map(env -> Coordination.open(Raft.open(env), members)).toList();
+    var nodes = Cluster.local(Files.createTempDirectory("nodes"), 3, "a", "b", "c");
+    nodes.forEach(node -> node.ready().join());
+    var shared = nodes.stream().map(Cluster::coordination).toList();
     List<Thread> changes = new ArrayList<>();
     for (int i = 0; i < 30; i++) {
       Coordination node = shared.get(i % 3);
@@ -34,6 +32,6 @@ final class SharedSettings {
     }
     var settings = shared.get(0).store("settings", Codec.STRING, Codec.STRING);
     System.out.println(settings.get("features").join().orElseThrow().value().length() + " changes");
-    nodes.forEach(Environment::close);
+    nodes.forEach(Cluster::close);
   }
 }

@@ -73,10 +73,11 @@ class KubernetesTest {
     assertThat(await("quorate-2", "GET", "/strong/greeting", "", 200)).isEqualTo("hello");
 
     // As in a rollout: SIGTERM, then the same pod at another address.
+    await("quorate-2", "GET", "/pre-stop", "", 200);
     Process leaving = pods.get("quorate-2");
     leaving.destroy();
     assertThat(leaving.waitFor(1, TimeUnit.MINUTES)).isTrue();
-    assertThat(leaving.exitValue()).isZero();
+    assertThat(leaving.exitValue()).as("ended by SIGTERM").isEqualTo(143);
     start("quorate-2", "127.0.0.14");
     awaitReady("quorate-2");
     assertThat(await("quorate-2", "GET", "/strong/greeting", "", 200)).isEqualTo("hello");
@@ -84,6 +85,18 @@ class KubernetesTest {
     // The others can reach the pod there, so another one may end now.
     pods.get("quorate-0").destroyForcibly().waitFor();
     await("quorate-1", "PUT", "/strong/greeting", "again", 204);
+    await("quorate-1", "GET", "/can-stop", "", 503);
+
+    // Two pods with empty volumes must not begin a second cluster.
+    killAll();
+    for (String pod : List.of("quorate-0", "quorate-1")) {
+      Files.move(directory.resolve(pod), directory.resolve(pod + "-lost"));
+      start(pod, addresses.get(pod));
+    }
+    await("quorate-0", "GET", "/live", "", 200);
+    await("quorate-1", "GET", "/live", "", 200);
+    await("quorate-1", "GET", "/strong/greeting", "", 503);
+    await("quorate-1", "GET", "/ready", "", 503);
   }
 
   private void start(String pod, String address) throws IOException {
