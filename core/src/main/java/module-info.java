@@ -60,4 +60,9 @@ module io.quorate.core {
   exports io.quorate.core.storage;
   exports io.quorate.core.transport;
   exports io.quorate.core.wal;
+
+  uses io.quorate.core.launch.Launcher;
+
+  provides io.quorate.core.launch.Launcher with
+      io.quorate.core.runtime.RealLauncher;
 }

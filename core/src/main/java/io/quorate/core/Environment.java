@@ -1,6 +1,6 @@
 package io.quorate.core;
 
-import io.quorate.core.runtime.RealEnvironment;
+import io.quorate.core.launch.Launcher;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Datagrams;
 import io.quorate.core.transport.InMemoryNetwork;
@@ -50,7 +50,7 @@ public interface Environment extends AutoCloseable {
    * @return the nodes, each to be closed
    */
   static List<Environment> local(Path directory, String... names) {
-    return LocalNodes.start(directory, List.of(names));
+    return Launcher.find().startLocal(Environment.class, directory, List.of(names));
   }
 
   /**
@@ -89,8 +89,7 @@ public interface Environment extends AutoCloseable {
 
   private static Environment start(
       EnvironmentOptions options, Function<Network.Node, Network> join, Optional<Storage> storage) {
-    return new RealEnvironment(
-        options, join, storage, MemoryShares.ofHeap(), MemoryBudget.ofHeap());
+    return Launcher.find().start(Environment.class, options, join, storage);
   }
 
   /** The node this environment belongs to. */

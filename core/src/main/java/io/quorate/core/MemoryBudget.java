@@ -72,7 +72,12 @@ public final class MemoryBudget {
     return new MemoryBudget(limitBytes);
   }
 
-  static MemoryBudget ofHeap() {
+  /**
+   * The budget that all real environments of this process have in common.
+   *
+   * @since 0.2.0
+   */
+  public static MemoryBudget ofHeap() {
     return HEAP;
   }
 

@@ -68,7 +68,12 @@ public final class MemoryShares {
     return environment.shared(MemoryShares.class, () -> of(Long.MAX_VALUE / 2));
   }
 
-  static MemoryShares ofHeap() {
+  /**
+   * The shares that all real environments of this process have in common.
+   *
+   * @since 0.2.0
+   */
+  public static MemoryShares ofHeap() {
     return HEAP;
   }
 

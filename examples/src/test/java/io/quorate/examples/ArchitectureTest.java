@@ -458,6 +458,50 @@ class ArchitectureTest {
   }
 
   @Test
+  void the_environment_is_in_no_cycle() {
+    assertThat(Cycles.through(LIBRARIES, "io.quorate.core.Environment")).isEmpty();
+    assertThat(Cycles.through(LIBRARIES, "io.quorate.core.storage.Storage")).isNotEmpty();
+  }
+
+  /** The simple names of the classes in {@code packages} that call a method of this pattern. */
+  private static List<String> callers(String packages, String method) {
+    return LIBRARIES.stream()
+        .filter(each -> each.getPackageName().matches("io.quorate." + packages))
+        .filter(
+            each ->
+                each.getAccessesFromSelf().stream()
+                    .anyMatch(call -> call.getTarget().getFullName().matches(method + "\\(.*")))
+        .map(each -> topLevel(each).replaceAll(".*\\.", ""))
+        .distinct()
+        .toList();
+  }
+
+  @Test
+  void only_the_codec_reads_a_status_by_the_names_of_its_fields() {
+    assertThat(callers(".*", ".*status.Fields.\\w+")).containsOnly("StatusCodec", "Fields");
+    assertThat(callers(".*", ".*status.(Part|NodeStatus).fields")).containsOnly("StatusCodec");
+    // The handlers of actions read their arguments.
+    assertThat(callers(".*", ".*admin.Report.(has|texts?|number|flag|reports?)"))
+        .isNotEmpty()
+        .allMatch(name -> name.matches(".*(Operations|Actions|Backup)|Admin|Transfers|StoppedNode"));
+  }
+
+  @Test
+  void the_judge_and_the_reconciler_are_pure() {
+    assertThat(waysToAct("io.quorate.core.status.*")).isEmpty();
+    assertThat(waysToAct("io.quorate.consensus.catalog.(Reconciler|Entries).*")).isEmpty();
+    assertThat(waysToAct("io.quorate.consensus.coordination.ReconcilerDriver")).isNotEmpty();
+  }
+
+  @Test
+  void the_parts_of_the_control_plane_get_their_services_from_its_entry_points() {
+    String lookUp = ".*\\.(Admin|Identity|Rights|OwnedComponents).of";
+
+    assertThat(callers("(core.admin|consensus.(cluster|catalog))", lookUp))
+        .containsOnly("Admin", "Cluster", "ClusterOptions");
+  }
+
+  @Test
   void a_cycle_is_found_where_it_is_planted() {
     Map<String, Set<String>> uses =
         Map.of("a", Set.of("b"), "b", Set.of("c"), "c", Set.of("a", "d"), "d", Set.of());

@@ -59,4 +59,17 @@ final class Cycles {
   private static String fileOf(JavaClass type) {
     return type.getName().replaceAll("\\$.*", "");
   }
+
+  /** The other files on which {@code type} depends, directly or not, and which depend on it. */
+  static List<String> through(Collection<JavaClass> classes, String type) {
+    Map<String, Set<String>> uses = new TreeMap<>();
+    for (JavaClass each : classes) {
+      Set<String> used = uses.computeIfAbsent(fileOf(each), file -> new TreeSet<>());
+      each.getDirectDependenciesFromSelf()
+          .forEach(use -> used.add(fileOf(use.getTargetClass().getBaseComponentType())));
+    }
+    return reachable(type, uses).stream()
+        .filter(file -> !file.equals(type) && reachable(file, uses).contains(type))
+        .toList();
+  }
 }

@@ -11,7 +11,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -25,9 +24,6 @@ import org.slf4j.LoggerFactory;
 public final class Rights {
   private static final Logger log = LoggerFactory.getLogger(Rights.class);
   private static final String OPERATORS = "quorate.operators";
-
-  /** Tells apart processes that use one certificate at the same time. */
-  private static final Pattern RUN = Pattern.compile("\\.run-[0-9a-f]{8}$");
 
   /** A client repeats a refused request; the log names the refusal once in this time. */
   private static final long REPEAT_NANOS = 10_000_000_000L;
@@ -73,8 +69,7 @@ public final class Rights {
 
   /** The name that a certificate must have for {@code peer}, and that the rules use. */
   public static String nameOf(NodeId peer) {
-    String id = peer.value();
-    return id.contains(".run-") ? RUN.matcher(id).replaceFirst("") : id;
+    return PeerNames.of(peer);
   }
 
   /** Adds operators to those of the rules. */

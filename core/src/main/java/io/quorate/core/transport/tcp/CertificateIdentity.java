@@ -1,7 +1,7 @@
 package io.quorate.core.transport.tcp;
 
 import io.quorate.core.NodeId;
-import io.quorate.core.rights.Rights;
+import io.quorate.core.rights.PeerNames;
 import java.security.cert.CertificateParsingException;
 import java.security.cert.X509Certificate;
 import java.util.Collection;
@@ -36,7 +36,7 @@ final class CertificateIdentity {
     if (names == null) {
       return false;
     }
-    String own = Rights.nameOf(node);
+    String own = PeerNames.of(node);
     String uri = "quorate://" + cluster + "/" + own;
     return names.stream()
         .anyMatch(

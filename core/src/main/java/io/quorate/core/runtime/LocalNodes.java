@@ -1,5 +1,8 @@
-package io.quorate.core;
+package io.quorate.core.runtime;
 
+import io.quorate.core.Environment;
+import io.quorate.core.EnvironmentOptions;
+import io.quorate.core.NodeId;
 import io.quorate.core.transport.Address;
 import java.nio.file.Path;
 import java.util.ArrayList;
