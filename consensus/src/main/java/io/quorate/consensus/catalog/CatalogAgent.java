@@ -44,6 +44,9 @@ public final class CatalogAgent {
   /** The time for the application to open the stores that it still uses. */
   private static final long OPENING_NANOS = 30_000_000_000L;
 
+  /** Combines the changes of nodes that start together into one read. */
+  private static final long PAUSE_NANOS = 50_000_000L;
+
   private static final long RETRY_NANOS = 2_000_000_000L;
   private static final Repetition INSISTING =
       Repetition.pausing(20_000_000L, 1_000_000_000L).after(failure -> !Ends.isFinal(failure));
@@ -205,7 +208,7 @@ public final class CatalogAgent {
           }
           stale |= failure != null;
           scope.later(
-              failure == null ? 0 : RETRY_NANOS,
+              failure == null ? PAUSE_NANOS : RETRY_NANOS,
               () -> {
                 refreshing = false;
                 if (stale) {

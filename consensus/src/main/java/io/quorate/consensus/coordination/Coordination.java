@@ -271,7 +271,10 @@ public final class Coordination implements Lifecycle {
     return Reply.of(all.environment(), jobs.drain());
   }
 
-  /** The store with all data of the group, for backups: {@link ConsistentStore#backup}. */
+  /**
+   * The store with all data of the group, for backups: {@link ConsistentStore#backup}. Backups
+   * leave out the entries and receipts of the catalog.
+   */
   public ConsistentStore<byte[], byte[]> all() {
     return all;
   }

@@ -24,6 +24,9 @@ final class CoordinationKeys implements OwnKeys {
   private static final Pattern OF_NODES =
       Pattern.compile("(nodes|entry|cluster|first|begun|catalog)/");
 
+  /** An old tombstone would delete live files, and old holders would hide data. */
+  private static final Pattern BOUND = Pattern.compile("catalog/(entry|receipt|level)/");
+
   /** Covers a kind and a name. */
   private static final int MAX_PREFIX_BYTES = 160;
 
@@ -41,6 +44,11 @@ final class CoordinationKeys implements OwnKeys {
     return true;
   }
 
+  @Override
+  public boolean isBound(byte[] key) {
+    return BOUND.matcher(textOf(key)).lookingAt();
+  }
+
   private static String textOf(byte[] key) {
     return new String(key, 0, Math.min(key.length, MAX_PREFIX_BYTES), StandardCharsets.ISO_8859_1);
   }
@@ -48,9 +56,7 @@ final class CoordinationKeys implements OwnKeys {
   @Override
   public List<Need> toRead(String group, byte[] key, boolean whole) {
     String text = textOf(key);
-    if (text.startsWith(NodeList.PREFIX)
-        || text.matches("catalog/(entry|receipt|level)/.*")
-        || whole && text.matches("item/[^/]+")) {
+    if (text.startsWith(NodeList.PREFIX) || isBound(key) || whole && text.matches("item/[^/]+")) {
       // Clients need the list and the layouts to find the data, and reports show both.
       return List.of();
     }

@@ -80,4 +80,9 @@ public interface OwnKeys extends Codec<byte[]> {
   default boolean holdsNodes() {
     return false;
   }
+
+  /** Returns whether {@code key} describes the present cluster, so that backups leave it out. */
+  default boolean isBound(byte[] key) {
+    return false;
+  }
 }

@@ -455,7 +455,7 @@ public final class ConsistentStore<K, V> implements Lifecycle {
    */
   public CompletableFuture<Long> backup(OutputStream out) {
     Objects.requireNonNull(out, "out");
-    return new Backup(access).write(out);
+    return new Backup(access).write(key -> isCopied(key) ? key : null, out);
   }
 
   /**
@@ -468,7 +468,11 @@ public final class ConsistentStore<K, V> implements Lifecycle {
    */
   public CompletableFuture<Long> restore(InputStream in) {
     Objects.requireNonNull(in, "in");
-    return new Backup(access).read(in);
+    return new Backup(access).read(in, this::isCopied);
+  }
+
+  private boolean isCopied(byte[] key) {
+    return !(keys instanceof OwnKeys own && own.isBound(key));
   }
 
   private Change kept(K key, V value, Duration ttl) {

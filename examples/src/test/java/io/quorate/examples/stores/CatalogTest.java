@@ -21,6 +21,8 @@ import io.quorate.replication.checkpoint.ShardSource;
 import io.quorate.replication.eventual.EventualStore;
 import io.quorate.replication.quorum.KeyValue;
 import io.quorate.replication.quorum.QuorumStore;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -396,5 +398,31 @@ class CatalogTest {
 
     assertThat(entry("quorum/x").holders()).hasSize(3);
     assertThat(entry("quorum/x").spec().directories()).contains("x/cells");
+  }
+
+  @Test
+  void a_restored_tombstone_does_not_delete_the_next_generation() {
+    start("a b c", "eventual/x");
+    fleet.node("c").crash();
+    deploy();
+    fleet.await(drop("eventual/x"));
+
+    ByteArrayOutputStream archive = new ByteArrayOutputStream();
+    fleet.await(fleet.cluster("a").coordination().all().backup(archive));
+    fleet.node("c").restart();
+    fleet.run(20);
+    deploy("eventual/x");
+    fill("eventual/x");
+
+    fleet.await(
+        fleet
+            .cluster("a")
+            .coordination()
+            .all()
+            .restore(new ByteArrayInputStream(archive.toByteArray())));
+    fleet.run(20);
+
+    assertThat(entry("eventual/x").generation()).isEqualTo(2);
+    assertThat(keys("c", "eventual/x")).isEqualTo(KEYS);
   }
 }

@@ -62,7 +62,7 @@ final class MemberCommands {
       List<String> present = part.status().members();
       if (present.isEmpty()) {
         // The list begins with the members of its group.
-        present = survey.requireGroup(part.status().group()).members();
+        present = survey.requireGroup(part.name()).members();
       }
       if (present.isEmpty()) {
         throw new RefusedException(part.node() + " does not know the nodes yet; try again");
