@@ -190,6 +190,7 @@ public final class LinkBudget {
   public final class Share {
     private final BooleanSupplier wake;
     private final ByteLimit limit = new ByteLimit(maxQueueBytes);
+    private final Retransmissions losses = new Retransmissions(clock.getAsLong());
     private long flyingBytes;
 
     /** Batches of earlier generations no longer count. */
@@ -381,10 +382,16 @@ public final class LinkBudget {
         return;
       }
       baseNanos = Math.min(baseNanos, tookNanos);
-      rebase(tookNanos, nowNanos);
-      noteDelay(baseNanos, tookNanos - baseNanos, batch.ofNodeBytes);
-      limit.answered(batch.bytes, batch.ofShareBytes, baseNanos, tookNanos);
-      total.answered(batch.bytes, batch.ofNodeBytes, baseNanos, tookNanos);
+      long lostNanos =
+          Math.min(
+              tookNanos - baseNanos, losses.answered(batch.bytes, baseNanos, tookNanos, nowNanos));
+      rebase(tookNanos - lostNanos, nowNanos);
+      long quietNanos = baseNanos + lostNanos;
+      noteDelay(baseNanos, tookNanos - quietNanos, batch.ofNodeBytes);
+      if (!losses.isIsolated(quietNanos, tookNanos, nowNanos)) {
+        limit.answered(batch.bytes, batch.ofShareBytes, quietNanos, tookNanos);
+        total.answered(batch.bytes, batch.ofNodeBytes, quietNanos, tookNanos);
+      }
     }
   }
 

@@ -145,6 +145,20 @@ class OverloadTest {
     assertThat(writing).isLessThan(Duration.ofSeconds(15));
   }
 
+  @ParameterizedTest
+  @EnumSource(names = {"STORE", "QUORUM"})
+  void lost_packets_are_not_taken_for_a_full_link(Kind kind) {
+    start(REGIONS, kind);
+    sim.network().bandwidth(5 * BITS_PER_SECOND);
+    sim.network().options(sim.network().options().withLoss(0.07));
+
+    offer(LINK, 5, i -> put(0, 0, i));
+    Tally writes = offer(LINK, SECONDS, i -> put(0, 0, i));
+    sim.run(Duration.ofSeconds(2));
+
+    assertThat(writes.succeeded()).isGreaterThan(LINK * SECONDS * 9 / 10);
+  }
+
   @AfterEach
   void close() {
     sim.close();

@@ -454,9 +454,18 @@ final class QuorumNode implements CoordinatorCore.Effects, Handler, Opener.Node 
   @Override
   public boolean isOverloaded(NodeId replica, long operation) {
     Submission submission = waiting.get(operation);
-    return submission.entry() == Admission.Entry.BEYOND_LIMIT
-        && !submission.inBulk()
-        && delayNanos(replica, submission) > submission.timeoutNanos() / PARTS_OF_TIMEOUT;
+    if (submission.entry() != Admission.Entry.BEYOND_LIMIT || submission.inBulk()) {
+      return false;
+    }
+    long delayNanos = delayNanos(replica, submission);
+    if (delayNanos == 0) {
+      return false;
+    }
+    // A write that is sent too late uses the link, and still has an unknown outcome.
+    long leftNanos = submission.timeoutNanos() - (scope.nowNanos() - submission.enteredNanos());
+    return delayNanos > submission.timeoutNanos() / PARTS_OF_TIMEOUT
+        || submission.kind() != Operation.Kind.GET
+            && delayNanos + queues.expectedNanos(replica) > leftNanos;
   }
 
   private long delayNanos(NodeId replica, Submission submission) {

@@ -83,6 +83,12 @@ final class RequestQueues {
     return lane == null ? 0 : lane.delayNanos();
   }
 
+  /** A generous estimate for the time from sending a write to its answer; 0 if unknown. */
+  long expectedNanos(NodeId replica) {
+    Lane lane = writes.get(replica);
+    return lane == null ? 0 : lane.share.expectedNanos();
+  }
+
   /** Learns from {@code reply}, and returns true if it is only a receipt. */
   boolean received(NodeId from, QuorumMessage.Reply reply) {
     long number = reply.operation();
