@@ -25,7 +25,7 @@ final class ByteLimit {
 
   /** The allowed delay, which is longer on very long paths, since their latency varies more. */
   static long queueNanos(long baseNanos) {
-    return Math.max(QUEUE_NANOS, Math.min(3 * QUEUE_NANOS, baseNanos / 2));
+    return Math.max(QUEUE_NANOS, Math.min(4 * QUEUE_NANOS, baseNanos - QUEUE_NANOS));
   }
 
   long bytes() {

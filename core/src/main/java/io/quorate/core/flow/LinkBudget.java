@@ -56,6 +56,7 @@ public final class LinkBudget {
   private final LongSupplier clock;
   private final LongSupplier wallMillis;
   private final long maxQueueBytes;
+  private final boolean isPaced;
   private final ByteLimit total = new ByteLimit(Long.MAX_VALUE);
 
   /** The shares that have bytes in flight and are not stalled. */
@@ -83,16 +84,22 @@ public final class LinkBudget {
 
   private long drainEndNanos;
 
+  /** A lower limit until the next review, so that no burst parts two heartbeats for long. */
+  private long pacedBytes = Long.MAX_VALUE;
+
   private record Directions(LinkBudget sending, LinkBudget receiving) {}
 
   /**
-   * Creates a budget that is independent of the node's; {@code clock} gives monotonic nanoseconds.
+   * Creates a budget that is independent of the node's, and allows bursts; {@code clock} gives
+   * monotonic nanoseconds.
    */
   public LinkBudget(LongSupplier clock) {
-    this(clock, () -> clock.getAsLong() / 1_000_000, MAX_QUEUE_BYTES);
+    this(clock, () -> clock.getAsLong() / 1_000_000, MAX_QUEUE_BYTES, false);
   }
 
-  private LinkBudget(LongSupplier clock, LongSupplier wallMillis, long maxQueueBytes) {
+  private LinkBudget(
+      LongSupplier clock, LongSupplier wallMillis, long maxQueueBytes, boolean isPaced) {
+    this.isPaced = isPaced;
     this.clock = clock;
     this.maxQueueBytes = maxQueueBytes;
     this.reviewedNanos = clock.getAsLong();
@@ -117,7 +124,9 @@ public final class LinkBudget {
     return environment.shared(
         Directions.class,
         () ->
-            new Directions(new LinkBudget(clock, wall, bytes), new LinkBudget(clock, wall, bytes)));
+            new Directions(
+                new LinkBudget(clock, wall, bytes, true),
+                new LinkBudget(clock, wall, bytes, true)));
   }
 
   /**
@@ -142,7 +151,7 @@ public final class LinkBudget {
   }
 
   private long freeBytes() {
-    return Math.min(drainBytes, total.bytes()) - totalBytes;
+    return Math.min(Math.min(drainBytes, pacedBytes), total.bytes()) - totalBytes;
   }
 
   private void wakeNext() {
@@ -183,6 +192,12 @@ public final class LinkBudget {
         share.queueUp();
       }
     }
+    // The bytes in flight may rise from nothing to the limit in half a round trip.
+    long steps = (lastBaseNanos + Math.min(lastBaseNanos, lastDelayNanos)) / (2 * REVIEW_NANOS);
+    pacedBytes =
+        !isPaced || steps < 2
+            ? Long.MAX_VALUE
+            : totalBytes + Math.max(2 * ByteLimit.MIN_BYTES, total.bytes() / steps);
     wakeNext();
   }
 
