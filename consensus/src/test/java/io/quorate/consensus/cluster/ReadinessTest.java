@@ -11,6 +11,7 @@ import io.quorate.core.admin.Admin;
 import io.quorate.core.admin.Operable;
 import io.quorate.core.admin.Report;
 import io.quorate.core.codec.Codec;
+import io.quorate.core.identity.Identity;
 import java.time.Duration;
 import java.util.List;
 import java.util.SortedSet;
@@ -150,5 +151,25 @@ class ReadinessTest {
 
     assertThat(nodes.price("n2", "mug")).isEqualTo(250);
     assertThat(nodes.await(nodes.files("n3").get("kept"))).isPresent();
+  }
+
+  @Test
+  void an_added_node_knows_its_cluster_when_the_call_ends() {
+    nodes.run(ALL);
+    for (String name : List.of("n4", "n5", "n6", "n7")) {
+      nodes.add("n1", name);
+
+      assertThat(Identity.of(nodes.node(name).environment()).id()).as(name).isPresent();
+    }
+  }
+
+  @Test
+  void a_store_that_is_opened_after_the_first_probe_does_not_end_the_readiness() {
+    nodes.run(ALL);
+    assertThat(nodes.readyPage("n1")).isEqualTo(200);
+
+    nodes.openFiles(nodes.on("n1"));
+
+    assertThat(nodes.readyPage("n1")).isEqualTo(200);
   }
 }

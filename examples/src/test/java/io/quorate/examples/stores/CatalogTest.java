@@ -320,12 +320,25 @@ class CatalogTest {
   }
 
   @Test
-  void a_long_move_shows_its_progress_and_takes_no_traffic_from_other_nodes() {
+  void a_move_that_starves_the_coordination_takes_no_traffic_from_other_nodes() {
+    assertThat(removeWhileProbing(600, 2_000_000)).hasSizeGreaterThan(20);
+  }
+
+  @Test
+  void a_long_move_shows_its_progress() {
+    assertThat(removeWhileProbing(2_000, 10_000_000))
+        .anyMatch(
+            text ->
+                text.matches("component quorum/x: has not finished, step . of 3 .*keys so far.*"));
+  }
+
+  /** Requires the other nodes to stay ready, and returns the published progress of each second. */
+  private List<String> removeWhileProbing(int keys, long bitsPerSecond) {
     start("a b c d", "quorum/x");
-    for (int i = 0; i < 600; i++) {
+    for (int i = 0; i < keys; i++) {
       fleet.await(fleet.on("a").get("quorum/x").put.apply("ballast-" + i));
     }
-    fleet.sim.network().bandwidth(2_000_000);
+    fleet.sim.network().bandwidth(bitsPerSecond);
     List<String> progress = new ArrayList<>();
 
     CompletableFuture<Void> removal = fleet.remove("d");
@@ -336,10 +349,7 @@ class CatalogTest {
     }
 
     fleet.await(removal);
-    assertThat(progress)
-        .anyMatch(
-            text ->
-                text.matches("component quorum/x: has not finished, step . of 3 .*keys so far.*"));
+    return progress;
   }
 
   @Test
@@ -424,5 +434,31 @@ class CatalogTest {
 
     assertThat(entry("eventual/x").generation()).isEqualTo(2);
     assertThat(keys("c", "eventual/x")).isEqualTo(KEYS);
+  }
+
+  @Test
+  void a_handoff_fails_if_the_receivers_close_the_store_meanwhile() {
+    start("a b c d");
+    Map<String, EventualStore<String, String>> stores = new TreeMap<>();
+    fleet
+        .running()
+        .forEach(
+            node ->
+                stores.put(
+                    node,
+                    EventualStore.open(fleet.cluster(node), "x", Codec.STRING, Codec.STRING)));
+    fleet.ready();
+    fleet.cutOff("d");
+    fleet.run(20);
+    for (int i = 0; i < 600; i++) {
+      fleet.await(stores.get("d").put("k" + i, "x".repeat(30_000)));
+    }
+    fleet.sim.network().bandwidth(NodeId.of("d"), 10_000_000).heal();
+    CompletableFuture<Void> removal = fleet.remove("d");
+    fleet.run(8);
+
+    Stream.of("a", "b", "c").forEach(node -> stores.get(node).close());
+
+    assertThat(failure(removal)).hasMessageContaining("eventual/x");
   }
 }

@@ -354,7 +354,7 @@ final class EventualNode implements AgreedMembers.Steps, Opener.Node {
     if (members.contains(environment.self())) {
       throw new RefusedException("it has not heard of the change");
     }
-    return goOverTo(Everywhere.among(members)).thenCompose(done -> repair.giveStrays());
+    return goOverTo(Everywhere.among(members)).thenCompose(done -> repair.handOff());
   }
 
   /** Throws unless the other members will receive a write. */

@@ -6,6 +6,7 @@ import io.quorate.core.Metrics;
 import io.quorate.core.NodeId;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.transport.Endpoint;
+import io.quorate.replication.cluster.HandOver;
 import io.quorate.replication.local.Cell;
 import io.quorate.replication.local.Key;
 import java.util.Collection;
@@ -380,7 +381,20 @@ public final class Repair implements AutoCloseable {
    * Completes once the keys that belong to other replicas are on one of them; see {@link Strays}.
    */
   public CompletableFuture<Void> giveStrays() {
-    return strays.give();
+    return strays.give().thenRun(() -> {});
+  }
+
+  /** As {@link #giveStrays}, for a node that leaves: fails if any key remains here alone. */
+  public CompletableFuture<Void> handOff() {
+    return strays
+        .give()
+        .thenAccept(
+            complete -> {
+              if (!complete) {
+                throw new HandOver.Impossible(
+                    "the other replicas have not opened the store, or run an older release");
+              }
+            });
   }
 
   /** Why it does not receive keys; empty if it does. */

@@ -84,8 +84,10 @@ final class Strays implements AutoCloseable {
 
   /**
    * Completes once each stray is durable on one of its replicas; repair brings it to the others.
+   *
+   * @return false if some keys remain here, because their replicas lack this service
    */
-  CompletableFuture<Void> give() {
+  CompletableFuture<Boolean> give() {
     if (!table.isSummarized()) {
       return CompletableFuture.failedFuture(new RefusedException(CellTable.NOT_SUMMARIZED));
     }
@@ -95,7 +97,8 @@ final class Strays implements AutoCloseable {
     for (NodeId owner : List.copyOf(table.strayOwners())) {
       all = all.thenComposeAsync(done -> giveTo(owner, left, failures), replica.loop);
     }
-    return all.thenRun(() -> left.forEach(set -> requireOlder(set, failures)));
+    return all.thenRun(() -> left.forEach(set -> requireOlder(set, failures)))
+        .thenApply(done -> left.isEmpty());
   }
 
   private CompletableFuture<Void> giveTo(

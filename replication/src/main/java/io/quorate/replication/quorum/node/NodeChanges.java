@@ -169,7 +169,7 @@ final class NodeChanges implements AutoCloseable {
         kept = kept.thenComposeAsync(done -> keepHint(target, key), scope);
       }
     }
-    return kept.thenCompose(done -> node.repair().giveStrays())
+    return kept.thenCompose(done -> node.repair().handOff())
         .thenRun(
             () -> {
               if (strandedHints > 0) {
