@@ -13,7 +13,7 @@ import java.util.Map;
 
 final class WholeService {
   final Cluster cluster;
-  final QuorumStore<String, Long> features; // three copies of each key
+  final QuorumStore<String, Long> features; // replication factor 3
   final EventualStore<String, Long> clicks; // writable during a partition
   final CheckpointStore models;
   final LoadBalancer<URI> peers;
@@ -41,5 +41,12 @@ final class WholeService {
     ShardSource weights = ShardSource.of(new byte[] {42}); // your model here
     models.save(step, Map.of(), Map.of("weights", weights), SaveProgress.NONE).join();
     features.put("model", step).join();
+  }
+
+  /** Takes this node's name, the initial members, and the URL of this node's HTTP server. */
+  public static void main(String... args) {
+    var service = new WholeService(ClusterOptions.of(args[0], args[1]), URI.create(args[2]));
+    Runtime.getRuntime().addShutdownHook(new Thread(service.cluster::close));
+    service.cluster.ended().join(); // throws if an error stops the node
   }
 }

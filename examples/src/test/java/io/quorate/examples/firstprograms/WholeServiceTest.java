@@ -31,7 +31,7 @@ class WholeServiceTest {
             Path.of("src/test/java/io/quorate/examples/firstprograms/WholeService.java"));
 
     assertThat(Files.readString(Path.of("GUIDE.md")))
-        .contains(source.substring(source.indexOf("final class")));
+        .contains(source.substring(source.indexOf("import")));
   }
 
   @Test

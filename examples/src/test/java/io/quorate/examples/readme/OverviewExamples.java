@@ -17,6 +17,7 @@ import io.quorate.core.pubsub.SubscribeOptions;
 import io.quorate.core.pubsub.TopicKind;
 import io.quorate.core.pubsub.TopicOptions;
 import io.quorate.core.sim.Simulation;
+import io.quorate.core.transport.TlsOptions;
 import io.quorate.models.ModelRegistry;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.checkpoint.SaveProgress;
@@ -54,7 +55,8 @@ abstract class OverviewExamples {
 
   void start(Throwable failure) {
     String founders = "a=10.0.0.1:7400,b=10.0.0.2:7400,c=10.0.0.3:7400";
-    Cluster node = Cluster.open(ClusterOptions.of("a", founders).withName("shop"));
+    TlsOptions tls = TlsOptions.of(Path.of("a.crt"), Path.of("a.key"), Path.of("ca.crt"));
+    Cluster node = Cluster.open(ClusterOptions.of("a", founders).withName("shop").withTls(tls));
     node.ready().join();
 
     var stock = cluster.store("stock", Codec.STRING, Codec.LONG);

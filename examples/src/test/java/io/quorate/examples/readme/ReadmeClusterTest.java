@@ -18,11 +18,11 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The README's cluster of processes, started and asked by its own commands, on other ports. */
+/** Runs the quick start of the example node from the commands on its page, on free ports. */
 @Tag("slow")
 class ReadmeClusterTest {
   private static final List<String> COMMANDS =
-      Readme.read(Readme.ROOT.resolve("README.md")).commands().stream()
+      Readme.read(Readme.ROOT.resolve("examples/operating/EXAMPLE-NODE.md")).commands().stream()
           .map(Readme.Command::text)
           .toList();
 

@@ -3,6 +3,7 @@ package io.quorate.examples.readme;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.quorate.examples.Ports;
 import io.quorate.examples.readme.Readme.Block;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -29,15 +30,38 @@ class ReadmeSnippetsTest {
   }
 
   private void compileAndRun(Block block) throws Exception {
-    Snippet snippet = new Snippet(block);
+    boolean prints = block.mark().equals("prints");
+    Snippet snippet = new Snippet(prints ? isolated(block) : block);
 
     assertThat(snippet.compile(directory)).isEmpty();
 
     if (snippet.runner().isPresent()) {
       assertThat(SampleTests.of(block)).contains(snippet.runner().get());
+    } else if (prints) {
+      assertThat(String.join(" ", block.readme().lines()))
+          .contains("prints `" + snippet.output(directory) + "`");
     } else if (!block.where().equals(UseItTest.program().where())) {
       snippet.run(directory);
     }
+  }
+
+  /** Moves a program to free ports, and its files into the directory of this test. */
+  private Block isolated(Block block) {
+    String temporary = "createTempDirectory(";
+    String text = block.text().replace(temporary, temporary + "Path.of(\"" + directory + "\"), ");
+    int[] ports = Ports.free(3);
+    for (int i = 0; i < ports.length; i++) {
+      text = text.replaceAll(":740" + (i + 1) + "\\b", ":" + ports[i]);
+    }
+    return new Block(block.readme(), block.line(), block.language(), block.mark(), text);
+  }
+
+  @Test
+  void a_program_that_prints_other_text_than_its_page_states_is_noticed() {
+    Readme page = new Readme("README.md", List.of("It prints `41`."));
+    Block wrong = new Block(page, 1, "java", "prints", "System.out.println(42);\n");
+
+    assertThatThrownBy(() -> compileAndRun(wrong)).hasMessageContaining("prints `42`");
   }
 
   @TestFactory

@@ -2,11 +2,14 @@ package io.quorate.examples.readme;
 
 import com.sun.source.util.JavacTask;
 import io.quorate.examples.readme.Readme.Block;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.PrintStream;
 import java.io.StringWriter;
 import java.net.URI;
 import java.net.URL;
 import java.net.URLClassLoader;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -25,11 +28,11 @@ import javax.tools.ToolProvider;
  * A Java block of a README, made into a class. What it may use without saying so: the packages of
  * the README's module, of core and of {@code Cluster}, and what the setting that is named above it
  * declares. The mark above it is {@code setting: NAME}, or {@code run by: TEST} for a class that
- * another test runs.
+ * another test runs, or {@code prints} for a program whose output the page states.
  */
 final class Snippet {
   private static final Pattern MARK =
-      Pattern.compile("(setting: (\\w+))?|run by: (\\w+Test)");
+      Pattern.compile("(setting: (\\w+))?|run by: (\\w+Test)|prints");
   private static final List<String> JDK =
       List.of("java.io", "java.net", "java.nio.file", "java.time", "java.util",
           "java.util.concurrent", "java.util.function");
@@ -172,6 +175,19 @@ final class Snippet {
         return source;
       }
     };
+  }
+
+  /** Runs the compiled snippet, and returns its standard output without surrounding blanks. */
+  String output(Path directory) throws Exception {
+    ByteArrayOutputStream printed = new ByteArrayOutputStream();
+    PrintStream before = System.out;
+    System.setOut(new PrintStream(printed, true, StandardCharsets.UTF_8));
+    try {
+      run(directory);
+    } finally {
+      System.setOut(before);
+    }
+    return printed.toString(StandardCharsets.UTF_8).strip();
   }
 
   /** Runs what {@link #compile} put into {@code directory}. */

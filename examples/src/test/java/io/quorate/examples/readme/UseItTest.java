@@ -6,9 +6,6 @@ import io.quorate.core.process.Jvm;
 import io.quorate.examples.JavaProcess;
 import io.quorate.examples.Ports;
 import io.quorate.examples.readme.Readme.Block;
-import java.io.ByteArrayOutputStream;
-import java.io.PrintStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -24,18 +21,11 @@ class UseItTest {
   void the_program_of_the_readme_prints_what_the_readme_says() throws Exception {
     Snippet snippet = new Snippet(inPrivate(program()));
     assertThat(snippet.compile(directory)).isEmpty();
-    ByteArrayOutputStream printed = new ByteArrayOutputStream();
-    PrintStream before = System.out;
-    System.setOut(new PrintStream(printed, true, StandardCharsets.UTF_8));
-    try {
-      snippet.run(directory);
-    } finally {
-      System.setOut(before);
-    }
 
-    String text = String.join("\n", README.lines());
-    assertThat(printed.toString(StandardCharsets.UTF_8).strip()).isNotEmpty();
-    assertThat(text).contains("prints `" + printed.toString(StandardCharsets.UTF_8).strip() + "`");
+    String printed = snippet.output(directory);
+
+    assertThat(printed).isNotEmpty();
+    assertThat(String.join("\n", README.lines())).contains("prints `" + printed + "`");
   }
 
   @Test
