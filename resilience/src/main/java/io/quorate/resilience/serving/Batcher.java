@@ -26,7 +26,7 @@ import java.util.stream.Stream;
  * <p>An idle model starts at once, even with a single request. While the model is busy, requests
  * gather, and the next batch takes as many as the model can compute within the target time. A
  * request is not computed if its caller has cancelled it, or if its deadline has passed or would
- * pass while others wait.
+ * pass while others wait. The model is asked to terminate a batch that no caller awaits any more.
  *
  * <p>If a batch fails, its halves are computed separately, and so on: only the invalid requests
  * fail. If the halves succeed, the batch was too large for the model, and later ones are smaller.
@@ -354,7 +354,14 @@ public final class Batcher<I, O> implements AutoCloseable {
       try {
         answers = predict(requests);
       } catch (Throwable e) { // Models in other languages throw checked exceptions too.
-        if (requests.size() == 1) {
+        if (requests.stream().allMatch(request -> request.answer.isDone())) {
+          // Without this sample, batches that are too large for their deadlines would never shrink.
+          if (requests.stream().anyMatch(request -> request.deadline.isPassed())) {
+            long spentNanos = clock.getAsLong() - beganNanos;
+            size.computed(requests.size(), rows, spentNanos, maxRows);
+          }
+          dropped.add(requests.size());
+        } else if (requests.size() == 1) {
           completions.add(() -> requests.get(0).answer.completeExceptionally(e));
         } else {
           Failed failed = new Failed(rows);
@@ -385,7 +392,12 @@ public final class Batcher<I, O> implements AutoCloseable {
         late.increment();
       }
     }
-    List<O> answers = model.predict(requests.stream().map(request -> request.input).toList());
+    CompletableFuture<Void> abandoned =
+        CompletableFuture.allOf(
+                requests.stream().map(each -> each.answer).toArray(CompletableFuture<?>[]::new))
+            .exceptionally(failure -> null);
+    List<O> answers =
+        model.predict(requests.stream().map(request -> request.input).toList(), abandoned);
     if (answers == null || answers.size() != requests.size()) {
       throw new IllegalStateException(
           "the model of "

@@ -2,6 +2,7 @@ package io.quorate.resilience.serving;
 
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletionStage;
 
 /**
  * A model that computes answers. The library calls {@link #predict} from one thread at a time,
@@ -13,6 +14,18 @@ import java.util.Optional;
 public interface Model<I, O> extends AutoCloseable {
   /** Computes one answer for each input, in the same order. */
   List<O> predict(List<I> inputs);
+
+  /**
+   * Computes like {@link #predict(List)}, but may stop early by throwing any exception. The library
+   * calls this method; override it if a computation can be terminated.
+   *
+   * @param abandoned completes, on any thread, once no caller awaits any of the answers. That may
+   *     be after this method has returned. Its actions must not block
+   * @since 0.2.0
+   */
+  default List<O> predict(List<I> inputs, CompletionStage<Void> abandoned) {
+    return predict(inputs);
+  }
 
   /**
    * Checks an input before it waits for its batch. A bad input that reaches a batch costs further
