@@ -49,6 +49,8 @@
     <picocli.version>4.7.7</picocli.version>
     <!-- The examples' JSON. -->
     <gson.version>2.15.0</gson.version>
+    <!-- The adapters for ONNX and gRPC: the library, and the compiler of messages. -->
+    <protobuf-java.version>4.36.2</protobuf-java.version>
 
     <!-- The adapter for PyTorch calls a part of DJL without a stable API: run all its tests after an update. -->
     <djl.version>0.36.0</djl.version>

@@ -30,6 +30,12 @@
       <groupId>io.quorate</groupId>
       <artifactId>quorate-resilience</artifactId>
     </dependency>
+    <!-- Reads and writes the wire format of ONNX files; it has no dependencies. -->
+    <dependency>
+      <groupId>com.google.protobuf</groupId>
+      <artifactId>protobuf-java</artifactId>
+      <version>${protobuf-java.version}</version>
+    </dependency>
   </dependencies>
 
   <build>

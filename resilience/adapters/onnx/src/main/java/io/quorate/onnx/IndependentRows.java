@@ -10,16 +10,11 @@ import java.util.function.UnaryOperator;
  * shapes do not show this: the first dimension of a recurrent model is often time.
  */
 final class IndependentRows {
-  private final UnaryOperator<Tensors> model;
   private final AtomicLong steps = new AtomicLong();
   private volatile boolean isDisproved;
 
   /** True once a step with different rows has passed the test. */
   private volatile boolean isShown;
-
-  IndependentRows(UnaryOperator<Tensors> model) {
-    this.model = model;
-  }
 
   /**
    * Returns whether rows may be added and split off. Rows may agree by accident, so the test is
@@ -27,10 +22,10 @@ final class IndependentRows {
    *
    * @param step an input of the exported size, with its {@code output}
    */
-  boolean holdFor(Tensors step, Tensors output) {
+  boolean holdFor(UnaryOperator<Tensors> model, Tensors step, Tensors output) {
     int rows = step.rows();
     if (rows > 1 && !isDisproved && (Long.bitCount(steps.incrementAndGet()) == 1 || !isShown)) {
-      if (ignoresPosition(step, output)
+      if (ignoresPosition(model, step, output)
           && JointRequests.ignoresOtherRows(model, step, output, 0, JointRequests.OUTLIER)
           && JointRequests.ignoresOtherRows(
               model, step, output, rows - 1, -JointRequests.OUTLIER)) {
@@ -46,7 +41,8 @@ final class IndependentRows {
   }
 
   /** Returns whether the answers move with their rows, which a positional encoding prevents. */
-  private boolean ignoresPosition(Tensors step, Tensors output) {
+  private static boolean ignoresPosition(
+      UnaryOperator<Tensors> model, Tensors step, Tensors output) {
     return JointRequests.isLike(rotated(output), model.apply(rotated(step)));
   }
 

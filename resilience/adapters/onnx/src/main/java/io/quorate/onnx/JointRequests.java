@@ -33,8 +33,6 @@ final class JointRequests {
   /** A factor that is not round, since quantisation may represent round multiples exactly. */
   static final float OUTLIER = (float) (10 * Math.PI);
 
-  private final UnaryOperator<Tensors> model;
-
   /** False until it was tried. */
   private volatile boolean agree;
 
@@ -47,11 +45,7 @@ final class JointRequests {
   /** True once a trial has failed. A concurrent trial that passes must not undo that. */
   private volatile boolean isDisproved;
 
-  JointRequests(UnaryOperator<Tensors> model) {
-    this.model = model;
-  }
-
-  List<Tensors> predict(List<Tensors> requests) {
+  List<Tensors> predict(UnaryOperator<Tensors> model, List<Tensors> requests) {
     List<Tensors> answers = new ArrayList<>(requests);
     List<Integer> left = new ArrayList<>();
     for (int i = 0; i < requests.size(); i++) {
@@ -64,11 +58,11 @@ final class JointRequests {
               ? left.stream().filter(i -> isAlike(first, requests.get(i))).toList()
               : List.of(left.get(0));
       if (alike.size() > 1 && (Long.bitCount(batches.incrementAndGet()) == 1 || !proven)) {
-        tryTogether(alike.stream().map(requests::get).toList());
+        tryTogether(model, alike.stream().map(requests::get).toList());
         alike = isDisproved ? alike.subList(0, 1) : alike;
       }
       left.removeAll(alike);
-      compute(requests, alike, answers);
+      compute(model, requests, alike, answers);
     }
     return answers;
   }
@@ -78,14 +72,14 @@ final class JointRequests {
     return request.rows() > 0 && haveRows(request, request.rows());
   }
 
-  private void tryTogether(List<Tensors> alike) {
+  private void tryTogether(UnaryOperator<Tensors> model, List<Tensors> alike) {
     Tensors first = alike.get(0);
     Optional<Tensors> other =
         alike.stream()
             .filter(each -> !haveEqualValues(each, copies(first, 0, each.rows())))
             .findFirst();
     if (other.isPresent() || !agree) {
-      setAgree(answersAgree(first, other.orElse(first)));
+      setAgree(answersAgree(model, first, other.orElse(first)));
       if (other.isPresent()) {
         proven = true;
       }
@@ -114,7 +108,8 @@ final class JointRequests {
         && a.byName().keySet().stream().allMatch(name -> a.get(name).hasRowsLike(b.get(name)));
   }
 
-  private void compute(List<Tensors> requests, List<Integer> indexes, List<Tensors> answers) {
+  private void compute(
+      UnaryOperator<Tensors> model, List<Tensors> requests, List<Integer> indexes, List<Tensors> answers) {
     Tensors input = joined(indexes.stream().map(requests::get).toList());
     Tensors output = model.apply(input);
     if (indexes.size() == 1) {
@@ -152,7 +147,7 @@ final class JointRequests {
   }
 
   /** Returns whether two requests get the same answers alone and together. */
-  private boolean answersAgree(Tensors a, Tensors b) {
+  private static boolean answersAgree(UnaryOperator<Tensors> model, Tensors a, Tensors b) {
     // These come first, so that a bad request is not taken for a property of the model.
     Tensors aAlone = model.apply(a);
     Tensors bAlone = model.apply(b);
@@ -166,7 +161,7 @@ final class JointRequests {
           && isLike(bAlone, rows(both, a.rows(), b.rows()))
           && ignoresOtherRows(model, input, both, 0, OUTLIER)
           && ignoresOtherRows(model, input, both, input.rows() - 1, -OUTLIER);
-    } catch (IllegalArgumentException e) {
+    } catch (IllegalArgumentException | ModelFailure e) {
       // A traced model may declare any number of rows, and still work for one number only.
       log.debug("requests cannot be computed together", e);
       return false;
@@ -184,7 +179,7 @@ final class JointRequests {
     Tensors answer;
     try {
       answer = model.apply(withOutliersBeside(row, changed, factor));
-    } catch (IllegalArgumentException e) {
+    } catch (IllegalArgumentException | ModelFailure e) {
       // The model may use a float as an index.
       answer = model.apply(changed);
     }

@@ -1,7 +1,10 @@
 package io.quorate.onnx;
 
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.UnsafeByteOperations;
+import com.google.protobuf.WireFormat;
 import java.io.ByteArrayOutputStream;
-import java.nio.BufferUnderflowException;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
@@ -43,17 +46,22 @@ final class ModelTexts {
           Kind.ATTRIBUTE, Map.of(4, Kind.TEXT, 9, Kind.TEXT, 5, Kind.TENSOR, 6, Kind.GRAPH),
           Kind.TENSOR, Map.of(6, Kind.TEXT));
 
+  private final ByteBuffer model;
+  private final CodedInputStream in;
   private boolean readsCharacters;
   private Optional<byte[]> recoded = Optional.empty();
 
-  private ModelTexts() {}
+  private ModelTexts(ByteBuffer model) {
+    this.model = model;
+    this.in = CodedInputStream.newInstance(UnsafeByteOperations.unsafeWrap(model).newInput());
+  }
 
   /** Examines a model that the runtime has accepted. */
   static ModelTexts of(ByteBuffer model) {
-    ModelTexts texts = new ModelTexts();
+    ModelTexts texts = new ModelTexts(model);
     try {
-      texts.recoded = texts.recode(Kind.MODEL, model);
-    } catch (BufferUnderflowException | IndexOutOfBoundsException | IllegalArgumentException e) {
+      texts.recoded = texts.recode(Kind.MODEL, model.limit());
+    } catch (IOException e) {
       // The runtime's own format is no protocol buffer, so its operators are unknown.
       texts.readsCharacters = true;
     }
@@ -74,37 +82,42 @@ final class ModelTexts {
     return recoded;
   }
 
-  private Optional<byte[]> recode(Kind kind, ByteBuffer message) {
-    if (kind == Kind.TEXT) {
-      return recodeText(message);
-    }
+  /** Consumes the next {@code length} bytes, and returns their replacement if they need one. */
+  private Optional<byte[]> recode(Kind kind, int length) throws IOException {
+    int outer = in.pushLimit(length);
+    Optional<byte[]> replacement =
+        kind == Kind.TEXT
+            ? recodeText(ByteBuffer.wrap(in.readRawBytes(length)))
+            : recodeFields(FIELDS.get(kind));
+    in.skipRawBytes(in.getBytesUntilLimit());
+    in.popLimit(outer);
+    return replacement;
+  }
+
+  private Optional<byte[]> recodeFields(Map<Integer, Kind> kinds) throws IOException {
     Protobuf changed = new Protobuf();
-    int copied = 0;
-    while (message.hasRemaining()) {
-      int start = message.position();
-      long tag = varint(message);
-      int field = (int) (tag >>> 3);
-      int type = (int) (tag & 7);
-      long number = type == 0 || type == 2 ? varint(message) : type == 1 ? 8 : 4;
-      ByteBuffer value = message.slice(message.position(), type == 0 ? 0 : (int) number);
-      message.position(message.position() + value.remaining());
-      Kind inner = type == 2 ? FIELDS.get(kind).get(field) : null;
-      if (inner == Kind.OPERATOR) {
-        if (CHARACTER_OPERATORS.contains(StandardCharsets.UTF_8.decode(value).toString())) {
-          readsCharacters = true;
-          return Optional.empty(); // Its patterns must stay valid UTF-8.
-        }
-      } else if (inner != null) {
-        Optional<byte[]> replacement = recode(inner, value);
+    int first = in.getTotalBytesRead();
+    int copied = first;
+    while (!in.isAtEnd()) {
+      int start = in.getTotalBytesRead();
+      int tag = in.readTag();
+      int field = WireFormat.getTagFieldNumber(tag);
+      Kind inner = kinds.get(field);
+      if (inner == null || WireFormat.getTagWireType(tag) != WireFormat.WIRETYPE_LENGTH_DELIMITED) {
+        in.skipField(tag);
+      } else if (inner != Kind.OPERATOR) {
+        Optional<byte[]> replacement = recode(inner, in.readRawVarint32());
         if (replacement.isPresent()) {
-          changed.fields(message.slice(copied, start - copied)).bytes(field, replacement.get());
-          copied = message.position();
+          changed.fields(model.slice(copied, start - copied)).bytes(field, replacement.get());
+          copied = in.getTotalBytesRead();
         }
+      } else if (CHARACTER_OPERATORS.contains(in.readString())) {
+        readsCharacters = true;
+        return Optional.empty(); // Its patterns must stay valid UTF-8.
       }
     }
-    return copied == 0
-        ? Optional.empty()
-        : Optional.of(changed.fields(message.position(copied)).toByteArray());
+    ByteBuffer rest = model.slice(copied, in.getTotalBytesRead() - copied);
+    return copied == first ? Optional.empty() : Optional.of(changed.fields(rest).toByteArray());
   }
 
   private static Optional<byte[]> recodeText(ByteBuffer bytes) {
@@ -133,16 +146,5 @@ final class ModelTexts {
       out.write(0x80 | (c & 0x3F));
     }
     return Optional.of(out.toByteArray());
-  }
-
-  private static long varint(ByteBuffer in) {
-    long value = 0;
-    for (int shift = 0; ; shift += 7) {
-      byte next = in.get();
-      value |= (long) (next & 0x7f) << shift;
-      if (next >= 0) {
-        return value;
-      }
-    }
   }
 }

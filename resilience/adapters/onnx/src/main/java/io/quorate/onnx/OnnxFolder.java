@@ -117,9 +117,9 @@ public final class OnnxFolder implements ModelServer.Loader<Tensors, Tensors> {
   public long bytes(String name, String version) {
     try {
       Path file = files(name).get(version);
-      return file == null ? 0 : WeightFiles.totalBytes(file);
+      return file == null ? 0 : ModelOutline.totalBytes(file);
     } catch (IOException e) {
-      throw new UncheckedIOException("cannot list " + folder, e);
+      throw new UncheckedIOException("cannot read model " + name + " in " + folder, e);
     }
   }
 

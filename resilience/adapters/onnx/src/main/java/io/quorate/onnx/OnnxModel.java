@@ -13,7 +13,9 @@ import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.Signature;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileSystems;
@@ -28,7 +30,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
@@ -45,7 +50,7 @@ import java.util.stream.Stream;
  * column for each class in ascending order, as {@code predict_proba} returns it. Thread-safe.
  */
 public final class OnnxModel implements Model<Tensors, Tensors> {
-  private static final OrtEnvironment RUNTIME = OrtEnvironment.getEnvironment();
+  private static final OrtEnvironment RUNTIME = NativeLibrary.load();
   private static final String WEIGHTS_FOLDER =
       "session.model_external_initializers_file_folder_path";
   private static final int CORES = Math.min(1_024, Runtime.getRuntime().availableProcessors());
@@ -53,6 +58,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   private final OrtSession session;
   private final Map<String, TensorInfo> inputs;
   private final Map<String, Signature.Port> outputs = new LinkedHashMap<>();
+  private final Signature signature;
   private final long bytes;
 
   /** The number of rows for which the model was exported; 0 for any number. */
@@ -62,10 +68,10 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   private final boolean joins;
 
   private final AtomicBoolean closed = new AtomicBoolean();
-  private final JointRequests together = new JointRequests(this::computeRows);
+  private final JointRequests together = new JointRequests();
 
   /** Tests the rows of a model with a fixed number of them, before any are added or split. */
-  private final IndependentRows fixed = new IndependentRows(this::compute);
+  private final IndependentRows fixed = new IndependentRows();
 
   /** Set before the model is shared. */
   private boolean keepsHalves;
@@ -73,7 +79,8 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   /** True if the model takes texts apart, and would misread the encoding of Java's binding. */
   private final boolean readsCharacters;
 
-  private OnnxModel(OrtSession session, long bytes, boolean readsCharacters) throws OrtException {
+  private OnnxModel(OrtSession session, ModelOutline outline, long bytes, boolean readsCharacters)
+      throws OrtException {
     this.readsCharacters = readsCharacters;
     this.session = session;
     this.bytes = bytes;
@@ -83,17 +90,21 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
           node.getName(),
           ZipMaps.isZipMap(node.getInfo())
               ? new Signature.Port(node.getName(), Tensor.Type.FP32, List.of(-1L, -1L))
-              : port(node.getName(), tensor("output", node)));
+              : port(node.getName(), tensor("output", node), outline));
     }
     if (inputs.isEmpty()) {
       throw new IllegalArgumentException("it has no inputs.");
     }
     inputs.forEach(OrtTensors::requireCreatable);
+    List<Signature.Port> ports = new ArrayList<>();
+    inputs.forEach((name, info) -> ports.add(port(name, info, outline)));
+    this.signature = new Signature("onnx_onnxv1", ports, List.copyOf(outputs.values()));
     long rows = rowsOf(inputs.values().iterator().next());
     boolean alike =
         rows != 0
             && inputs.values().stream().allMatch(info -> rowsOf(info) == rows)
-            && outputs.values().stream().allMatch(port -> port.shape().indexOf(rows) == 0);
+            && outputs.values().stream()
+                .allMatch(port -> port.isRanked() && port.shape().indexOf(rows) == 0);
     this.joins = alike;
     this.fixedRows = alike && rows > 0 ? Math.toIntExact(rows) : 0;
   }
@@ -118,12 +129,21 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
         "the model " + path,
         "The file must be an ONNX model, complete, and next to its weights if these are in a second"
             + " file",
-        WeightFiles.totalBytes(path),
         new Opening() {
           @Override
           public OrtSession open(OrtSession.SessionOptions options) throws OrtException {
             options.addConfigEntry(WEIGHTS_FOLDER, path.toAbsolutePath().getParent().toString());
             return RUNTIME.createSession(path.toString(), options);
+          }
+
+          @Override
+          public long fileBytes() throws IOException {
+            return ModelOutline.totalBytes(path);
+          }
+
+          @Override
+          public InputStream stream() throws IOException {
+            return Files.newInputStream(path);
           }
 
           @Override
@@ -145,11 +165,20 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
         "a model of " + model.length + " bytes",
         "If its weights are in a second file, open it by its path, or export it in one file"
             + " (PyTorch: external_data=False)",
-        model.length,
         new Opening() {
           @Override
           public OrtSession open(OrtSession.SessionOptions options) throws OrtException {
             return RUNTIME.createSession(model, options);
+          }
+
+          @Override
+          public long fileBytes() {
+            return model.length;
+          }
+
+          @Override
+          public InputStream stream() {
+            return new ByteArrayInputStream(model);
           }
 
           @Override
@@ -162,25 +191,33 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   private interface Opening {
     OrtSession open(OrtSession.SessionOptions options) throws OrtException;
 
+    long fileBytes() throws IOException;
+
+    InputStream stream() throws IOException;
+
     ByteBuffer content() throws IOException;
   }
 
-  private static OnnxModel open(String model, String remedy, long bytes, Opening opening) {
+  private static OnnxModel open(String model, String remedy, Opening opening) {
     OrtSession session = null;
-    try (OrtSession.SessionOptions options = new OrtSession.SessionOptions()) {
+    try (OrtSession.SessionOptions options = new OrtSession.SessionOptions();
+        InputStream stream = opening.stream();
+        NativeMemory memory = new NativeMemory()) {
       // Cores are shared by concurrent batches, which scales better than threads within a batch.
       options.setIntraOpNumThreads(1);
       session = opening.open(options);
-      if (!hasTexts(session)) {
-        return new OnnxModel(session, bytes, false);
+      boolean readsCharacters = false;
+      if (hasTexts(session)) {
+        ModelTexts texts = ModelTexts.of(opening.content());
+        readsCharacters = texts.readsCharacters();
+        if (texts.recoded().isPresent()) {
+          OrtSession original = session;
+          session = RUNTIME.createSession(texts.recoded().orElseThrow(), options);
+          close(original);
+        }
       }
-      ModelTexts texts = ModelTexts.of(opening.content());
-      if (texts.recoded().isPresent()) {
-        OrtSession original = session;
-        session = RUNTIME.createSession(texts.recoded().orElseThrow(), options);
-        close(original);
-      }
-      return new OnnxModel(session, bytes, texts.readsCharacters());
+      long bytes = Math.max(memory.grownBytes(), opening.fileBytes());
+      return new OnnxModel(session, ModelOutline.of(stream), bytes, readsCharacters);
     } catch (OrtException | IOException | RuntimeException e) {
       close(session);
       throw new IllegalArgumentException(
@@ -237,14 +274,13 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
 
   @Override
   public Optional<Signature> signature() {
-    List<Signature.Port> ports = new ArrayList<>();
-    inputs.forEach((name, info) -> ports.add(port(name, info)));
-    return Optional.of(new Signature("onnx_onnxv1", ports, List.copyOf(outputs.values())));
+    return Optional.of(signature);
   }
 
-  private static Signature.Port port(String name, TensorInfo info) {
+  private static Signature.Port port(String name, TensorInfo info, ModelOutline outline) {
+    List<Long> shape = Arrays.stream(info.getShape()).boxed().toList();
     return new Signature.Port(
-        name, OrtTensors.typeOf(info), Arrays.stream(info.getShape()).boxed().toList());
+        name, OrtTensors.typeOf(info), shape, !shape.isEmpty() || outline.declaresShape(name));
   }
 
   TensorInfo input(String name) {
@@ -312,8 +348,8 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   }
 
   /**
-   * The size of the model, including weights in other files. The runtime takes about 1.3 times that
-   * for a model opened by path.
+   * The native memory by which the process grew while it loaded the model, as measured on Linux. At
+   * least the size of the model's files. The working memory of batches is not included.
    */
   @Override
   public long bytes() {
@@ -324,25 +360,36 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
    * Computes the answers, each as if its request were alone.
    *
    * @throws IllegalArgumentException if an input is missing or does not fit
+   * @throws IllegalStateException if an operator of the model fails
    */
   @Override
   public List<Tensors> predict(List<Tensors> requests) {
+    return predict(requests, new CompletableFuture<>());
+  }
+
+  /** An abandoned computation ends after its current operator, even within a loop. */
+  @Override
+  public List<Tensors> predict(List<Tensors> requests, CompletionStage<Void> abandoned) {
     requests.forEach(this::check);
-    return joins ? together.predict(requests) : requests.stream().map(this::computeRows).toList();
+    try (Run run = new Run()) {
+      abandoned.thenRun(run::terminate);
+      UnaryOperator<Tensors> model = input -> computeRows(run, input);
+      return joins ? together.predict(model, requests) : requests.stream().map(model).toList();
+    }
   }
 
   /** Computes in steps, each with the number of rows for which the model was exported. */
-  private Tensors computeRows(Tensors input) {
+  private Tensors computeRows(Run run, Tensors input) {
     int rows = input.rows();
     if (fixedRows == 0 || rows == fixedRows) {
-      return compute(input);
+      return compute(run, input);
     }
     TreeMap<String, List<Tensor>> parts = new TreeMap<>();
     // Even a request without rows is computed, since only the answer shows its shape.
     for (int from = 0; from < Math.max(1, rows); from += fixedRows) {
       Tensors step = filled(input, from);
-      Tensors output = compute(step);
-      if (!fixed.holdFor(step, output)) {
+      Tensors output = compute(run, step);
+      if (!fixed.holdFor(trial -> compute(run, trial), step, output)) {
         String name = input.byName().firstKey();
         throw new IllegalArgumentException(
             "input "
@@ -363,9 +410,8 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   }
 
   /**
-   * The rows of one step. Missing rows are copies of the first, since zeros may be invalid: an
-   * integer division by zero even crashes the process. A request without rows gets ones for its
-   * integers.
+   * The rows of one step. Missing rows are copies of the first, since zeros may be invalid, as
+   * divisors for example. A request without rows gets ones for its integers.
    */
   private Tensors filled(Tensors input, int from) {
     int present = Math.min(fixedRows, input.rows() - from);
@@ -384,7 +430,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
     return JointRequests.joined(rows);
   }
 
-  private Tensors compute(Tensors input) {
+  private Tensors compute(Run run, Tensors input) {
     Map<String, OnnxTensor> given = new LinkedHashMap<>();
     try {
       for (Map.Entry<String, Tensor> entry : input.byName().entrySet()) {
@@ -392,7 +438,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
             entry.getKey(),
             OrtTensors.toOrt(RUNTIME, entry.getValue(), inputs.get(entry.getKey()).type));
       }
-      try (OrtSession.Result result = session.run(given)) {
+      try (OrtSession.Result result = session.run(given, run.options())) {
         TreeMap<String, Tensor> answers = new TreeMap<>();
         for (Map.Entry<String, OnnxValue> output : result) {
           answers.put(
@@ -404,8 +450,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
         return new Tensors(answers);
       }
     } catch (OrtException e) {
-      throw new IllegalArgumentException(
-          "the model cannot compute this input: " + e.getMessage(), e);
+      throw run.translate(e);
     } finally {
       given.values().forEach(OnnxTensor::close);
     }
@@ -416,6 +461,7 @@ public final class OnnxModel implements Model<Tensors, Tensors> {
   public void close() {
     if (closed.compareAndSet(false, true)) {
       close(session);
+      NativeMemory.trim();
     }
   }
 

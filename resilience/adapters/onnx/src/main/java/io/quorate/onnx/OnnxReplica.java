@@ -6,13 +6,16 @@ import io.quorate.resilience.RejectedException;
 import io.quorate.resilience.serving.BatchOptions;
 import io.quorate.resilience.serving.Batcher;
 import io.quorate.resilience.serving.Model;
+import io.quorate.resilience.serving.Signature;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.RejectedExecutionException;
 
 /**
@@ -69,7 +72,7 @@ public final class OnnxReplica implements AutoCloseable {
           predict(List.of(ones));
         }
         return this;
-      } catch (IllegalArgumentException e) {
+      } catch (IllegalArgumentException | ModelFailure e) {
         model.close();
         throw new IllegalArgumentException(
             "replica " + name + " needs a model that answers a single row: " + e.getMessage(), e);
@@ -78,9 +81,19 @@ public final class OnnxReplica implements AutoCloseable {
 
     @Override
     public List<float[]> predict(List<float[]> rows) {
-      return model.predict(rows.stream().map(this::wrapped).toList()).stream()
+      return predict(rows, new CompletableFuture<>());
+    }
+
+    @Override
+    public List<float[]> predict(List<float[]> rows, CompletionStage<Void> abandoned) {
+      return model.predict(rows.stream().map(this::wrapped).toList(), abandoned).stream()
           .map(answer -> answer.get(output).floats())
           .toList();
+    }
+
+    @Override
+    public Optional<Signature> signature() {
+      return model.signature();
     }
 
     private Tensors wrapped(float[] row) {

@@ -1,31 +1,31 @@
 package io.quorate.onnx;
 
+import com.google.protobuf.ByteString;
+import com.google.protobuf.CodedOutputStream;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 
-/** Writes messages in the wire format of Protocol Buffers, as far as ONNX needs it. */
+/** Builds one message of {@code onnx.proto} from the numbers of its fields. */
 final class Protobuf {
-  private static final int VARINT = 0;
-  private static final int LENGTH = 2;
+  private interface Write {
+    void run() throws IOException;
+  }
 
-  private final ByteArrayOutputStream out = new ByteArrayOutputStream();
+  private final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+  private final CodedOutputStream out = CodedOutputStream.newInstance(bytes, 64);
 
   Protobuf number(int field, long value) {
-    varint((long) field << 3 | VARINT);
-    varint(value);
-    return this;
+    return with(() -> out.writeInt64(field, value));
   }
 
   Protobuf bytes(int field, byte[] value) {
-    varint((long) field << 3 | LENGTH);
-    varint(value.length);
-    out.writeBytes(value);
-    return this;
+    return with(() -> out.writeByteArray(field, value));
   }
 
   Protobuf text(int field, String value) {
-    return bytes(field, value.getBytes(StandardCharsets.UTF_8));
+    return with(() -> out.writeString(field, value));
   }
 
   Protobuf message(int field, Protobuf value) {
@@ -34,22 +34,19 @@ final class Protobuf {
 
   /** Appends fields that are encoded already. */
   Protobuf fields(ByteBuffer encoded) {
-    byte[] bytes = new byte[encoded.remaining()];
-    encoded.get(bytes);
-    out.writeBytes(bytes);
-    return this;
+    return with(() -> out.writeRawBytes(ByteString.copyFrom(encoded)));
   }
 
   byte[] toByteArray() {
-    return out.toByteArray();
+    return with(out::flush).bytes.toByteArray();
   }
 
-  private void varint(long value) {
-    long left = value;
-    while ((left & ~0x7fL) != 0) {
-      out.write((int) (left & 0x7f | 0x80));
-      left >>>= 7;
+  private Protobuf with(Write write) {
+    try {
+      write.run();
+    } catch (IOException e) {
+      throw new UncheckedIOException("writing to memory failed", e);
     }
-    out.write((int) left);
+    return this;
   }
 }

@@ -24,13 +24,14 @@ final class ZipMaps {
 
   /** One row for each map, and one column for each class in ascending order. */
   static Tensor matrix(OnnxSequence sequence) throws OrtException {
+    // The binding cannot read an empty sequence, and only a row would show the classes.
+    if (sequence.getInfo().length == 0) {
+      return Tensor.of(new float[0], 0, 0);
+    }
     List<? extends OnnxValue> maps = sequence.getValue();
     try {
       List<?> classes =
-          maps.isEmpty()
-              ? List.of()
-              : ((OnnxMap) maps.get(0))
-                  .getValue().keySet().stream().sorted(ZipMaps::compare).toList();
+          ((OnnxMap) maps.get(0)).getValue().keySet().stream().sorted(ZipMaps::compare).toList();
       float[] values = new float[maps.size() * classes.size()];
       int next = 0;
       for (OnnxValue map : maps) {

@@ -45,6 +45,15 @@ class DefaultExportsTest {
   }
 
   @Test
+  void a_zip_map_answers_a_request_without_rows() {
+    try (OnnxModel model = OnnxModel.open(folder.resolve("forest.onnx"))) {
+      Tensors none = Tensors.of("X", Tensor.of(new float[0], 0, 4));
+
+      assertThat(model.predict(List.of(none)).get(0).get("output_probability").rows()).isZero();
+    }
+  }
+
+  @Test
   void an_emoji_is_a_label_and_a_category_like_any_other() {
     assertAnswers("labels");
     assertAnswers("categories");

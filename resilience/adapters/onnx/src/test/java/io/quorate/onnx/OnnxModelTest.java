@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -253,6 +254,8 @@ class OnnxModelTest {
             .message(12, new Protobuf().text(1, "y").message(2, unknown));
     try (OnnxModel model = OnnxModel.open(model(graph))) {
       assertThat(answer(model, row(1, 2))).containsExactly(-1, -2);
+      assertThat(model.signature().orElseThrow().describe())
+          .isEqualTo(Map.of("input x", "FP32 of any shape", "output y", "FP32 of any shape"));
       assertThat(answer(model, Tensors.of("x", Tensor.of(new float[] {3}, 1, 1, 1))))
           .containsExactly(-3);
     }
@@ -283,7 +286,8 @@ class OnnxModelTest {
     try (OnnxModel model = OnnxModel.open(file);
         OnnxReplica replica = OnnxReplica.open("a", file, 8)) {
       assertThat(answer(model, row(3, 4))).containsExactly(11);
-      assertThat(model.bytes()).isEqualTo(bytes.length + 8);
+      assertThat(OnnxFolder.of(directory).bytes("model", "1")).isEqualTo(bytes.length + 8);
+      assertThat(model.bytes()).isGreaterThanOrEqualTo(bytes.length + 8);
       assertThat(replica.predict(new float[] {3, 4}).get(1, TimeUnit.MINUTES)).containsExactly(11);
     }
     assertThatThrownBy(() -> OnnxReplica.open("a", bytes, 8))
@@ -406,17 +410,17 @@ class OnnxModelTest {
   @Test
   void independent_rows_are_still_computed_together() {
     List<Integer> rows = new ArrayList<>();
-    JointRequests together =
-        new JointRequests(
-            input -> {
-              rows.add(input.rows());
-              return input;
-            });
-    together.predict(List.of(row(1, 2), row(3, 4)));
-    together.predict(List.of(row(5, 6), row(7, 8)));
+    JointRequests together = new JointRequests();
+    UnaryOperator<Tensors> model =
+        input -> {
+          rows.add(input.rows());
+          return input;
+        };
+    together.predict(model, List.of(row(1, 2), row(3, 4)));
+    together.predict(model, List.of(row(5, 6), row(7, 8)));
     rows.clear();
 
-    together.predict(List.of(row(1, 2), row(3, 4), row(5), row(6, 7)));
+    together.predict(model, List.of(row(1, 2), row(3, 4), row(5), row(6, 7)));
 
     assertThat(rows).containsExactly(3, 1);
   }
@@ -517,7 +521,18 @@ class OnnxModelTest {
     Files.write(directory.resolve("weights.bin"), weights(1, 2));
 
     try (OnnxModel model = OnnxModel.open(Files.write(directory.resolve("model.onnx"), bytes))) {
-      assertThat(model.bytes()).isEqualTo(bytes.length + 8);
+      assertThat(OnnxFolder.of(directory).bytes("model", "1")).isEqualTo(bytes.length + 8);
+      assertThat(model.bytes()).isGreaterThanOrEqualTo(bytes.length + 8);
+    }
+  }
+
+  @Test
+  void a_failing_operator_is_not_attributed_to_the_caller() {
+    try (OnnxModel reshapes = OnnxModel.open(traced(32));
+        OnnxModel divides =
+            OnnxModel.open(model(column(node("Div", List.of("x", "x"), "y"), INT64, ANY)))) {
+      assertThatThrownBy(() -> answer(reshapes, row(1, 2))).isInstanceOf(ModelFailure.class);
+      assertThatThrownBy(() -> divides.predict(List.of(tokens(0)))).hasMessageContaining("zero");
     }
   }
 }
