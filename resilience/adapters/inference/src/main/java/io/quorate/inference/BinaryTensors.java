@@ -48,7 +48,7 @@ final class BinaryTensors {
     long needed = (long) count * width(type);
     if (bytes.remaining() != needed) {
       throw StatusException.invalid(
-          "binary_data_size must be " + needed + " for its shape, was " + bytes.remaining());
+          "binary data must have " + needed + " bytes for its shape, had " + bytes.remaining());
     }
     Object values = array(type, count);
     if (values instanceof float[] floats) {
@@ -82,7 +82,7 @@ final class BinaryTensors {
     for (int i = 0; i < count; i++) {
       int length = bytes.remaining() < 4 ? -1 : bytes.getInt();
       if (length < 0 || length > bytes.remaining()) {
-        throw StatusException.invalid("element " + i + " ends after binary_data_size");
+        throw StatusException.invalid("element " + i + " ends after the binary data");
       }
       elements[i] = new byte[length];
       bytes.get(elements[i]);

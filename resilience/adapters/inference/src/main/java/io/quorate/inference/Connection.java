@@ -19,7 +19,6 @@ import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -42,9 +41,9 @@ final class Connection extends ChannelInboundHandlerAdapter {
     WRITING
   }
 
-  private final Endpoints<?, ?> endpoints;
+  private final Endpoints endpoints;
   private final InferenceOptions options;
-  private final AtomicLong budget;
+  private final ModelCalls<?, ?> service;
 
   /** Pipelined messages that arrived during a request. Reading pauses while there are any. */
   private final Queue<HttpObject> early = new ArrayDeque<>();
@@ -56,10 +55,10 @@ final class Connection extends ChannelInboundHandlerAdapter {
   private Exchange exchange;
   private boolean isLast;
 
-  Connection(Endpoints<?, ?> endpoints, InferenceOptions options, AtomicLong budget) {
+  Connection(Endpoints endpoints, ModelCalls<?, ?> service) {
     this.endpoints = endpoints;
-    this.options = options;
-    this.budget = budget;
+    this.options = service.options();
+    this.service = service;
   }
 
   @Override
@@ -127,7 +126,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
 
   private void begin(HttpRequest head) {
     enter(State.READING);
-    exchange = new Exchange(head, options.maxRequestBytes(), budget);
+    exchange = new Exchange(head, service);
     isLast |= !HttpUtil.isKeepAlive(head);
     exchange.requireSize(HttpUtil.getContentLength(head, 0L));
     if (HttpUtil.is100ContinueExpected(head)) {
@@ -170,6 +169,9 @@ final class Connection extends ChannelInboundHandlerAdapter {
       return;
     }
     enter(State.WRITING);
+    // A balancer of connections moves a client only when it reconnects. Closing the connection
+    // later, while it is idle, would race with the client's next request.
+    isLast |= service.isDraining() && early.isEmpty();
     context
         .writeAndFlush(response(reply))
         .addListener(
@@ -222,7 +224,7 @@ final class Connection extends ChannelInboundHandlerAdapter {
 
   private void release() {
     if (exchange != null) {
-      exchange.release();
+      exchange.call.release();
       exchange = null;
     }
   }

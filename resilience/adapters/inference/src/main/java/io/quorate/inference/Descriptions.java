@@ -6,12 +6,9 @@ import io.quorate.resilience.serving.Tensor;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
-import java.util.Optional;
 
 /** Writes the metadata of the server and of a model, and a model's configuration for Triton. */
 final class Descriptions {
-  private static final Signature UNKNOWN = new Signature("java", List.of(), List.of());
-
   private Descriptions() {}
 
   static Reply server(boolean hasRepository) {
@@ -31,8 +28,7 @@ final class Descriptions {
         });
   }
 
-  static Reply metadata(String model, List<String> versions, Optional<Signature> declared) {
-    Signature signature = declared.orElse(UNKNOWN);
+  static Reply metadata(String model, List<String> versions, Signature signature) {
     return Reply.of(
         200,
         json -> {
@@ -52,8 +48,7 @@ final class Descriptions {
    * The dimensions include the rows, as in the metadata. Triton expresses that by a {@code
    * max_batch_size} of 0; requests are still computed in batches.
    */
-  static Reply config(String model, Optional<Signature> declared) {
-    Signature signature = declared.orElse(UNKNOWN);
+  static Reply config(String model, Signature signature) {
     return Reply.of(
         200,
         json -> {

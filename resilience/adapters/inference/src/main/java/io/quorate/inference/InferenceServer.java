@@ -23,7 +23,6 @@ import java.net.URI;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import javax.net.ssl.SSLEngine;
 import org.slf4j.Logger;
@@ -43,8 +42,8 @@ public final class InferenceServer implements AutoCloseable {
   private static final int MAX_CONNECTIONS = 4096;
 
   private final InferenceOptions options;
-  private final Endpoints<?, ?> endpoints;
-  private final AtomicLong budget;
+  private final ModelCalls<?, ?> service;
+  private final Endpoints endpoints;
   private final EventLoopGroup loops;
   private final ChannelGroup connections;
   private final Channel listener;
@@ -52,10 +51,10 @@ public final class InferenceServer implements AutoCloseable {
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private volatile boolean isClosing;
 
-  private InferenceServer(Endpoints<?, ?> endpoints, InferenceOptions options) {
+  private InferenceServer(ModelCalls<?, ?> service, InferenceOptions options) {
     this.options = options;
-    this.endpoints = endpoints;
-    this.budget = new AtomicLong(4L * options.maxRequestBytes());
+    this.service = service;
+    this.endpoints = new Endpoints(service);
     // The other half of the processors is left to the models.
     int threads = Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
     loops =
@@ -65,7 +64,7 @@ public final class InferenceServer implements AutoCloseable {
         .terminationFuture()
         .addListener(
             done -> {
-              endpoints.close();
+              service.outcomes.close();
               ended.complete(null);
             });
     connections = new DefaultChannelGroup(loops.next());
@@ -117,7 +116,7 @@ public final class InferenceServer implements AutoCloseable {
       Function<O, Tensors> toOutputs,
       InferenceOptions options) {
     return new InferenceServer(
-        new Endpoints<>(ModelSource.of(models), toInput, toOutputs, options), options);
+        new ModelCalls<>(ModelSource.of(models), toInput, toOutputs, options), options);
   }
 
   /**
@@ -128,7 +127,7 @@ public final class InferenceServer implements AutoCloseable {
   public static InferenceServer open(
       ModelSource<Tensors, Tensors> source, InferenceOptions options) {
     return new InferenceServer(
-        new Endpoints<>(source, Function.identity(), Function.identity(), options), options);
+        new ModelCalls<>(source, Function.identity(), Function.identity(), options), options);
   }
 
   private void accept(Channel channel) {
@@ -145,7 +144,16 @@ public final class InferenceServer implements AutoCloseable {
               engine.setUseClientMode(false);
               channel.pipeline().addLast(new SslHandler(engine));
             });
-    channel.pipeline().addLast(new HttpServerCodec(), new Connection(endpoints, options, budget));
+    channel.pipeline().addLast(new HttpServerCodec(), new Connection(endpoints, service));
+  }
+
+  /**
+   * The operations behind this server, for a further transport such as gRPC.
+   *
+   * @since 0.2.0
+   */
+  public InferenceService service() {
+    return service;
   }
 
   /** The bound address, with the actual port. */
@@ -173,7 +181,7 @@ public final class InferenceServer implements AutoCloseable {
     if (notice.isNegative()) {
       throw new IllegalArgumentException("notice must not be negative, was " + notice);
     }
-    endpoints.setNotReady();
+    service.beginDrain();
     Runnable cancel =
         RealTime.timer()
             .schedule(

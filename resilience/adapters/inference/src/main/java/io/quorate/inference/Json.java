@@ -18,7 +18,7 @@ final class Json {
   /** The limit for names and other texts whose memory no request has reserved. */
   private static final int MAX_TEXT = 1 << 20;
 
-  /** {@code NaN} and {@code Infinity} are bare words, as Python's clients write and read them. */
+  /** In requests, {@code NaN} and {@code Infinity} are bare words, as Python writes them. */
   static final JsonFactory FACTORY =
       JsonFactory.builder()
           .streamReadConstraints(

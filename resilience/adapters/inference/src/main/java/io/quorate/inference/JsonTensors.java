@@ -10,9 +10,12 @@ import java.math.BigInteger;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Objects;
+import java.util.Set;
 
 /** The JSON form of a tensor's elements: an array that is flat, or nested like the shape. */
 final class JsonTensors {
+  private static final Set<String> NOT_FINITE = Set.of("NaN", "Infinity", "-Infinity");
+
   private final JsonParser json;
   private final Tensor.Type type;
   private final long[] shape;
@@ -124,6 +127,9 @@ final class JsonTensors {
   }
 
   private double number() throws IOException {
+    if (json.currentToken() == JsonToken.VALUE_STRING && NOT_FINITE.contains(json.getText())) {
+      return Double.parseDouble(json.getText());
+    }
     require(json.currentToken().isNumeric());
     return json.getDoubleValue();
   }

@@ -20,12 +20,12 @@ import java.util.function.LongConsumer;
  * checked before memory is allocated for it.
  */
 final class MessageReader {
-  private static final int MAX_TENSORS = 1024;
-  private static final int MAX_RANK = 16;
-  private static final int MAX_NAME = 1024;
+  static final int MAX_TENSORS = 1024;
+  static final int MAX_RANK = 16;
+  static final int MAX_NAME = 1024;
 
   /** The memory of a {@code String} without its characters. */
-  private static final int TEXT_BYTES = 64;
+  static final int TEXT_BYTES = 64;
 
   private final Body body;
   private final int jsonLength;
@@ -364,7 +364,7 @@ final class MessageReader {
     return Arrays.copyOf(shape, rank);
   }
 
-  private static Tensor.Type type(String name) {
+  static Tensor.Type type(String name) {
     try {
       return Tensor.Type.valueOf(name);
     } catch (IllegalArgumentException unknown) {

@@ -1,6 +1,7 @@
 package io.quorate.inference;
 
 import com.fasterxml.jackson.core.JsonGenerator;
+import com.fasterxml.jackson.core.json.JsonWriteFeature;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 import java.io.IOException;
@@ -52,6 +53,8 @@ final class MessageWriter {
     return writer.withBinary(
         Json.object(
             json -> {
+              // JSON has no NaN and no Infinity, and strict parsers refuse the bare words.
+              json.enable(JsonWriteFeature.WRITE_NAN_AS_STRINGS.mappedFeature());
               json.writeStringField("model_name", model);
               json.writeStringField("model_version", version);
               if (request.id().isPresent()) {

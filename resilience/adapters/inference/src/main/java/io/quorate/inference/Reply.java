@@ -21,6 +21,14 @@ record Reply(int status, Body body, Optional<String> encoding, String contentTyp
 
   /** The response to a failed request. Its status tells a client whether to try another server. */
   static Reply of(Throwable thrown) {
+    return of(explain(thrown));
+  }
+
+  static Reply of(InferenceService.Failure failure) {
+    return of(failure.status(), json -> json.writeStringField("error", failure.message()));
+  }
+
+  static InferenceService.Failure explain(Throwable thrown) {
     Throwable failure = cause(thrown);
     int status = status(failure);
     String message;
@@ -35,7 +43,7 @@ record Reply(int status, Body body, Optional<String> encoding, String contentTyp
     } else {
       message = failure.getMessage() == null ? failure.toString() : failure.getMessage();
     }
-    return of(status, json -> json.writeStringField("error", message));
+    return new InferenceService.Failure(status, message);
   }
 
   static Throwable cause(Throwable thrown) {

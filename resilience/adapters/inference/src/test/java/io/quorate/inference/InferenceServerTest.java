@@ -418,6 +418,13 @@ class InferenceServerTest {
   }
 
   @Test
+  void a_draining_server_asks_its_clients_to_reconnect() throws Exception {
+    assertThat(server.drain(Duration.ofHours(1))).isNotDone();
+
+    assertThat(exchange(http("/v2/models/echo/infer", ""))).contains("200 OK", "connection: close");
+  }
+
+  @Test
   void repository_calls_are_off_by_default() throws Exception {
     assertThat(post("/v2/repository/models/echo/load", new byte[0], "identity").statusCode())
         .isEqualTo(403);

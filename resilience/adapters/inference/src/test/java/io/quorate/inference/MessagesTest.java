@@ -91,6 +91,17 @@ class MessagesTest {
   }
 
   @Test
+  void a_response_with_infinity_is_valid_json() {
+    Tensors row = Tensors.of("y", Tensor.row(1, Float.NEGATIVE_INFINITY, Float.NaN));
+    Body body = MessageWriter.response("m", "1", read(MessageWriter.request(row, false, 0)), row);
+
+    assertThat(new String(body.bytes(), StandardCharsets.UTF_8))
+        .contains("[1.0,\"-Infinity\",\"NaN\"]");
+    assertThat(MessageReader.response(body, LIMIT).tensors().get("y").floats())
+        .isEqualTo(row.get("y").floats());
+  }
+
+  @Test
   void deep_nesting_is_refused() {
     assertThatThrownBy(() -> read(json("{'other':" + "[".repeat(100_000))))
         .isInstanceOf(StatusException.class)
