@@ -114,6 +114,12 @@
         <artifactId>gson</artifactId>
         <version>${gson.version}</version>
       </dependency>
+      <!-- gRPC, Guava and Gson each name another release. -->
+      <dependency>
+        <groupId>com.google.errorprone</groupId>
+        <artifactId>error_prone_annotations</artifactId>
+        <version>2.51.0</version>
+      </dependency>
       <dependency>
         <groupId>org.assertj</groupId>
         <artifactId>assertj-core</artifactId>
@@ -444,6 +450,7 @@
         <module>resilience/adapters/redis</module>
         <module>resilience/adapters/onnx</module>
         <module>resilience/adapters/inference</module>
+        <module>resilience/adapters/grpc</module>
         <module>resilience/adapters/serve</module>
         <module>resilience/adapters/clients</module>
         <module>consensus/adapters/bucket4j</module>

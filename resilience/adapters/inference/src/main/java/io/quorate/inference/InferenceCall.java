@@ -36,6 +36,11 @@ public final class InferenceCall {
     this.budget = budget;
   }
 
+  /** Creates an exception that {@link InferenceService#failed} reports with this HTTP status. */
+  public static RuntimeException refusal(int status, String message) {
+    return new StatusException(status, message);
+  }
+
   /** Takes memory from the server's budget, or throws an exception that means status 503. */
   public void reserve(long bytes) {
     if (used.addAndGet(bytes) <= FREE_BYTES) {

@@ -1,0 +1,182 @@
+package io.quorate.grpc;
+
+import io.grpc.Server;
+import io.grpc.netty.NettyServerBuilder;
+import io.netty.handler.codec.http2.Http2SecurityUtil;
+import io.netty.handler.ssl.ApplicationProtocolConfig;
+import io.netty.handler.ssl.ApplicationProtocolNames;
+import io.netty.handler.ssl.ClientAuth;
+import io.netty.handler.ssl.JdkSslContext;
+import io.netty.handler.ssl.SslContext;
+import io.netty.handler.ssl.SupportedCipherSuiteFilter;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import io.quorate.inference.InferenceOptions;
+import io.quorate.inference.InferenceServer;
+import io.quorate.inference.InferenceService;
+import io.quorate.resilience.RealTime;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLContext;
+
+/**
+ * Serves the Open Inference Protocol over gRPC, beside an {@link InferenceServer}. Both share their
+ * models, host, certificate, limits and metrics. Thread-safe.
+ *
+ * <p>The server does not authenticate clients.
+ *
+ * @since 0.2.0
+ */
+public final class GrpcServer implements AutoCloseable {
+  /** Clients queue further calls. */
+  private static final int MAX_CALLS_PER_CONNECTION = 1_024;
+
+  /** Clients then reconnect without a failed call, so new replicas behind one address get load. */
+  private static final Duration CONNECTION_AGE = Duration.ofMinutes(5);
+
+  private final InferenceService service;
+  private final Server server;
+  private final InetSocketAddress address;
+  private final CompletableFuture<Void> ended = new CompletableFuture<>();
+
+  private GrpcServer(InferenceService service, Server server) {
+    this.service = service;
+    this.server = server;
+    this.address =
+        new InetSocketAddress(service.options().address().getAddress(), server.getPort());
+  }
+
+  /**
+   * Starts a server.
+   *
+   * @param service the result of {@link InferenceServer#service}
+   * @param port 0 takes a free port
+   * @throws UncheckedIOException if the port cannot be bound
+   */
+  public static GrpcServer open(InferenceService service, int port) {
+    if (port < 0 || port > 65_535) {
+      throw new IllegalArgumentException("port must be 0 to 65535, was " + port);
+    }
+    InferenceOptions options = service.options();
+    InetSocketAddress address = new InetSocketAddress(options.address().getAddress(), port);
+    Executor decoders = decoders();
+    NettyServerBuilder builder =
+        NettyServerBuilder.forAddress(address)
+            .executor(decoders)
+            .addService(new Operations(service, decoders).definition())
+            .addStreamTracerFactory(Upload.factory())
+            .maxInboundMessageSize(options.maxRequestBytes())
+            .maxConcurrentCallsPerConnection(MAX_CALLS_PER_CONNECTION)
+            .maxConnectionIdle(options.clientTimeout().toNanos(), TimeUnit.NANOSECONDS)
+            .maxConnectionAge(CONNECTION_AGE.toNanos(), TimeUnit.NANOSECONDS)
+            .maxConnectionAgeGrace(longestCall(options).toNanos(), TimeUnit.NANOSECONDS)
+            .permitKeepAliveTime(5, TimeUnit.SECONDS)
+            .permitKeepAliveWithoutCalls(true);
+    options.tls().map(GrpcServer::forHttp2).ifPresent(builder::sslContext);
+    Server server = builder.build();
+    try {
+      return new GrpcServer(service, server.start());
+    } catch (IOException e) {
+      server.shutdownNow();
+      Throwable reason = e.getCause() == null ? e : e.getCause();
+      throw new UncheckedIOException(
+          new IOException("cannot listen on " + address + ": " + reason, e));
+    }
+  }
+
+  /** Few threads, which bounds the copies of requests that are being decoded. Idle ones end. */
+  private static Executor decoders() {
+    int threads = Math.max(2, Runtime.getRuntime().availableProcessors() / 2);
+    ThreadPoolExecutor pool =
+        new ThreadPoolExecutor(
+            threads,
+            threads,
+            5,
+            TimeUnit.SECONDS,
+            new LinkedBlockingQueue<>(),
+            new DefaultThreadFactory("quorate-grpc", true));
+    pool.allowCoreThreadTimeOut(true);
+    return pool;
+  }
+
+  /** The time to send a request, to compute its answer and to read the response. */
+  private static Duration longestCall(InferenceOptions options) {
+    return options.timeout().plus(options.clientTimeout().multipliedBy(2));
+  }
+
+  private static SslContext forHttp2(SSLContext context) {
+    return new JdkSslContext(
+        context,
+        /* isClient= */ false,
+        Http2SecurityUtil.CIPHERS,
+        SupportedCipherSuiteFilter.INSTANCE,
+        new ApplicationProtocolConfig(
+            ApplicationProtocolConfig.Protocol.ALPN,
+            ApplicationProtocolConfig.SelectorFailureBehavior.NO_ADVERTISE,
+            ApplicationProtocolConfig.SelectedListenerFailureBehavior.ACCEPT,
+            ApplicationProtocolNames.HTTP_2),
+        ClientAuth.NONE,
+        new String[] {"TLSv1.3", "TLSv1.2"},
+        /* startTls= */ false);
+  }
+
+  /** The bound address, with the actual port. */
+  public InetSocketAddress address() {
+    return address;
+  }
+
+  /**
+   * Closes the server without failing a call that has begun. Both protocols report "not ready" at
+   * once. After {@code notice}, the server tells its clients to send further calls elsewhere.
+   */
+  public CompletableFuture<Void> drain(Duration notice) {
+    if (notice.isNegative()) {
+      throw new IllegalArgumentException("notice must not be negative, was " + notice);
+    }
+    service.beginDrain();
+    ended.thenRun(RealTime.timer().schedule(notice.toNanos(), this::stop));
+    return ended();
+  }
+
+  private void stop() {
+    server.shutdown();
+    RealTime.timer().executor().execute(this::awaitTermination);
+  }
+
+  private void awaitTermination() {
+    try {
+      long nanos = longestCall(service.options()).toNanos();
+      if (!server.awaitTermination(nanos, TimeUnit.NANOSECONDS)) {
+        server.shutdownNow().awaitTermination();
+      }
+      ended.complete(null);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      ended.completeExceptionally(e);
+    }
+  }
+
+  /** Cancels all calls at once. The future completes when the port is free. */
+  public CompletableFuture<Void> shutdown() {
+    server.shutdownNow();
+    stop();
+    return ended();
+  }
+
+  /** Completes when the server has closed. */
+  public CompletableFuture<Void> ended() {
+    return ended.copy();
+  }
+
+  /** Cancels all calls, and waits until the port is free. */
+  @Override
+  public void close() {
+    shutdown().join();
+  }
+}
