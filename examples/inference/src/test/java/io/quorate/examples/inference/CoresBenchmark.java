@@ -6,6 +6,8 @@ import ai.onnxruntime.OnnxTensor;
 import ai.onnxruntime.OrtEnvironment;
 import ai.onnxruntime.OrtException;
 import ai.onnxruntime.OrtSession;
+import com.google.protobuf.ByteString;
+import io.quorate.grpc.protocol.ModelInferRequest;
 import io.quorate.onnx.ConvolutionalModel;
 import java.io.BufferedInputStream;
 import java.io.IOException;
@@ -32,9 +34,9 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /**
- * Compares the server, under many clients, with ONNX Runtime alone on all cores. The runtime gets
- * its inputs ready in native memory, and counts with the best of four settings. The contenders take
- * turns, so that a busy machine affects them alike.
+ * Compares the server over HTTP and over gRPC, under many clients, with ONNX Runtime alone on all
+ * cores. The runtime gets its inputs ready in native memory, and counts with the best of four
+ * settings. The contenders take turns, so that a busy machine affects them alike.
  */
 public final class CoresBenchmark {
   private static final int CORES = Runtime.getRuntime().availableProcessors();
@@ -60,17 +62,19 @@ public final class CoresBenchmark {
     Path folder = Files.createDirectories(Path.of(arguments[0]));
     Path file = Files.write(folder.resolve("images.onnx"), ConvolutionalModel.bytes());
     ExecutorService threads = Executors.newCachedThreadPool();
-    try (ServerProcess server =
-        ServerProcess.start(List.of(), FolderServer.class, folder.toString(), "0")) {
-      Contender ours = clients(server);
+    try (ServerProcess http =
+            ServerProcess.start(List.of(), FolderServer.class, folder.toString(), "0");
+        ServerProcess grpc =
+            ServerProcess.start(List.of(), GrpcFolderServer.class, folder.toString(), "0")) {
+      List<Contender> ours = List.of(httpClients(http), grpcClients(grpc));
       List<Contender> peers =
           List.of(
               alone(file, CORES, 1), alone(file, CORES, 4), alone(file, 1, 1), alone(file, 1, 8));
       List<Contender> all = new ArrayList<>(peers);
-      all.add(peers.size() / 2, ours);
+      all.addAll(peers.size() / 2, ours);
       // The first three rounds are the warm-up.
       for (int round = -3; round < ROUNDS; round++) {
-        for (Contender contender : round < -1 ? List.of(ours) : all) {
+        for (Contender contender : round < -1 ? ours : all) {
           double rate = rate(contender, threads);
           if (round >= 0) {
             contender.rates().add(rate);
@@ -82,11 +86,13 @@ public final class CoresBenchmark {
           peers.stream()
               .max(Comparator.comparingDouble(peer -> median(peer.rates())))
               .orElseThrow();
-      print(
-          "ratio to " + best.name(),
-          IntStream.range(0, ROUNDS)
-              .mapToObj(i -> ours.rates().get(i) / best.rates().get(i))
-              .toList());
+      for (Contender server : ours) {
+        print(
+            server.name() + ": ratio to " + best.name(),
+            IntStream.range(0, ROUNDS)
+                .mapToObj(i -> server.rates().get(i) / best.rates().get(i))
+                .toList());
+      }
     } finally {
       threads.shutdownNow();
     }
@@ -154,7 +160,7 @@ public final class CoresBenchmark {
   }
 
   /** Each client sends its own image as binary data. Its socket ends with the server. */
-  private static Contender clients(ServerProcess server) throws IOException {
+  private static Contender httpClients(ServerProcess server) throws IOException {
     String json =
         "{\"parameters\":{\"binary_data_output\":true},\"inputs\":[{\"name\":\"x\",\"datatype\":\"FP32\",\"shape\":[1,3,%d,%d],\"parameters\":{\"binary_data_size\":%d}}]}"
             .formatted(SIDE, SIDE, IMAGE_BYTES);
@@ -176,7 +182,26 @@ public final class CoresBenchmark {
             return 1;
           });
     }
-    return new Contender("server, " + CLIENTS + " clients", loops);
+    return new Contender("HTTP, " + CLIENTS + " clients", loops);
+  }
+
+  /** Each client sends the same image as over HTTP, as raw contents, on its own connection. */
+  private static Contender grpcClients(ServerProcess server) {
+    List<Long> shape = List.of(1L, 3L, (long) SIDE, (long) SIDE);
+    List<Callable<Integer>> loops = new ArrayList<>();
+    for (int i = 0; i < CLIENTS; i++) {
+      ModelInferRequest.Builder message = ModelInferRequest.newBuilder().setModelName("images");
+      message.addInputsBuilder().setName("x").setDatatype("FP32").addAllShape(shape);
+      byte[] request =
+          message.addRawInputContents(ByteString.copyFrom(images(1, i))).build().toByteArray();
+      GrpcClient client = new GrpcClient(server);
+      loops.add(
+          () -> {
+            client.infer(request);
+            return 1;
+          });
+    }
+    return new Contender("gRPC, " + CLIENTS + " clients", loops);
   }
 
   private static void readResponse(InputStream in) throws IOException {
