@@ -30,6 +30,13 @@
       <groupId>io.quorate</groupId>
       <artifactId>quorate-models</artifactId>
     </dependency>
+    <!-- For the program alone. -->
+    <dependency>
+      <groupId>io.quorate</groupId>
+      <artifactId>quorate-grpc</artifactId>
+      <version>${project.version}</version>
+      <optional>true</optional>
+    </dependency>
     <!-- Arguments and help, and the log. Applications that only use RegistrySource need neither. -->
     <dependency>
       <groupId>info.picocli</groupId>
@@ -42,10 +49,34 @@
       <scope>runtime</scope>
       <optional>true</optional>
     </dependency>
+    <dependency>
+      <groupId>io.quorate</groupId>
+      <artifactId>quorate-cli</artifactId>
+      <version>${project.version}</version>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>
     <plugins>
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>build-helper-maven-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>python</id>
+            <phase>generate-test-sources</phase>
+            <goals>
+              <goal>add-test-source</goal>
+            </goals>
+            <configuration>
+              <sources>
+                <source>../../../replication/adapters/python/java</source>
+              </sources>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <plugin>
         <artifactId>maven-jar-plugin</artifactId>
         <configuration>

@@ -2,42 +2,103 @@ package io.quorate.serve;
 
 import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.cluster.ClusterOptions;
+import io.quorate.core.transport.Address;
+import io.quorate.core.transport.TransportOptions;
+import io.quorate.inference.InferenceOptions;
+import io.quorate.inference.InferenceServer;
 import io.quorate.models.ModelFiles;
 import io.quorate.models.ModelRegistry;
 import io.quorate.models.RegistryOptions;
+import io.quorate.models.ReplicaOptions;
 import io.quorate.onnx.OnnxModel;
 import io.quorate.resilience.serving.Model;
 import io.quorate.resilience.serving.ServingOptions;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
+import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
-/** Starts a node of a cluster, and opens its registry for ONNX models. */
+/** Starts a member or a replica of a cluster, and opens the registry for ONNX models. */
 final class ClusterModels {
   private ClusterModels() {}
 
-  static Models open(ClusterOptions options, long memoryBytes, boolean allowsNan) {
-    Cluster cluster = Cluster.open(options);
+  static Models open(NodeArguments node, InferenceOptions http, long memoryBytes)
+      throws IOException {
+    node.check();
+    RegistryOptions all =
+        RegistryOptions.defaults().withServing(ServingOptions.memory(memoryBytes));
+    RegistryOptions options = node.servesNothing ? all.withServed(model -> false) : all;
+    return node.isReplica() ? replica(node, http, options) : member(node, http, options);
+  }
+
+  private static Models replica(NodeArguments node, InferenceOptions http, RegistryOptions options)
+      throws IOException {
+    Address listen = node.listen(http.address().getAddress());
+    ScratchFolder scratch = ScratchFolder.create(node.scratchParent());
+    try {
+      ReplicaOptions replica =
+          node.replica()
+              .withEnvironment(
+                  its ->
+                      node.environment(its.withListen(listen))
+                          .withDataDirectory(scratch.path())
+                          .withMetrics(http.metrics().orElseThrow()));
+      ModelRegistry<Tensors, Tensors> registry =
+          ModelRegistry.remote(replica, ClusterModels::load, options, check(node));
+      return new Models(
+          RegistrySource.of(registry),
+          registry.ended(),
+          server -> registry.advertise(target(server, listen.host())),
+          () -> registry.drain().join(),
+          () -> {
+            try (scratch) {
+              registry.shutdown().join();
+            }
+          });
+    } catch (RuntimeException e) {
+      scratch.close();
+      throw e;
+    }
+  }
+
+  private static Models member(NodeArguments node, InferenceOptions http, RegistryOptions options) {
+    ClusterOptions member =
+        node.member().withEnvironment(its -> its.withMetrics(http.metrics().orElseThrow()));
+    TransportOptions transport = member.environment().transport();
+    String host = transport.advertise().orElse(transport.listen().host());
+    Cluster cluster = Cluster.open(member);
     try {
       ModelRegistry<Tensors, Tensors> registry =
-          ModelRegistry.open(
-              cluster,
-              ClusterModels::load,
-              RegistryOptions.defaults().withServing(ServingOptions.memory(memoryBytes)),
-              answer ->
-                  allowsNan || answer.byName().values().stream().noneMatch(ClusterModels::hasNan));
+          ModelRegistry.open(cluster, ClusterModels::load, options, check(node));
       // A node that was removed, or whose files cannot be used, never becomes ready.
       CompletableFuture<Void> ended =
           cluster
               .ended()
               .applyToEither(cluster.ready().thenCompose(ready -> cluster.ended()), end -> end);
-      return new Models(RegistrySource.of(registry), ended, cluster::close);
+      if (node.servesNothing) {
+        return new Models(
+            RegistrySource.of(registry), ended, server -> {}, () -> {}, cluster::close);
+      }
+      return new Models(
+          RegistrySource.of(registry),
+          ended,
+          server -> registry.advertise(target(server, host)),
+          () -> registry.drain().join(),
+          cluster::close);
     } catch (RuntimeException e) {
       cluster.close();
       throw e;
     }
+  }
+
+  /** The URI for callers, with the node's host in place of a wildcard. */
+  private static String target(InferenceServer server, String host) {
+    return server.address().getAddress().isAnyLocalAddress()
+        ? server.uri().getScheme() + "://" + new Address(host, server.address().getPort())
+        : server.uri().toString();
   }
 
   /** Further files, such as weights, lie beside the one that the runtime opens. */
@@ -53,18 +114,23 @@ final class ClusterModels {
     return OnnxModel.open(files.folder().resolve(file)).withHalfOutputs();
   }
 
-  static boolean hasNan(Tensor tensor) {
+  private static Predicate<Tensors> check(NodeArguments node) {
+    return answer ->
+        node.allowsNan || answer.byName().values().stream().allMatch(ClusterModels::isFinite);
+  }
+
+  static boolean isFinite(Tensor tensor) {
     if (tensor.values() instanceof float[] floats) {
-      return IntStream.range(0, floats.length).anyMatch(i -> Float.isNaN(floats[i]));
+      return IntStream.range(0, floats.length).allMatch(i -> Float.isFinite(floats[i]));
     }
     if (tensor.values() instanceof double[] doubles) {
-      return IntStream.range(0, doubles.length).anyMatch(i -> Double.isNaN(doubles[i]));
+      return IntStream.range(0, doubles.length).allMatch(i -> Double.isFinite(doubles[i]));
     }
     if (tensor.type() == Tensor.Type.FP16 || tensor.type() == Tensor.Type.BF16) {
       short[] bits = (short[]) tensor.values();
       int infinity = tensor.type() == Tensor.Type.FP16 ? 0x7C00 : 0x7F80;
-      return IntStream.range(0, bits.length).anyMatch(i -> (bits[i] & 0x7FFF) > infinity);
+      return IntStream.range(0, bits.length).allMatch(i -> (bits[i] & 0x7FFF) < infinity);
     }
-    return false;
+    return true;
   }
 }

@@ -62,7 +62,7 @@ final class FolderModels {
       throw new IllegalArgumentException(String.join(System.lineSeparator(), problems));
     }
     problems.forEach(problem -> out.println("not served: " + problem));
-    return new Models(ModelSource.of(server), server.ended(), server::close);
+    return new Models(ModelSource.of(server), server.ended(), http -> {}, () -> {}, server::close);
   }
 
   private static String load(ModelServer<Tensors, Tensors> server, String name) {

@@ -7,13 +7,19 @@ import java.time.Duration;
 import java.util.Optional;
 import picocli.CommandLine.Option;
 
-/** The arguments for the HTTP port. */
+/** The arguments for the ports of HTTP and gRPC. */
 final class HttpArguments {
   @Option(
       names = "--port",
       paramLabel = "PORT",
       description = "Default: 8000. 0 takes a free port.")
   private int port = 8000;
+
+  @Option(
+      names = "--grpc",
+      paramLabel = "PORT",
+      description = "Also serve gRPC on this port, customarily 8001. 0 takes a free port.")
+  Optional<Integer> grpcPort = Optional.empty();
 
   @Option(
       names = "--host",
@@ -51,6 +57,8 @@ final class HttpArguments {
 
   InferenceOptions options() {
     require(port >= 0 && port <= 65_535, "--port must be 0 to 65535, was " + port);
+    int grpc = grpcPort.orElse(0);
+    require(grpc >= 0 && grpc <= 65_535, "--grpc must be 0 to 65535, was " + grpc);
     InetSocketAddress address = new InetSocketAddress(host, port);
     require(!address.isUnresolved(), "--host must be an address of this machine, was " + host);
     require(

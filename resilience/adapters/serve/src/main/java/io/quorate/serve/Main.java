@@ -2,6 +2,7 @@ package io.quorate.serve;
 
 import com.sun.management.OperatingSystemMXBean;
 import io.quorate.core.MetricsRegistry;
+import io.quorate.grpc.GrpcServer;
 import io.quorate.inference.InferenceOptions;
 import io.quorate.inference.InferenceServer;
 import java.io.IOException;
@@ -33,7 +34,8 @@ import picocli.CommandLine.Spec;
     usageHelpWidth = 100,
     customSynopsis = {
       "quorate-serve [OPTIONS] MODEL_OR_FOLDER",
-      "       quorate-serve [OPTIONS] --node NAME --founders LIST"
+      "       quorate-serve [OPTIONS] --node NAME --founders LIST",
+      "       quorate-serve [OPTIONS] --join ADDRESSES"
     },
     description = "Serves ONNX models by the Open Inference Protocol, with metrics at /metrics.",
     footer =
@@ -141,7 +143,7 @@ public final class Main implements Callable<Integer> {
   public Integer call() throws IOException {
     if (path.isPresent() == (node != null)) {
       throw new CommandLine.ParameterException(
-          spec.commandLine(), "give either MODEL_OR_FOLDER, or --node and --founders");
+          spec.commandLine(), "give either MODEL_OR_FOLDER, or --join, or --node and --founders");
     }
     MetricsRegistry metrics = new MetricsRegistry();
     InferenceOptions options = http.options().withMetrics(metrics);
@@ -150,21 +152,38 @@ public final class Main implements Callable<Integer> {
     Models models =
         node == null
             ? FolderModels.open(path.orElseThrow(), bytes, out)
-            : ClusterModels.open(
-                node.options().withEnvironment(its -> its.withMetrics(metrics)),
-                bytes,
-                node.allowsNan);
+            : ClusterModels.open(node, options, bytes);
     try (InferenceServer server = InferenceServer.open(models.source(), options)) {
-      out.println("listening on " + server.uri());
-      CompletableFuture.anyOf(stop, models.ended()).join();
-      if (!stop.isDone()) {
-        throw new IllegalStateException("the node has stopped; its log has the reason");
+      Optional<GrpcServer> grpc =
+          http.grpcPort.map(port -> GrpcServer.open(server.service(), port));
+      try {
+        models.advertising().accept(server);
+        grpc.ifPresent(second -> out.println("gRPC on port " + second.address().getPort()));
+        out.println("listening on " + server.uri());
+        CompletableFuture.anyOf(stop, models.ended()).join();
+        if (!stop.isDone()) {
+          throw new IllegalStateException("the node has stopped; its log has the reason");
+        }
+        leave(models, server, grpc);
+      } finally {
+        grpc.ifPresent(GrpcServer::close);
       }
-      server.drain(drain).join();
     } finally {
       models.closing().run();
     }
     return 0;
+  }
+
+  /** Keeps serving until probes and resolvers have noticed, and then finishes running requests. */
+  private void leave(Models models, InferenceServer server, Optional<GrpcServer> grpc) {
+    server.service().beginDrain();
+    try {
+      models.leaving().run();
+    } finally {
+      CompletableFuture<Void> drained = server.drain(drain);
+      grpc.ifPresent(second -> second.drain(drain).join());
+      drained.join();
+    }
   }
 
   private static long halfOfMemory() {

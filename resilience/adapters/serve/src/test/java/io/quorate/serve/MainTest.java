@@ -178,6 +178,10 @@ class MainTest {
         ~/good.onnx --https-key ~/absent.pem|absent.pem is no file
         ~/good.onnx --https-key ~/model.pt --https-certificate ~/model.pt|has no certificate
         ~/good.onnx --node a --founders a=127.0.0.1:1|give either
+        ~/good.onnx --grpc 70000|--grpc must be 0 to 65535, was 70000
+        --join 127.0.0.1:1 --node a|--join excludes
+        --join 127.0.0.1:1 --data ~/scratch --key ~/model.pt|need each other
+        --node a --founders a=127.0.0.1:1 --name b|need --join
         --node a|--founders
         --node b --founders a=127.0.0.1:1|node must be one of [a]
         --node a --founders a|NAME=HOST:PORT
@@ -191,6 +195,8 @@ class MainTest {
         .contains("error: ", "model.pt");
     try (ServerSocket taken = anyPort()) {
       assertThat(refusal("~/good.onnx --port " + taken.getLocalPort()))
+          .startsWith("1 error: cannot listen on");
+      assertThat(refusal("~/good.onnx --port 0 --grpc " + taken.getLocalPort()))
           .startsWith("1 error: cannot listen on");
     }
     assertThat(refusal("--help")).isEqualTo("0 ");
@@ -257,7 +263,9 @@ class MainTest {
         }
         assertThat(seen).containsExactlyInAnyOrder("1", "2");
         assertThat(infer(server.uri(), "ranker/versions/2", "ada")).contains("[2.0]");
-        assertThat(infer(server.uri(), "ranker/versions/3", "ada")).startsWith("404");
+        assertThat(infer(server.uri(), "ranker/versions/3", "ada"))
+            .startsWith("404")
+            .contains("version 3 of ranker is not served here; omit the version");
         assertThat(get(server.uri(), "/v2/models/ranker/config")).contains("TYPE_FP32");
         assertThat(get(server.uri(), "/v2/health/ready")).startsWith("200");
       }
@@ -265,7 +273,7 @@ class MainTest {
   }
 
   @Test
-  void nan_is_found_in_every_type_of_floats_but_infinity_passes() {
+  void nan_and_infinity_are_found_in_every_type_of_floats() {
     List<Tensor> tensors =
         List.of(
             Tensor.row(1, Float.NaN),
@@ -274,10 +282,12 @@ class MainTest {
             Tensor.typed(Tensor.Type.BF16, new short[] {0x7FC0}, 1),
             Tensor.row(Float.NEGATIVE_INFINITY),
             Tensor.typed(Tensor.Type.BF16, new short[] {0x7E00, 0x7F80}, 2),
+            Tensor.typed(Tensor.Type.BF16, new short[] {0x7E00}, 1),
+            Tensor.row(Float.MAX_VALUE),
             Tensor.of(new short[] {0x7FFF}, 1));
 
     assertThat(tensors)
-        .map(ClusterModels::hasNan)
-        .containsExactly(true, true, true, true, false, false, false);
+        .map(ClusterModels::isFinite)
+        .containsExactly(false, false, false, false, false, false, true, true, true);
   }
 }

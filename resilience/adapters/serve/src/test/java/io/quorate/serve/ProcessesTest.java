@@ -1,0 +1,45 @@
+package io.quorate.serve;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.python.Python;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs servers and the command line as processes, with ONNX models and NVIDIA's clients. */
+@EnabledOnOs(OS.LINUX)
+class ProcessesTest {
+  @TempDir private Path folder;
+
+  private List<String> run(String script) throws Exception {
+    Python.require("onnx", "tritonclient.http", "tritonclient.grpc");
+    Path java = Path.of(System.getProperty("java.home"), "bin", "java");
+    List<String> lines = Python.run(script, java, System.getProperty("java.class.path"), folder);
+    lines.forEach(System.out::println);
+    return lines;
+  }
+
+  @Test
+  @Tag("slow")
+  void grpc_over_tls_answers_only_a_client_that_trusts_the_certificate() throws Exception {
+    assertThat(run("grpc_tls.py")).contains("only the trusting client is answered");
+  }
+
+  @Test
+  @Tag("campaign")
+  void replicas_with_one_certificate_join_and_leave_during_a_release() throws Exception {
+    assertThat(run("replicas.py"))
+        .contains("the shared certificate cannot publish or release", "no request has failed");
+  }
+
+  @Test
+  @Tag("campaign")
+  void resident_memory_does_not_grow_with_releases() throws Exception {
+    assertThat(run("memory.py")).contains("memory is stable");
+  }
+}

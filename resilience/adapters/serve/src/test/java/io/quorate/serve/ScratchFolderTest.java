@@ -1,0 +1,30 @@
+package io.quorate.serve;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests the removal of replicas' temporary files. */
+class ScratchFolderTest {
+  @Test
+  void only_the_folder_of_a_killed_replica_is_deleted(@TempDir Path parent) throws IOException {
+    Path killed = Files.createDirectories(parent.resolve("quorate-serve-1/replica")).getParent();
+    Files.createFile(killed.resolve("owner.lock"));
+    Path unrelated = Files.createDirectory(parent.resolve("quorate-serve-logs"));
+
+    try (ScratchFolder running = ScratchFolder.create(parent)) {
+      Files.createDirectory(running.path());
+      ScratchFolder.create(parent).close();
+
+      assertThat(running.path()).exists();
+    }
+    try (Stream<Path> left = Files.list(parent)) {
+      assertThat(left.toList()).containsExactly(unrelated);
+    }
+  }
+}
