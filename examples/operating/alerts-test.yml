@@ -157,3 +157,55 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, result: failed, instance: n1 }
             exp_annotations: { summary: a daily job has failed on n1 }
+  - interval: 1m
+    input_series:
+      - { series: 'model_failing{model="bad"}', values: '1x30' }
+      - { series: 'model_failing{model="good"}', values: '0x30' }
+      - { series: 'inference_requests_total{model="bad", status="200"}', values: '0+1000x30' }
+      - { series: 'inference_requests_total{model="bad", status="500"}', values: '0+50x30' }
+      - { series: 'inference_latency_nanos_count{model="bad"}', values: '0+1000x30' }
+      - { series: 'inference_slow_requests_total{model="bad", over="100ms"}', values: '0+50x30' }
+      - { series: 'inference_requests_total{model="good", status="200"}', values: '0+1000x30' }
+      - { series: 'inference_requests_total{model="good", status="500"}', values: '0+5x30' }
+      - { series: 'inference_latency_nanos_count{model="good"}', values: '0+1000x30' }
+      - { series: 'inference_slow_requests_total{model="good", over="100ms"}', values: '0+5x30' }
+      - { series: 'inference_requests_total{model="good", status="400"}', values: '0+100x30' }
+      - { series: 'model_versions_missing{instance="n1"}', values: '1x30' }
+      - { series: 'model_rollbacks_total{model="bad"}', values: '_x20 1x10' }
+      - { series: 'model_rollbacks_total{model="good"}', values: '3x30' }
+      - { series: 'transport_floods_total{job="replicas", instance="gone"}', values: '0x10 stale' }
+      - { series: 'model_versions_missing{job="replicas", instance="gone"}', values: '0x10 stale' }
+      - { series: 'transport_floods_total{job="members", instance="gone"}', values: '0x10 stale' }
+      - { series: 'model_versions_missing{job="members", instance="gone"}', values: '0x10 stale' }
+      - { series: 'raft_leader_known{job="members", instance="gone"}', values: '0x10 stale' }
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: QuorateModelFailing
+        exp_alerts:
+          - exp_labels: { severity: page, model: bad }
+            exp_annotations: { summary: "callers of model bad see failures" }
+      - eval_time: 25m
+        alertname: QuorateModelErrors
+        exp_alerts:
+          - exp_labels: { severity: page, model: bad }
+            exp_annotations: { summary: "over 1 % of the requests to model bad fail" }
+      - eval_time: 25m
+        alertname: QuorateModelSlow
+        exp_alerts:
+          - exp_labels: { severity: ticket, model: bad }
+            exp_annotations: { summary: "over 1 % of the answers of model bad take over 100 ms" }
+      - eval_time: 25m
+        alertname: QuorateModelNotLoaded
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: n1 }
+            exp_annotations: { summary: "n1 cannot load a version that has users" }
+      - eval_time: 25m
+        alertname: QuorateModelRolledBack
+        exp_alerts:
+          - exp_labels: { severity: ticket, model: bad }
+            exp_annotations: { summary: "a version of model bad was rolled back" }
+      - eval_time: 25m
+        alertname: QuorateNodeMissing
+        exp_alerts:
+          - exp_labels: { severity: page, job: members }
+            exp_annotations: { summary: "only 0 nodes of members report, fewer than within the last hour" }

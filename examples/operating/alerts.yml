@@ -10,7 +10,11 @@ groups:
         annotations: { summary: "{{ $labels.instance }} does not answer" }
       - alert: QuorateNodeMissing
         # On Kubernetes a missing pod is no target any more, so there is no "up" for it.
-        expr: (count by (job) (transport_floods_total) or 0 * count by (job) (last_over_time(transport_floods_total[1h]))) < max_over_time(count by (job) (transport_floods_total)[1h:1m])
+        # Model servers without a Raft log are left out, since an autoscaler removes them on purpose.
+        expr: >-
+          (count by (job) (transport_floods_total unless on (job, instance) (model_versions_missing unless on (job, instance) raft_leader_known))
+            or 0 * count by (job) (last_over_time(transport_floods_total[1h])))
+          < max_over_time(count by (job) (transport_floods_total unless on (job, instance) (model_versions_missing unless on (job, instance) raft_leader_known))[1h:1m])
         for: 3m
         labels: { severity: page }
         annotations: { summary: "only {{ $value }} nodes of {{ $labels.job }} report, fewer than within the last hour" }
@@ -85,3 +89,28 @@ groups:
         expr: increase(daily_job_runs_total{result="failed"}[1h]) > 0
         labels: { severity: ticket }
         annotations: { summary: "a daily job has failed on {{ $labels.instance }}" }
+      - alert: QuorateModelFailing
+        expr: max by (model) (model_failing) == 1
+        for: 1m
+        labels: { severity: page }
+        annotations: { summary: "callers of model {{ $labels.model }} see failures" }
+      - alert: QuorateModelErrors
+        expr: sum by (model) (rate(inference_requests_total{status=~"5.."}[5m])) / sum by (model) (rate(inference_requests_total[5m])) > 0.01
+        for: 5m
+        labels: { severity: page }
+        annotations: { summary: "over 1 % of the requests to model {{ $labels.model }} fail" }
+      - alert: QuorateModelSlow
+        expr: sum by (model) (rate(inference_slow_requests_total{over="100ms"}[5m])) / sum by (model) (rate(inference_latency_nanos_count[5m])) > 0.01
+        for: 10m
+        labels: { severity: ticket }
+        annotations: { summary: "over 1 % of the answers of model {{ $labels.model }} take over 100 ms" }
+      - alert: QuorateModelNotLoaded
+        expr: model_versions_missing > 0
+        for: 10m
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} cannot load a version that has users" }
+      - alert: QuorateModelRolledBack
+        # The counter may appear with its first rollback, which "increase" does not see.
+        expr: sum by (model) (increase(model_rollbacks_total[15m]) > 0 or (model_rollbacks_total unless model_rollbacks_total offset 15m)) > 0
+        labels: { severity: ticket }
+        annotations: { summary: "a version of model {{ $labels.model }} was rolled back" }
