@@ -109,7 +109,10 @@ final class JointRequests {
   }
 
   private void compute(
-      UnaryOperator<Tensors> model, List<Tensors> requests, List<Integer> indexes, List<Tensors> answers) {
+      UnaryOperator<Tensors> model,
+      List<Tensors> requests,
+      List<Integer> indexes,
+      List<Tensors> answers) {
     Tensors input = joined(indexes.stream().map(requests::get).toList());
     Tensors output = model.apply(input);
     if (indexes.size() == 1) {

@@ -7,6 +7,7 @@ import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.inference.InferenceOptions;
 import io.quorate.inference.InferenceServer;
 import io.quorate.models.ModelRegistry;
+import io.quorate.models.ReleaseOptions;
 import io.quorate.onnx.Layer;
 import io.quorate.onnx.OnnxExport;
 import io.quorate.onnx.OnnxModel;
@@ -268,6 +269,11 @@ class MainTest {
             .contains("version 3 of ranker is not served here; omit the version");
         assertThat(get(server.uri(), "/v2/models/ranker/config")).contains("TYPE_FP32");
         assertThat(get(server.uri(), "/v2/health/ready")).startsWith("200");
+
+        assertThat(infer(server.uri(), "ranker/versions/1", "ada")).contains("[1.0]");
+        models.release("ranker", "2", ReleaseOptions.defaults().withSteps()).join();
+        models.release("ranker", "3", ReleaseOptions.defaults().withSteps()).join();
+        assertThat(infer(server.uri(), "ranker/versions/1", "ada")).contains("[1.0]");
       }
     }
   }
