@@ -13,8 +13,8 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * Lets an {@link io.quorate.inference.InferenceServer} serve a registry. Each user gets the version
- * that the registry assigns, and a request may name any version that is loaded here. Such
- * requests keep a former version loaded, unless it was rolled back. Thread-safe.
+ * that the registry assigns, and a request may name any version that is loaded here. Such requests
+ * keep a former version loaded, unless it was rolled back. Thread-safe.
  *
  * @param <I> the type of inputs
  * @param <O> the type of answers
