@@ -16,6 +16,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
@@ -127,6 +128,8 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
   private final Sweeps sweeps;
   /** Null without a probe. */
   private final HealthChecker<T> checker;
+
+  private final AtomicLong passedProbes = new AtomicLong();
   /** Null without a resolver. */
   private final Following<T> following;
   private final boolean releases;
@@ -160,7 +163,7 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
             this::lookForOthers,
             clock.getAsLong());
     policy.begin(random.next());
-    checker = builder.checker(this::setHealthy);
+    checker = builder.checker(new Probes());
     sweeps = new Sweeps(clock);
     following = builder.following(this::follow);
     releases = builder.release.isPresent();
@@ -333,7 +336,26 @@ public final class LoadBalancer<T> implements Picker<T>, AutoCloseable {
     return following.refresh();
   }
 
-  private boolean checking() {
+  /** Applies the results of the health checks. */
+  private final class Probes implements HealthChecker.Listener<T> {
+    @Override
+    public void onHealth(T target, boolean healthy) {
+      setHealthy(target, healthy);
+    }
+
+    @Override
+    public void onProbe(T target, boolean passed, long tookNanos) {
+      if (passed) {
+        passedProbes.incrementAndGet();
+      }
+    }
+  }
+
+  long passedProbes() {
+    return passedProbes.get();
+  }
+
+  boolean checking() {
     return checker != null && !closed;
   }
 

@@ -35,6 +35,9 @@ final class Region<T> {
   /** True if the region was left again during or soon after its return. */
   private boolean isHeldAgain;
 
+  /** The health checks that its replicas had passed when the region was left. */
+  private long passedProbes;
+
   private long heldUntilNanos;
   private long holdNanos;
   private long sinceNanos;
@@ -76,6 +79,7 @@ final class Region<T> {
     isHeldAgain = again;
     heldUntilNanos = nowNanos + holdNanos;
     phase = Phase.HELD;
+    passedProbes = balancer.passedProbes();
     timesLeft++;
     sinceNanos = nowNanos;
     outcomes.clear();
@@ -95,7 +99,7 @@ final class Region<T> {
     if (phase == Phase.HELD) {
       if (!well) {
         heldUntilNanos = nowNanos + holdNanos;
-      } else if (nowNanos - heldUntilNanos >= 0) {
+      } else if (nowNanos - heldUntilNanos >= 0 && hasAnswered()) {
         return enter(Phase.RETURNING, nowNanos);
       }
       return false;
@@ -107,6 +111,11 @@ final class Region<T> {
     return phase == Phase.RETURNING
         && nowNanos - sinceNanos >= options.ramp().toNanos()
         && enter(Phase.UP, nowNanos);
+  }
+
+  /** Replicas without calls count as available until several health checks have failed. */
+  private boolean hasAnswered() {
+    return !balancer.checking() || balancer.passedProbes() > passedProbes;
   }
 
   private boolean enter(Phase next, long nowNanos) {

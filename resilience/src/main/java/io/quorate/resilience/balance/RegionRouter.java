@@ -23,7 +23,8 @@ import java.util.function.LongSupplier;
  * 64 calls has failed, too little of its capacity is available, or its probe fails. What a region
  * with part of its capacity cannot carry goes to the next one.
  *
- * <p><em>Returning is slow.</em> It must have been well for a while, longer after each relapse;
+ * <p><em>Returning is slow.</em> It must have been well for a while, longer after each relapse,
+ * and one of its replicas must have passed a health check if its balancer makes any;
  * then its share grows from 1 %, and three failures end the attempt. The order of the regions
  * changes only after one has been nearer than the one before it by a margin, for a while.
  *

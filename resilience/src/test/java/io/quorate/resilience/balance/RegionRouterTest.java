@@ -90,6 +90,30 @@ class RegionRouterTest {
   }
 
   @Test
+  void a_region_returns_only_after_one_of_its_replicas_has_passed_a_health_check() {
+    boolean[] isUp = {true};
+    balancers.put(
+        "eu",
+        LoadBalancer.<String>builder()
+            .time(time, time)
+            .seed(1)
+            .health(
+                (target, timeoutNanos) -> CompletableFuture.completedFuture(isUp[0]),
+                new HealthChecker.Options(Duration.ofSeconds(10), Duration.ofSeconds(1), 0, 1, 3))
+            .build(List.of(Replica.of("eu0"), Replica.of("eu1"))));
+    RegionRouter<String> router = router("us");
+    calls(router, 11, "");
+
+    isUp[0] = false;
+    calls(router, 25, "eu");
+    assertThat(told).containsExactly("left eu");
+
+    isUp[0] = true;
+    calls(router, 30, "");
+    assertThat(told).startsWith("left eu", "returning eu");
+  }
+
+  @Test
   void calls_go_to_the_nearest_region_once_all_have_been_observed() {
     RegionRouter<String> router = router("us", "eu", "ap");
     assertThat(calls(router, 1, "")).containsOnlyKeys("us");
