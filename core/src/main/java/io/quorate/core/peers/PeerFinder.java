@@ -217,7 +217,7 @@ public final class PeerFinder {
     Runnable announce =
         () -> {
           byte[] message = AnnouncedAddress.MESSAGE.encode(List.of(self));
-          some(connected, FANOUT).forEach(peer -> departing.send(peer, message));
+          some(gossiping(), FANOUT).forEach(peer -> departing.send(peer, message));
           scope.close();
           told.complete(null);
         };
@@ -249,7 +249,7 @@ public final class PeerFinder {
     }
     stayConnected();
     if (attempts % REPEAT_LOOKS == 0) {
-      some(connected, 1).forEach(this::tellAll);
+      some(gossiping(), 1).forEach(this::tellAll);
     }
     doubt();
     long most = connected.isEmpty() ? ALONE_DELAY_NANOS : DELAY_NANOS;
@@ -328,6 +328,12 @@ public final class PeerFinder {
     }
   }
 
+  /** The connected nodes that pass news on. A thousand clients must not crowd them out. */
+  private Collection<NodeId> gossiping() {
+    List<NodeId> known = connected.stream().filter(directory::knows).toList();
+    return connected.size() <= FANOUT || known.isEmpty() ? connected : known;
+  }
+
   /** Up to {@code count} of {@code all}, at random. */
   private <T> List<T> some(Iterable<T> all, int count) {
     List<T> chosen = new ArrayList<>();
@@ -383,7 +389,9 @@ public final class PeerFinder {
     @Override
     public void onDisconnected(NodeId peer) {
       connected.remove(peer);
-      lookSoon();
+      if (directory.knows(peer) || connected.size() <= FANOUT) {
+        lookSoon();
+      }
       directory.seen(peer, environment.clock().monotonicNanos());
     }
 
@@ -453,7 +461,7 @@ public final class PeerFinder {
 
   private void spreadNow() {
     gathering = false;
-    List<NodeId> peers = some(connected, FANOUT);
+    List<NodeId> peers = some(gossiping(), FANOUT);
     if (!news.isEmpty()) {
       List<AnnouncedAddress> all = withSelf(news.values());
       peers.forEach(peer -> send(endpoint, peer, all));

@@ -142,6 +142,11 @@ public final class RealEnvironment implements Environment {
 
   private record Checks(Identity identity, Rights rights) implements Network.Gate {
     @Override
+    public boolean isPrivileged(NodeId peer) {
+      return rights.isOperator(peer);
+    }
+
+    @Override
     public byte[] credentials() {
       return identity.credentials();
     }

@@ -104,7 +104,12 @@ final class RightsFile {
       throw new IllegalArgumentException("only a restart can remove the line 'members'");
     }
     boolean isNamed = Rules.names(rules.members(), options.self().value());
-    if (!rules.members().isEmpty() && !isNamed && options.dataDirectory().isPresent()) {
+    // A process that shares its certificate is a client, even if it has a scratch folder.
+    boolean isClient = !Rights.nameOf(options.self()).equals(options.self().value());
+    if (!rules.members().isEmpty()
+        && !isNamed
+        && !isClient
+        && options.dataDirectory().isPresent()) {
       throw new IllegalArgumentException(
           "members must name this node, " + options.self() + ", were " + rules.members());
     }

@@ -95,6 +95,11 @@ public final class Network implements AutoCloseable {
       return "";
     }
 
+    /** Returns whether {@code peer} may connect even if clients have used up the connections. */
+    default boolean isPrivileged(NodeId peer) {
+      return false;
+    }
+
     /** The reason why {@code peer} may not use {@code service}; empty if there is none. */
     default String refusal(NodeId peer, String service) {
       return "";

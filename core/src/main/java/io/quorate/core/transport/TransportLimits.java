@@ -42,11 +42,11 @@ public record TransportLimits(
   }
 
   /**
-   * 4 MiB a payload, 8 and 4 MiB of water marks, 16,384 requests of 64 MiB in flight, 1,024
+   * 4 MiB a payload, 8 and 4 MiB of water marks, 16,384 requests of 64 MiB in flight, 4,096
    * connections, 64 handshakes an address.
    */
   public static TransportLimits defaults() {
-    return new TransportLimits(4 << 20, 8 << 20, 4 << 20, 16_384, 64 << 20, 1_024, 64);
+    return new TransportLimits(4 << 20, 8 << 20, 4 << 20, 16_384, 64 << 20, 4_096, 64);
   }
 
   public TransportLimits withMaxPayloadBytes(int maxPayloadBytes) {

@@ -404,7 +404,9 @@ public final class TcpTransport implements Transport, Carrier, AcceptedConnectio
         return "a newer incarnation of " + hello.node() + " is connected";
       }
       int limit = shared.limits().maxConnections();
-      if (former == null && accepted.size() >= limit && !reserved.contains(hello.node())) {
+      boolean isExempt =
+          reserved.contains(hello.node()) || shared.gate().isPrivileged(hello.node());
+      if (former == null && accepted.size() >= limit && !isExempt) {
         shared.metrics().refusedConnections.increment();
         return self() + " has reached its limit of " + limit + " connections (maxConnections)";
       }
