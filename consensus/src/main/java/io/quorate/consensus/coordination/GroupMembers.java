@@ -1,24 +1,27 @@
 package io.quorate.consensus.coordination;
 
 import io.quorate.consensus.catalog.NodeObserver;
+import io.quorate.consensus.raft.Configuration;
 import io.quorate.consensus.raft.RaftNode;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.replica.Ends;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Futures;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntUnaryOperator;
-import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -48,6 +51,12 @@ final class GroupMembers implements NodeList.Component {
   /** The zones of the nodes that answered the last probe. */
   private volatile Map<NodeId, String> zones = new TreeMap<>();
 
+  /** The initial members of the cluster that are still listed. */
+  private volatile Set<NodeId> founders = Set.of();
+
+  /** The founders without a vote that answered the last probe. */
+  private volatile List<NodeId> returned = List.of();
+
   GroupMembers(
       RaftNode<?, ?, ?> group, IntUnaryOperator voters, NodeObserver observer, String listGroup) {
     this.group = group;
@@ -69,6 +78,10 @@ final class GroupMembers implements NodeList.Component {
     return removed.getAndSet(false) || !group.status().configuration().members().contains(self);
   }
 
+  void prefer(Set<NodeId> listedFounders) {
+    founders = listedFounders;
+  }
+
   /** Finds out which voters are down, if {@code nodes} has learners that could replace them. */
   void probeVoters(SortedSet<NodeId> nodes) {
     SortedSet<NodeId> present = group.status().configuration().voters();
@@ -79,6 +92,8 @@ final class GroupMembers implements NodeList.Component {
     if (!probed.isEmpty()) {
       observer.zones(nodes).whenComplete((known, never) -> zones = known);
     }
+    List<NodeId> learners = founders.stream().filter(node -> !present.contains(node)).toList();
+    observer.first(learners.size(), learners, needed).whenComplete((up, never) -> returned = up);
     for (NodeId voter : probed) {
       observer
           .probe(voter, needed)
@@ -110,29 +125,53 @@ final class GroupMembers implements NodeList.Component {
         || !spread(present, nodes).equals(present);
   }
 
-  /**
-   * Replaces one voter of the most crowded zone by a learner of the emptiest one, if that evens out
-   * the zones. Changes nothing while the zone of a voter is unknown, since that voter may be down.
-   */
+  /** Replaces one voter by a learner that has answered, if that gives better voters. */
   private SortedSet<NodeId> spread(SortedSet<NodeId> present, SortedSet<NodeId> nodes) {
     Map<NodeId, String> known = zones;
-    if (present.isEmpty() || !present.stream().allMatch(known::containsKey)) {
-      return present;
+    List<NodeId> learners =
+        nodes.stream()
+            .filter(node -> !present.contains(node))
+            .filter(
+                node -> founders.contains(node) ? returned.contains(node) : known.containsKey(node))
+            .toList();
+    return new VoterChoice(founders, known).improve(present, learners);
+  }
+
+  /**
+   * Leaves the votes to the founders if the group would lose its majority with {@code self}, which
+   * is closing. Running nodes get votes again afterwards.
+   *
+   * @param initial all founders, of which a majority must run as members of the group
+   */
+  CompletableFuture<?> resign(NodeId self, Set<NodeId> initial) {
+    Configuration now = group.status().configuration();
+    SortedSet<NodeId> heirs = new TreeSet<>(initial);
+    heirs.retainAll(now.members());
+    if (!now.voters().contains(self) || 2 * heirs.size() <= initial.size()) {
+      return CompletableFuture.allOf();
     }
-    ToLongFunction<NodeId> crowd =
-        node -> present.stream().filter(voter -> known.get(voter).equals(known.get(node))).count();
-    NodeId leaving = Collections.max(present, Comparator.comparingLong(crowd));
-    SortedSet<NodeId> next = new TreeSet<>(present);
-    nodes.stream()
-        .filter(node -> known.containsKey(node) && !present.contains(node))
-        .min(Comparator.comparingLong(crowd))
-        .filter(learner -> crowd.applyAsLong(learner) + 1 < crowd.applyAsLong(leaving))
-        .ifPresent(
-            learner -> {
-              next.remove(leaving);
-              next.add(learner);
-            });
-    return next;
+    List<NodeId> others = now.voters().stream().filter(node -> !node.equals(self)).toList();
+    return atLeast(now.voters().size() / 2 + 1, others)
+        .thenCompose(
+            survives ->
+                survives
+                    ? CompletableFuture.completedFuture(false)
+                    : atLeast(initial.size() / 2 + 1, heirs))
+        .thenCompose(resigns -> resigns ? set(heirs, now.members()) : CompletableFuture.allOf());
+  }
+
+  /** Probes all {@code nodes} at once, and completes as soon as {@code count} of them run. */
+  private CompletableFuture<Boolean> atLeast(int count, Collection<NodeId> nodes) {
+    CompletableFuture<Boolean> result = new CompletableFuture<>();
+    AtomicInteger up = new AtomicInteger();
+    Futures.each(
+            nodes,
+            node ->
+                observer
+                    .probe(node, needed)
+                    .thenApply(runs -> up.incrementAndGet() >= count && result.complete(true)))
+        .whenComplete((all, down) -> result.complete(false));
+    return result;
   }
 
   /**
@@ -148,8 +187,10 @@ final class GroupMembers implements NodeList.Component {
     if (present.size() == count && nodes.containsAll(present) && absent.isEmpty()) {
       return set(spread(present, nodes), nodes);
     }
-    List<NodeId> kept = nodes.stream().filter(present::contains).toList();
-    List<NodeId> others = nodes.stream().filter(node -> !present.contains(node)).toList();
+    List<NodeId> ranked =
+        nodes.stream().sorted(Comparator.comparing(node -> !founders.contains(node))).toList();
+    List<NodeId> kept = ranked.stream().filter(present::contains).toList();
+    List<NodeId> others = ranked.stream().filter(node -> !present.contains(node)).toList();
     return observer
         .first(count, kept.stream().filter(node -> !absent.contains(node)).toList(), needed)
         .thenCompose(

@@ -17,8 +17,10 @@ import io.quorate.consensus.store.Transaction;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
+import io.quorate.core.Registration;
 import io.quorate.core.admin.Admin;
 import io.quorate.core.callback.CallbackRoutes;
+import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Scope;
@@ -38,6 +40,7 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntUnaryOperator;
@@ -64,6 +67,9 @@ final class ReconcilerDriver {
   /** Limits the changes of the leader if a group has stopped on all nodes. */
   private static final int ATTEMPTS_BEFORE_TRANSFER = 10;
 
+  /** The longest delay of a closing node that gives up its vote. */
+  private static final long RESIGN_NANOS = 10_000_000_000L;
+
   private static final String UNFINISHED = "has not finished";
 
   /** The settings for removing unreachable nodes. */
@@ -82,6 +88,7 @@ final class ReconcilerDriver {
   private final NodeObserver observer;
   private final RemoteComponents remote;
   private final ClientService clients;
+  private final Optional<Registration> resignation;
 
   /** The least number of voters, given the number of listed nodes. */
   private final IntUnaryOperator minVoters;
@@ -118,6 +125,25 @@ final class ReconcilerDriver {
     followers.add(
         Reconciler.OWN, new GroupMembers(group, listed -> voters, observer, group.group()));
     scope.every(ROUND_NANOS, this::round);
+    this.resignation = catalog.map(any -> ClosingStage.DELIVERIES.add(environment, this::resign));
+  }
+
+  /** Any thread: keeps the orderly stop of an added node from taking a group's majority. */
+  private CompletableFuture<?> resign() {
+    clients.announceClosing();
+    CompletableFuture<Void> done = new CompletableFuture<>();
+    NodeId self = environment.self();
+    CompletableFuture<Void> changed =
+        ListState.read(store, Read.LOCAL)
+            .thenApply(list -> list.get(Listing.FOUNDERS).nodes())
+            .thenCompose(
+                founders ->
+                    Futures.each(
+                        groups(followers.all()).filter(any -> !founders.contains(self)).toList(),
+                        some -> some.resign(self, founders)));
+    inBackground(changed.whenComplete((resigned, failure) -> done.complete(null)));
+    scope.finishAfter(RESIGN_NANOS, () -> done.complete(null));
+    return done;
   }
 
   /** Any thread. */
@@ -132,6 +158,7 @@ final class ReconcilerDriver {
 
   /** Any thread: stops answering the leader. */
   void close() {
+    resignation.ifPresent(Registration::close);
     remote.close();
     clients.leaving(false);
   }
@@ -165,6 +192,9 @@ final class ReconcilerDriver {
   }
 
   private void reconcile(ListState list) {
+    SortedSet<NodeId> preferred = new TreeSet<>(list.get(Listing.FOUNDERS).nodes());
+    preferred.retainAll(list.wanted().nodes());
+    groups(followers.all()).forEach(some -> some.prefer(preferred));
     // Even during an attempt, so that the next attempt replaces the voters that are down.
     boolean probed = ++rounds % PROBE_ROUNDS == 0;
     if (probed) {

@@ -79,6 +79,7 @@ public final class ClientService {
   private volatile Server server;
 
   private volatile boolean leaving;
+  private volatile boolean closing;
 
   private ClientService(Environment environment, EventLoop loop) {
     this.self = environment.self();
@@ -228,6 +229,11 @@ public final class ClientService {
     return leaving;
   }
 
+  /** Reports from now on that no group works here, so that this node is not made a voter. */
+  public void announceClosing() {
+    closing = true;
+  }
+
   /** Sets {@link #isLeaving}. */
   public void leaving(boolean leaving) {
     this.leaving = leaving;
@@ -236,7 +242,7 @@ public final class ClientService {
   private ReplicaState stateOf(Server groups, long group) {
     return new ReplicaState(
         groups == null ? ReplicaState.Log.NOT_OPEN : groups.logOf(group),
-        groups != null && groups.works(group),
+        groups != null && !closing && groups.works(group),
         identity.isListening(),
         identity.knownCluster().isPresent());
   }
