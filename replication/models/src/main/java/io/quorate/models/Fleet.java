@@ -2,13 +2,13 @@ package io.quorate.models;
 
 import io.quorate.core.NodeId;
 import io.quorate.core.RefusedException;
-import io.quorate.core.admin.Report;
 import io.quorate.core.cluster.ListedNode;
 import io.quorate.core.transport.Address;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
@@ -131,29 +131,24 @@ final class Fleet {
     return new Message.Targets(roster.isComplete(), List.copyOf(best.values()), contacts);
   }
 
-  /** Sums up the replicas of a model that are not members, and so are in no survey. */
-  Report report(ModelEntry entry) {
-    String name = entry.name();
-    List<Roster.Lease> clients =
-        roster.running().stream()
-            .filter(
-                lease ->
-                    !roster.isMember(lease.node)
-                        && lease.state.model(name).filter(ReplicaState.OfModel::served).isPresent())
-            .toList();
-    List<String> problems =
-        clients.stream()
-            .filter(lease -> !lease.state.models().get(name).problem().isEmpty())
-            .map(lease -> "On " + lease.node + ", " + lease.state.models().get(name).problem())
-            .toList();
-    return Report.of("replicas", clients.size())
-        .with(
-            "serving",
-            clients.stream()
-                .filter(lease -> entry.isMain(lease.state.models().get(name).serving()))
-                .count())
-        .with("troubled", problems.size())
-        .with("problem", problems.stream().findFirst());
+  /** A model on each replica that serves it, and is in no survey because it is not a member. */
+  SortedMap<NodeId, ReplicaState.OfModel> clientsOf(String name) {
+    SortedMap<NodeId, ReplicaState.OfModel> clients = new TreeMap<>();
+    for (Roster.Lease lease : roster.running()) {
+      lease
+          .state
+          .model(name)
+          .filter(model -> model.served() && !roster.isMember(lease.node))
+          .ifPresent(model -> clients.put(lease.node, model));
+    }
+    return clients;
+  }
+
+  /** Returns whether no replica serves a model, although all have had time to report. */
+  boolean isUnserved(String name) {
+    return roster.isComplete()
+        && roster.hasAllMembers()
+        && roster.running().stream().noneMatch(lease -> lease.state.mayServe(name));
   }
 
   void close() {

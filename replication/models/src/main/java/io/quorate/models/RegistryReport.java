@@ -1,7 +1,12 @@
 package io.quorate.models;
 
 import io.quorate.core.admin.Report;
+import io.quorate.core.status.Finding;
+import io.quorate.core.status.StatusCodec;
 import io.quorate.models.Tally.Count;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
 import java.util.Optional;
 
 /** Writes the state of a registry for operators. Runs on the event loop. */
@@ -24,7 +29,61 @@ final class RegistryReport {
     return Report.of("ready", replica.isReady())
         .with("problem", problem)
         .with("models", replica.models().map(model -> of(model, driver)).toList())
-        .with("releasing", driver.flatMap(ReleaseDriver::elected));
+        .with("releasing", driver.flatMap(ReleaseDriver::elected))
+        .with(
+            Report.from(
+                StatusCodec.problems(
+                    replica
+                        .models()
+                        .flatMap(
+                            model -> findings(model, driver.flatMap(ReleaseDriver::fleet)).stream())
+                        .toList())));
+  }
+
+  private static List<Finding> findings(ServedModel model, Optional<Fleet> fleet) {
+    String name = model.entry().name();
+    String remedy = "Remove the cause, or roll the version back.";
+    List<Finding> findings = new ArrayList<>();
+    model
+        .failing()
+        .ifPresent(
+            failing ->
+                findings.add(
+                    new Finding(
+                        "Calls to " + name + " fail.", "On a member, " + failing + ".", remedy)));
+    List<String> problems = new ArrayList<>();
+    fleet.ifPresent(
+        own ->
+            own.clientsOf(name)
+                .forEach(
+                    (node, state) -> {
+                      if (!state.problem().isEmpty()) {
+                        problems.add("On " + node + ", " + state.problem() + ".");
+                      }
+                    }));
+    if (!problems.isEmpty()) {
+      findings.add(
+          new Finding(
+              "Model " + name + " has a problem on " + problems.size() + " of its remote replicas.",
+              problems.get(0),
+              remedy));
+    }
+    if (model.entry().main().isPresent() && fleet.filter(own -> own.isUnserved(name)).isPresent()) {
+      findings.add(
+          new Finding(
+              "No replica serves " + name + ".",
+              "No member selects the model, and no remote replica that does holds a lease.",
+              "Start a replica, or delete the model."));
+    }
+    return findings;
+  }
+
+  private static Report ofClients(ModelEntry entry, Fleet fleet) {
+    Collection<ReplicaState.OfModel> clients = fleet.clientsOf(entry.name()).values();
+    return Report.of("remoteReplicas", clients.size())
+        .with(
+            "remoteServing",
+            clients.stream().filter(client -> entry.isMain(client.serving())).count());
   }
 
   private static Report of(ServedModel model, Optional<ReleaseDriver> driver) {
@@ -44,10 +103,13 @@ final class RegistryReport {
         .with("loaded", status.loaded())
         .with("missing", model.missing())
         .with("problem", status.problem())
-        .with("failing", model.failing())
         .with("fallback", entry.fallback())
         .with("progress", driver.flatMap(own -> own.progress(entry.name())))
-        .with("fleet", driver.flatMap(ReleaseDriver::fleet).map(fleet -> fleet.report(entry)))
+        .with(
+            driver
+                .flatMap(ReleaseDriver::fleet)
+                .map(fleet -> ofClients(entry, fleet))
+                .orElse(Report.EMPTY))
         .with(
             state.trials().stream()
                 .filter(trial -> !entry.isMain(trial.id().version()))

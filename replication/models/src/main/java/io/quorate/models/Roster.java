@@ -86,6 +86,10 @@ final class Roster {
     members = listed;
   }
 
+  boolean hasAllMembers() {
+    return byName.keySet().containsAll(members);
+  }
+
   boolean isMember(NodeId node) {
     return members.contains(node);
   }

@@ -127,6 +127,7 @@ public final class Main {
         new ModelCommands.Models(context),
         new Publish(context),
         new ModelCommands.Rollback(context),
+        new ModelCommands.Delete(context),
         new MemberCommands.Add(context),
         new MemberCommands.Replace(context),
         new MemberCommands.Remove(context),

@@ -18,7 +18,7 @@ import java.util.TreeMap;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** Lists the models of a registry, and rolls versions back. */
+/** Lists the models of a registry, rolls versions back, and deletes them. */
 final class ModelCommands {
   static final String KIND = "models";
 
@@ -34,40 +34,30 @@ final class ModelCommands {
         .orElse(first);
   }
 
-  /** A model in the report of one node; empty if the node does not know it. */
-  static Report model(Report registry, String name) {
-    return registry.reports("models").stream()
-        .filter(model -> model.text("name").equals(name))
-        .findFirst()
-        .orElse(Report.EMPTY);
+  static ModelReport requireModel(Part registry, String name) {
+    return ModelReport.find(registry, name)
+        .orElseThrow(
+            () ->
+                new IllegalArgumentException(
+                    "the model must be one of "
+                        + ModelReport.all(registry).stream().map(ModelReport::name).toList()
+                        + ", was "
+                        + Text.quote(name)));
   }
 
-  static Report requireModel(Part registry, String name) {
-    Report model = model(Report.from(registry.fields()), name);
-    if (!model.has("name")) {
-      List<String> names =
-          Report.from(registry.fields()).reports("models").stream()
-              .map(each -> each.text("name"))
-              .toList();
+  static ModelReport requireVersion(Part registry, String name, String version) {
+    ModelReport model = requireModel(registry, name);
+    if (!model.versions().contains(version)) {
       throw new IllegalArgumentException(
-          "the model must be one of " + names + ", was " + Text.quote(name));
-    }
-    return model;
-  }
-
-  static Report requireVersion(Part registry, String name, String version) {
-    Report model = requireModel(registry, name);
-    if (!model.texts("versions").contains(version)) {
-      throw new IllegalArgumentException(
-          "the version must be one of " + model.texts("versions") + ", was " + Text.quote(version));
+          "the version must be one of " + model.versions() + ", was " + Text.quote(version));
     }
     return model;
   }
 
   /** Names the replicas that lack a version with users in two surveys. */
   static List<Finding> findings(Survey before, Survey now) {
-    SortedMap<String, SortedMap<String, Report>> lacking = lacking(now);
-    SortedMap<String, SortedMap<String, Report>> earlier = lacking(before);
+    SortedMap<String, SortedMap<String, ModelReport>> lacking = lacking(now);
+    SortedMap<String, SortedMap<String, ModelReport>> earlier = lacking(before);
     lacking.forEach(
         (title, nodes) ->
             nodes.keySet().retainAll(earlier.getOrDefault(title, new TreeMap<>()).keySet()));
@@ -75,31 +65,32 @@ final class ModelCommands {
     List<Finding> findings = new ArrayList<>();
     lacking.forEach(
         (title, nodes) -> {
-          Report first = nodes.get(nodes.firstKey());
+          ModelReport first = nodes.get(nodes.firstKey());
           findings.add(
               new Finding(
                   "Version " + title + " is not loaded on " + Units.names(nodes.keySet()) + ".",
                   "On "
                       + nodes.firstKey()
                       + ", "
-                      + first.text("problem")
+                      + first.problem()
                       + ". "
-                      + (first.has("serving")
-                          ? "Its users get version " + first.text("serving") + "."
-                          : "The node refuses calls to the model."),
+                      + first
+                          .serving()
+                          .map(version -> "Its users get version " + version + ".")
+                          .orElse("The node refuses calls to the model."),
                   "The node keeps trying. Remove the cause, or roll the version back."));
         });
     return findings;
   }
 
   /** For each {@code VERSION of MODEL}, the model's report from each node that lacks it. */
-  private static SortedMap<String, SortedMap<String, Report>> lacking(Survey survey) {
-    SortedMap<String, SortedMap<String, Report>> lacking = new TreeMap<>();
+  private static SortedMap<String, SortedMap<String, ModelReport>> lacking(Survey survey) {
+    SortedMap<String, SortedMap<String, ModelReport>> lacking = new TreeMap<>();
     for (Part part : survey.ofKind(KIND).stream().flatMap(List::stream).toList()) {
-      for (Report model : Report.from(part.fields()).reports("models")) {
-        for (String version : model.texts("missing")) {
+      for (ModelReport model : ModelReport.all(part)) {
+        for (String version : model.missing()) {
           lacking
-              .computeIfAbsent(version + " of " + model.text("name"), first -> new TreeMap<>())
+              .computeIfAbsent(version + " of " + model.name(), first -> new TreeMap<>())
               .put(part.node(), model);
         }
       }
@@ -120,10 +111,8 @@ final class ModelCommands {
     public Integer call() {
       Survey survey = session().survey();
       Part registry = registry(survey);
-      List<Report> models =
-          name.isEmpty()
-              ? Report.from(registry.fields()).reports("models")
-              : List.of(requireModel(registry, name));
+      List<ModelReport> models =
+          name.isEmpty() ? ModelReport.all(registry) : List.of(requireModel(registry, name));
       out.table(
           "models",
           models.stream().map(model -> row(model, survey.ofKind(KIND).get(0))).toList(),
@@ -137,6 +126,20 @@ final class ModelCommands {
                       ? row.text("candidate") + " at " + row.text("percent") + " %"
                       : "-",
                   String.join(", ", row.texts("versions"))));
+      for (ModelReport model : models) {
+        model
+            .fallback()
+            .ifPresent(
+                fallback ->
+                    out.line(
+                        "Version "
+                            + model.main().orElseThrow()
+                            + " of "
+                            + model.name()
+                            + " is on probation; version "
+                            + fallback
+                            + " returns if it fails."));
+      }
       if (!name.isEmpty()) {
         out.line("");
         out.table(
@@ -153,23 +156,67 @@ final class ModelCommands {
       return Main.DONE;
     }
 
-    private static Report row(Report model, List<Part> nodes) {
-      List<Report> replicas =
-          nodes.stream()
-              .map(node -> model(Report.from(node.fields()), model.text("name")))
-              .filter(own -> own.flag("served") || !own.has("name"))
-              .toList();
-      Report row = Report.of("name", model.text("name")).with("versions", model.texts("versions"));
-      for (String field : List.of("main", "previous", "candidate", "percent")) {
-        row = model.has(field) ? row.with(field, model.text(field)) : row;
-      }
-      return row.with("replicas", replicas.size())
+    private static Report row(ModelReport model, List<Part> nodes) {
+      List<ModelReport> known =
+          nodes.stream().flatMap(node -> ModelReport.find(node, model.name()).stream()).toList();
+      return Report.of("name", model.name())
+          .with("versions", model.versions())
+          .with("main", model.main())
+          .with("previous", model.previous())
+          .with("candidate", model.candidate())
+          .with("percent", model.percent())
+          .with(
+              "replicas",
+              nodes.size()
+                  - known.stream().filter(own -> !own.served()).count()
+                  + known.stream().mapToLong(ModelReport::remoteReplicas).max().orElse(0))
           .with(
               "serving",
-              replicas.stream()
-                  .filter(
-                      own -> own.has("serving") && own.text("serving").equals(model.text("main")))
-                  .count());
+              known.stream()
+                      .filter(
+                          own -> own.serving().isPresent() && own.serving().equals(model.main()))
+                      .count()
+                  + known.stream().mapToLong(ModelReport::remoteServing).max().orElse(0))
+          .with("fallback", model.fallback());
+    }
+  }
+
+  @Command(name = "delete-model", description = "Delete a model, or one version without users.")
+  static final class Delete extends Operation.Planned {
+    @Parameters(index = "0", paramLabel = "MODEL", description = "The name of the model.")
+    private String name;
+
+    @Parameters(
+        index = "1",
+        arity = "0..1",
+        paramLabel = "VERSION",
+        description = "Delete only this version.")
+    private Optional<String> version = Optional.empty();
+
+    Delete(Context context) {
+      super(context);
+    }
+
+    @Override
+    public Integer call() {
+      Part registry = registry(session().survey());
+      ModelReport model =
+          version
+              .map(one -> requireVersion(registry, name, one))
+              .orElseGet(() -> requireModel(registry, name));
+      if (confirm(
+          version
+              .map(one -> "Delete version " + one + " of " + name + ".")
+              .orElse(
+                  "Delete "
+                      + name
+                      + " with the versions "
+                      + model.versions()
+                      + ". All calls to it will fail."))) {
+        session().act(registry, "delete", Report.of("model", name).with("version", version));
+        out.say("Done.");
+      }
+      return Main.DONE;
     }
   }
 
@@ -188,23 +235,20 @@ final class ModelCommands {
     @Override
     public Integer call() {
       Part registry = registry(session().survey());
-      Report model = requireVersion(registry, name, version);
-      boolean isMain = model.text("main").equals(version);
-      if (!isMain && !model.text("candidate").equals(version)) {
+      ModelReport model = requireVersion(registry, name, version);
+      boolean isMain = model.main().equals(Optional.of(version));
+      if (!isMain && !model.candidate().equals(Optional.of(version))) {
         out.say("Version " + version + " of " + name + " has no users.");
-      } else if (isMain && !model.has("previous")) {
+      } else if (isMain && model.previous().isEmpty()) {
         throw new RefusedException(
-            name
-                + " has no previous version; release one of "
-                + model.texts("versions")
-                + " instead");
+            name + " has no previous version; release one of " + model.versions() + " instead");
       } else if (confirm(
           "Move the users of version "
               + version
               + " of "
               + name
               + " to version "
-              + model.text(isMain ? "previous" : "main")
+              + (isMain ? model.previous() : model.main()).orElse("none")
               + ".")) {
         Report now =
             session().act(registry, "rollback", Report.of("model", name).with("version", version));

@@ -2,6 +2,7 @@ package io.quorate.cli;
 
 import io.quorate.core.IndeterminateException;
 import io.quorate.core.OperationException;
+import io.quorate.core.RefusedException;
 import io.quorate.core.admin.Report;
 import io.quorate.core.status.Part;
 import java.math.BigDecimal;
@@ -55,6 +56,24 @@ final class ModelRelease {
       description = "The allowed latency, relative to the main version. Default: 2.")
   private Optional<BigDecimal> maxSlowdown = Optional.empty();
 
+  @Option(
+      names = "--probation-calls",
+      paramLabel = "N",
+      description = "The compared calls that end the probation. Default: 10000.")
+  private Optional<Integer> probationCalls = Optional.empty();
+
+  @Option(
+      names = "--probation-time",
+      paramLabel = "TIME",
+      converter = Units.Time.class,
+      description = "The shortest probation. Default: 10m.")
+  private Optional<Duration> probationTime = Optional.empty();
+
+  @Option(
+      names = "--allow-signature-change",
+      description = "Allow other inputs or outputs than those of the main version.")
+  private boolean allowsSignatureChange;
+
   /** The options that were given, as fields of the action. */
   Report options() {
     if (Stream.of(!steps.isEmpty(), atOnce, split.isPresent()).filter(given -> given).count() > 1) {
@@ -66,6 +85,9 @@ final class ModelRelease {
         .with("stays", split.map(share -> true))
         .with("stepMillis", stepTime.map(Duration::toMillis))
         .with("minCalls", minCalls)
+        .with("probationCalls", probationCalls)
+        .with("probationMillis", probationTime.map(Duration::toMillis))
+        .with("signatureChange", Optional.of(allowsSignatureChange).filter(given -> given))
         .with("maxSlowdown", maxSlowdown.map(BigDecimal::toPlainString));
   }
 
@@ -73,7 +95,7 @@ final class ModelRelease {
     Report request = options().with("model", name).with("version", version);
     Session session = command.session();
     Part registry = ModelCommands.registry(session.survey());
-    Report model = ModelCommands.requireVersion(registry, name, version);
+    ModelReport model = ModelCommands.requireVersion(registry, name, version);
     if (!command.confirm(plan(model, version, request))) {
       return Main.DONE;
     }
@@ -86,9 +108,13 @@ final class ModelRelease {
     return outcome.has("rolledBack") ? Main.NO : Main.DONE;
   }
 
-  private String plan(Report model, String version, Report request) {
-    String title = "Give version " + version + " of " + model.text("name") + " to ";
-    if (split.isEmpty() && (atOnce || !model.has("main"))) {
+  private String plan(ModelReport model, String version, Report request) {
+    if (split.isPresent() && model.main().isEmpty()) {
+      throw new RefusedException(
+          "a split of " + model.name() + " needs another version as the main one");
+    }
+    String title = "Give version " + version + " of " + model.name() + " to ";
+    if (split.isEmpty() && (atOnce || model.main().isEmpty())) {
       return title + "all users once the replicas have loaded it.";
     }
     return title
@@ -96,7 +122,7 @@ final class ModelRelease {
         + " % of the users"
         + (split.isPresent() ? "" : ", and then to all")
         + ". They return to version "
-        + model.text("main")
+        + model.main().orElseThrow()
         + " if it fails or is slow.";
   }
 

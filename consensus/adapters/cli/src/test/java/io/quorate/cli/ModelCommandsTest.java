@@ -3,8 +3,11 @@ package io.quorate.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.cluster.Cluster;
+import io.quorate.core.NodeId;
 import io.quorate.models.ModelFiles;
 import io.quorate.models.ModelRegistry;
+import io.quorate.models.RegistryOptions;
+import io.quorate.models.ReplicaOptions;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.serving.Model;
 import java.io.ByteArrayOutputStream;
@@ -20,6 +23,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -97,6 +101,52 @@ class ModelCommandsTest {
           .contains("main version is 1");
       assertThat(cluster.quorate("doctor").text()).contains("No problems");
       assertThat(predict(cluster, "n2", "model.bin")).isEqualTo("one");
+    }
+  }
+
+  @Test
+  void doctor_names_a_model_that_fails_on_a_remote_replica_and_an_operator_deletes_it()
+      throws IOException {
+    try (Simulated cluster = new Simulated(1, 3, this::open)) {
+      ReplicaOptions members = ReplicaOptions.of(cluster.node(1).address().toString());
+      ModelRegistry<String, String> pod =
+          cluster
+              .simulation
+              .node(
+                  NodeId.of("pod"),
+                  node ->
+                      ModelRegistry.remote(
+                          node,
+                          members,
+                          files -> load("pod", files),
+                          RegistryOptions.defaults(),
+                          answer -> !answer.equals("absent")))
+              .service();
+      publish(cluster, "1", "one").text();
+      publish(cluster, "2", "two").text();
+      assertThat(cluster.quorate("release ranker 1 --split 5").text(Main.FAILED))
+          .contains("needs another version");
+      cluster.quorate("release ranker 1 --execute").text();
+      cluster
+          .quorate(
+              "release ranker 2 --at-once --probation-calls 5 --probation-time 1s"
+                  + " --allow-signature-change --execute")
+          .text();
+      cluster.run(1);
+      assertThat(cluster.quorate("models").text())
+          .contains("ranker 2 4 of 4", "on probation; version 1 returns");
+      assertThat(cluster.quorate("doctor").text()).contains("No problems");
+
+      IntStream.range(0, 10).forEach(i -> pod.predict("ranker", "", "other", Deadline.none()));
+      cluster.run(5);
+      assertThat(cluster.quorate("doctor").text(Main.NO))
+          .contains("On pod, version 2 of ranker fails 100 %");
+
+      assertThat(cluster.quorate("delete-model ranker 1 --execute").text(Main.FAILED))
+          .contains("probation");
+      assertThat(cluster.quorate("delete-model ranker").text()).contains("Nothing was changed");
+      cluster.quorate("delete-model ranker --execute").text();
+      assertThat(cluster.quorate("models").text()).contains("no models");
     }
   }
 
