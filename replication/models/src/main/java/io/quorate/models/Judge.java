@@ -123,8 +123,14 @@ final class Judge {
     return Optional.empty();
   }
 
-  /** A dimension may become dynamic, as when a model is exported for batches. */
+  /**
+   * A dimension may become dynamic, as when a model is exported for batches. An unknown rank proves
+   * nothing.
+   */
   private static boolean covers(Signature.Port port, Signature.Port before) {
+    if (!port.isRanked() || !before.isRanked()) {
+      return port.type() == before.type();
+    }
     List<Long> shape = port.shape();
     return port.type() == before.type()
         && shape.size() == before.shape().size()

@@ -1,10 +1,7 @@
 package io.quorate.resilience.serving;
 
-import java.util.Collections;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
-import java.util.TreeMap;
 
 /**
  * The inputs and outputs that a model of tensors declares.
@@ -30,28 +27,11 @@ public record Signature(String platform, List<Port> inputs, List<Port> outputs) 
     public Port(String name, Tensor.Type type, List<Long> shape) {
       this(name, type, shape, true);
     }
-
-    private String describe() {
-      return type + " " + (isRanked ? shape.toString() : "of any shape");
-    }
   }
 
   public Signature {
     Objects.requireNonNull(platform, "platform");
     inputs = List.copyOf(inputs);
     outputs = List.copyOf(outputs);
-  }
-
-  /**
-   * Describes each port, so that versions can be compared. The keys are {@code input NAME} and
-   * {@code output NAME}, sorted. The values have the form {@code FP32 [-1, 4]}.
-   *
-   * @since 0.2.0
-   */
-  public Map<String, String> describe() {
-    Map<String, String> ports = new TreeMap<>();
-    inputs.forEach(port -> ports.put("input " + port.name(), port.describe()));
-    outputs.forEach(port -> ports.put("output " + port.name(), port.describe()));
-    return Collections.unmodifiableMap(ports);
   }
 }

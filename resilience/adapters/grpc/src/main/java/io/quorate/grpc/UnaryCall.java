@@ -10,7 +10,6 @@ import io.quorate.inference.InferenceService;
 import io.quorate.resilience.RealTime;
 import io.quorate.resilience.RejectedException;
 import java.util.Objects;
-import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
@@ -130,8 +129,9 @@ final class UnaryCall extends ServerCall.Listener<Payload> {
     if (!isComputing || remainingMicros() > DEADLINE_SKEW_MICROS) {
       call.release();
     }
-    if (!isComputing) {
-      fail(new CancellationException("the client has cancelled the call"));
+    // gRPC closes a cancelled stream itself, and a status from here could overtake its own.
+    if (!isComputing && isFinished.compareAndSet(false, true)) {
+      cancelTimer.run();
     }
   }
 

@@ -254,8 +254,11 @@ class OnnxModelTest {
             .message(12, new Protobuf().text(1, "y").message(2, unknown));
     try (OnnxModel model = OnnxModel.open(model(graph))) {
       assertThat(answer(model, row(1, 2))).containsExactly(-1, -2);
-      assertThat(model.signature().orElseThrow().describe())
-          .isEqualTo(Map.of("input x", "FP32 of any shape", "output y", "FP32 of any shape"));
+      Signature signature = model.signature().orElseThrow();
+      assertThat(signature.inputs())
+          .containsExactly(new Signature.Port("x", Tensor.Type.FP32, List.of(), false));
+      assertThat(signature.outputs())
+          .containsExactly(new Signature.Port("y", Tensor.Type.FP32, List.of(), false));
       assertThat(answer(model, Tensors.of("x", Tensor.of(new float[] {3}, 1, 1, 1))))
           .containsExactly(-3);
     }

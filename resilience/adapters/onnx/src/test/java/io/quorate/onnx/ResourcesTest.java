@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.serving.ModelServer;
 import io.quorate.resilience.serving.ServingOptions;
+import io.quorate.resilience.serving.Signature;
 import io.quorate.resilience.serving.Tensor;
 import io.quorate.resilience.serving.Tensors;
 import java.io.ByteArrayInputStream;
@@ -15,7 +16,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -93,8 +93,11 @@ class ResourcesTest {
   @Test
   void a_declared_scalar_keeps_its_rank() {
     try (OnnxModel model = OnnxModel.open(loop())) {
-      assertThat(model.signature().orElseThrow().describe())
-          .isEqualTo(Map.of("input x", "INT64 []", "output y", "FP32 []"));
+      Signature signature = model.signature().orElseThrow();
+      assertThat(signature.inputs())
+          .containsExactly(new Signature.Port("x", Tensor.Type.INT64, List.of()));
+      assertThat(signature.outputs())
+          .containsExactly(new Signature.Port("y", Tensor.Type.FP32, List.of()));
     }
   }
 
