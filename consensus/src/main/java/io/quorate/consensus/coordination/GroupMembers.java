@@ -15,6 +15,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -49,7 +50,7 @@ final class GroupMembers implements NodeList.Component {
   private final Map<NodeId, Integer> unanswered = new TreeMap<>();
 
   /** The zones of the nodes that answered the last probe. */
-  private volatile Map<NodeId, String> zones = new TreeMap<>();
+  private volatile SortedMap<NodeId, String> zones = new TreeMap<>();
 
   /** The initial members of the cluster that are still listed. */
   private volatile Set<NodeId> founders = Set.of();
@@ -127,7 +128,7 @@ final class GroupMembers implements NodeList.Component {
 
   /** Replaces one voter by a learner that has answered, if that gives better voters. */
   private SortedSet<NodeId> spread(SortedSet<NodeId> present, SortedSet<NodeId> nodes) {
-    Map<NodeId, String> known = zones;
+    SortedMap<NodeId, String> known = zones;
     List<NodeId> learners =
         nodes.stream()
             .filter(node -> !present.contains(node))

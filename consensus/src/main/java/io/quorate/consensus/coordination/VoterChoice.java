@@ -5,8 +5,8 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
+import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -18,7 +18,7 @@ import java.util.stream.Collectors;
  *
  * @param zones of the nodes that have answered; empty for a cluster without zones
  */
-record VoterChoice(Set<NodeId> founders, Map<NodeId, String> zones) {
+record VoterChoice(Set<NodeId> founders, SortedMap<NodeId, String> zones) {
   /**
    * The best voters that one exchange with a learner gives. Changes nothing while the zone of a
    * voter is unknown, since that voter may be down.
