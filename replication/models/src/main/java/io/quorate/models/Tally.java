@@ -33,9 +33,9 @@ final class Tally {
     SLOWER_MICROS,
     /** The stable version's total time in those pairs. */
     STABLE_MICROS,
-    /** Answers on replicas that do not have the stable version. */
+    /** Answers for which the stable version was not loaded, or had another signature. */
     UNPAIRED_ANSWERS,
-    /** Failures on those replicas. */
+    /** Failures of such calls. */
     UNPAIRED_FAILURES
   }
 

@@ -128,6 +128,9 @@ final class Trial {
         };
     if (isExcused) {
       return;
+    } else if (stable.verdict == Verdict.INVALID && options.allowsSignatureChange()) {
+      countUnpaired(own.verdict);
+      return;
     }
     tally = tally.plus(Count.PAIRS, 1);
     if (!own.isAnswer()) {
@@ -166,9 +169,14 @@ final class Trial {
     balance = Math.max(-MAX_BALANCE, Math.min(MAX_BALANCE, balance + (isStable ? 1 : -2)));
   }
 
-  /** Counts a call on a replica that does not have the stable version. */
+  /**
+   * Counts a call that the stable version cannot compute. Overload explains a delay, unless the
+   * version has never answered.
+   */
   synchronized void countUnpaired(Verdict verdict) {
-    if (verdict == Verdict.ANSWERED || verdict == Verdict.FAILED) {
+    if (verdict == Verdict.ANSWERED
+        || verdict == Verdict.FAILED
+        || (verdict.isAgainstTarget() && tally.answers() == 0)) {
       tally =
           tally.plus(
               verdict == Verdict.ANSWERED ? Count.UNPAIRED_ANSWERS : Count.UNPAIRED_FAILURES, 1);

@@ -165,7 +165,8 @@ final class TrialCall<T> {
             stable.result.whenComplete(
                 (answered, second) -> {
                   if (second != null) {
-                    answer.completeExceptionally(second);
+                    answer.completeExceptionally(
+                        Verdict.of(stable.result) == Verdict.INVALID ? failure : second);
                   }
                 });
           }

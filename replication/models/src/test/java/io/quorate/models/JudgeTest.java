@@ -2,14 +2,17 @@ package io.quorate.models;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.quorate.resilience.Verdict;
 import io.quorate.resilience.serving.Signature;
 import io.quorate.resilience.serving.Tensor;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class JudgeTest {
   /** Reads ports such as {@code x:FP32:-1:4}; one without dimensions has an unknown rank. */
@@ -65,5 +68,15 @@ class JudgeTest {
       rolledBack += Judge.objection(tally, 100).isPresent() ? 1 : 0;
     }
     assertThat(rolledBack).isBetween(fewest, most);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void timeouts_without_a_stable_version_count_unless_the_version_has_answered(
+      boolean hasAnswered) {
+    Trial trial = new Trial("m", new TrialId(1, "2", "1"), ReleaseOptions.defaults(), null, 0);
+    trial.countUnpaired(hasAnswered ? Verdict.ANSWERED : Verdict.TIMED_OUT);
+    Collections.nCopies(50, Verdict.TIMED_OUT).forEach(trial::countUnpaired);
+    assertThat(Judge.objection(trial.tally(), Judge.ODDS).isEmpty()).isEqualTo(hasAnswered);
   }
 }

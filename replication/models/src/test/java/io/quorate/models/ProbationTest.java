@@ -147,4 +147,16 @@ class ProbationTest {
       assertThat(all.predict("a")).isEqualTo("two");
     }
   }
+
+  @Test
+  void a_version_that_fails_the_inputs_of_its_new_signature_is_rolled_back() {
+    try (Replicas all = Replicas.of("a")) {
+      all.release("picky");
+      release(all, "NaN", AT_ONCE.withSignatureChange(true));
+      assertThat(all.failureOf(all.call("a", "ann"))).hasMessageContaining("rejected an answer");
+      all.traffic(20);
+      all.run(5);
+      assertThat(all.status("a").main()).contains("picky");
+    }
+  }
 }
