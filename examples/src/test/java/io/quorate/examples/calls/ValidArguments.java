@@ -50,6 +50,7 @@ import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** Creates valid arguments for the methods of a component, from the types of the parameters. */
@@ -152,6 +153,9 @@ final class ValidArguments {
     }
     if (type == Collection.class) {
       return node.inputs.list(Stream.generate(node.inputs::array).limit(MANY).toList());
+    }
+    if (type == Supplier.class && generic.contains("ListedNode")) {
+      return (Supplier<List<?>>) List::of;
     }
     if (type == Map.class) {
       return map(generic);
