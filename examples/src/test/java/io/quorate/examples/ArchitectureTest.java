@@ -483,7 +483,8 @@ class ArchitectureTest {
     // The handlers of actions read their arguments.
     assertThat(callers(".*", ".*admin.Report.(has|texts?|number|flag|reports?)"))
         .isNotEmpty()
-        .allMatch(name -> name.matches(".*(Operations|Actions|Backup)|Admin|Transfers|StoppedNode"));
+        .allMatch(
+            name -> name.matches(".*(Operations|Actions|Backup)|Admin|Transfers|StoppedNode"));
   }
 
   @Test

@@ -71,6 +71,11 @@ final class GroupMembers implements NodeList.Component {
     return group.failure().isPresent();
   }
 
+  /** Returns whether the group has stopped on this node without an error. */
+  boolean isClosed() {
+    return group.failure().filter(why -> why.getCause() == null).isPresent();
+  }
+
   /**
    * Returns whether {@code self} is outside the group, and so cannot change it. Reports the finding
    * of a failed change only once, since the node may be added again.

@@ -12,6 +12,7 @@ import io.quorate.consensus.raft.RaftStatus;
 import io.quorate.consensus.raft.Read;
 import io.quorate.consensus.raft.Role;
 import io.quorate.consensus.raft.client.ClientService;
+import io.quorate.consensus.replica.Ends;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.consensus.store.Transaction;
 import io.quorate.core.Environment;
@@ -503,6 +504,10 @@ final class ReconcilerDriver {
           .handle(
               (done, failure) -> {
                 current = null;
+                if (Ends.isFinal(failure) && groups(components).anyMatch(GroupMembers::isClosed)) {
+                  // The node is closing, and the next leader continues.
+                  return CompletableFuture.<Void>failedFuture(failure);
+                }
                 return failure == null
                     ? CompletableFuture.allOf()
                     : progress(action)
