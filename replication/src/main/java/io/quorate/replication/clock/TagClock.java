@@ -33,9 +33,10 @@ import org.slf4j.LoggerFactory;
  * from a wrong clock, and is counted. It is accepted all the same: it would win later anyway, over
  * values that are newer by then, and until then the nodes would differ.
  *
- * <p>Not above the {@linkplain #raiseCeiling ceiling}: the reading that is on disk, so that a restart
- * after the wall clock stepped back a little goes on above all tags given before. Belongs to one
- * thread.
+ * <p>A jump of the wall clock takes no tag above the {@linkplain #raiseCeiling ceiling}, the reading on
+ * disk. A restart after a small step back therefore continues above the earlier tags. Time that has
+ * really passed does exceed the ceiling: otherwise, the first writes after a pause would lose to those
+ * that other nodes accepted during the pause. Belongs to one thread.
  */
 public final class TagClock implements Clock {
   private static final Logger log = LoggerFactory.getLogger(TagClock.class);
@@ -54,6 +55,9 @@ public final class TagClock implements Clock {
   private final long epoch;
   private final long maxDriftMillis;
   private long ceiling;
+  /** The wall time and the monotonic time at which the ceiling was raised last. */
+  private long raisedMillis;
+  private long raisedNanos;
   /** The highest even reading that was given as the present. */
   private long last;
   /** The highest odd reading that was given as the present. */
@@ -109,7 +113,11 @@ public final class TagClock implements Clock {
   /** A tag of the present, or above {@code held}, the version that it replaces, if that is newer. */
   public Tag now(Tag held) {
     long wallMillis = Math.max(0, clock.wallMillis() + fastestMillis);
-    long wall = Math.min(Tag.timeOf(wallMillis), ceiling);
+    long wall = Tag.timeOf(wallMillis);
+    if (wall > ceiling) {
+      long passedMillis = (clock.monotonicNanos() - raisedNanos) / 1_000_000;
+      wall = Math.min(wall, Math.max(ceiling, Tag.timeOf(raisedMillis + passedMillis)));
+    }
     last = free(even, Math.max(wall, presentOf(last, wallMillis) + 1) + 1 & ~1L);
     return new Tag(held.time() < last ? last : ahead(even, held.time() + 2 & ~1L), self, epoch);
   }
@@ -291,6 +299,9 @@ public final class TagClock implements Clock {
   /** Lets wall time be used up to {@code ceiling}, which is on disk by now. */
   public void raiseCeiling(long ceiling) {
     this.ceiling = ceiling;
+    long wallMillis = Math.max(0, clock.wallMillis() + fastestMillis);
+    this.raisedMillis = Math.min(wallMillis, Tag.millisOf(ceiling));
+    this.raisedNanos = clock.monotonicNanos();
   }
 
   /** Number of accepted tags from clocks that were too far ahead. */

@@ -199,7 +199,7 @@ public final class Identity implements Repair.DiskRecord, AutoCloseable {
         });
   }
 
-  /** Tags stay below the old ceiling, by counting instead of telling the time. */
+  /** Tags follow the monotonic clock until the ceiling can be raised. */
   private void keepCeiling(StorageException problem) {
     if (!isCeilingKept) {
       isCeilingKept = true;

@@ -16,6 +16,7 @@ class TagClockTest {
 
   private static final class Wall implements Clock {
     private long millis;
+    private long nanos;
 
     private Wall(long millis) {
       this.millis = millis;
@@ -23,7 +24,7 @@ class TagClockTest {
 
     @Override
     public long monotonicNanos() {
-      throw new AssertionError("tags do not measure intervals");
+      return nanos;
     }
 
     @Override
@@ -115,6 +116,17 @@ class TagClockTest {
     clock.accepted(next, inTheFuture);
     assertThat(clock.aheadCount()).isZero();
     assertThat(clock.now().millis()).isEqualTo(wall.millis);
+  }
+
+  @Test
+  void the_first_tag_after_a_pause_is_above_those_that_other_nodes_gave_meanwhile() {
+    Wall wall = new Wall(1_000_000);
+    TagClock paused = clock("a", wall);
+    paused.raiseCeiling(Tag.timeOf(1_005_000));
+    wall.millis += 20_000;
+    wall.nanos += 20_000_000_000L;
+
+    assertThat(paused.now()).isGreaterThan(clock("b", new Wall(1_019_000)).now());
   }
 
   @Test
