@@ -9,6 +9,7 @@ import io.quorate.core.Metrics;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Report;
+import io.quorate.core.callback.CallbackObserver;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.callback.Waits;
@@ -112,6 +113,7 @@ final class DailyJob implements Registration {
   }
 
   DailyJob begin() {
+    CallbackObserver.of(environment).supplied(CallbackObserver.Kind.DAILY_JOB, name);
     scope.execute(this::look);
     return this;
   }
@@ -288,12 +290,15 @@ final class DailyJob implements Registration {
     try {
       job.accept(run);
       completed.increment();
+      CallbackObserver.of(environment).returned(CallbackObserver.Kind.DAILY_JOB, name);
       noteRun(false);
       scope.execute(() -> end(due));
     } catch (Throwable e) {
       log.error("daily job failed job={} due={}", name, run.due(), e);
       noteRun(true);
       failures.increment();
+      CallbackObserver.of(environment)
+          .threw(CallbackObserver.Kind.DAILY_JOB, name, e.getClass().getName());
       scope.execute(() -> endAfterFailure(due));
     } finally {
       insideRun.remove();

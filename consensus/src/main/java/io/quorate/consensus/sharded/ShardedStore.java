@@ -19,6 +19,7 @@ import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
 import io.quorate.core.admin.Admin;
+import io.quorate.core.callback.CallbackObserver;
 import io.quorate.core.callback.Claim;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.JointEnd;
@@ -341,7 +342,11 @@ public final class ShardedStore<K, V> implements Lifecycle {
    */
   public StoreWatch watch(WatchOptions<K> options, Consumer<? super StoreEvent<K, V>> listener) {
     ShardWatches<K, V> watches =
-        new ShardWatches<>(environment, codecs, Objects.requireNonNull(listener, "listener"));
+        new ShardWatches<>(
+            environment,
+            codecs,
+            CallbackObserver.of(environment)
+                .observe("watch of " + name, Objects.requireNonNull(listener, "listener")));
     Optional<byte[]> key = options.key().map(codecs::existingKey);
     if (options.fromIndex().isPresent() && key.isEmpty()) {
       throw new IllegalArgumentException("a watch of all keys cannot begin at an index");

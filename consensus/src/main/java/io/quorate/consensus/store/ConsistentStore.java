@@ -38,6 +38,7 @@ import io.quorate.core.Lifecycle;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
+import io.quorate.core.callback.CallbackObserver;
 import io.quorate.core.callback.Claim;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.codec.Codec;
@@ -336,9 +337,11 @@ public final class ConsistentStore<K, V> implements Lifecycle {
             .key()
             .map(key -> new KeyFilter(encode(key), !options.prefix()))
             .orElse(KeyFilter.ALL);
+    Consumer<? super StoreEvent<K, V>> observed =
+        CallbackObserver.of(access.environment()).observe("watch of a store", listener);
     Watching watching =
         new Watching(
-            access, filter, new WatchListener<>(access.environment(), keys, values, listener));
+            access, filter, new WatchListener<>(access.environment(), keys, values, observed));
     return options.fromIndex().isPresent()
         ? watching.beginAt(options.fromIndex().getAsLong(), options.logId())
         : watching.beginNow();

@@ -4,6 +4,7 @@ import io.quorate.core.Environment;
 import io.quorate.core.Metrics;
 import io.quorate.core.Registration;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
@@ -30,6 +31,7 @@ public final class Listeners<E> {
   public static final long MAX_WAITING_BYTES = 1 << 20;
 
   private final String name;
+  private final CallbackObserver observer;
   private final Executor executor;
   private final UnaryOperator<E> summary;
   private final ToLongFunction<? super E> sizeOf;
@@ -45,6 +47,7 @@ public final class Listeners<E> {
       ToLongFunction<? super E> sizeOf) {
     this.sizeOf = sizeOf;
     this.name = name;
+    this.observer = CallbackObserver.of(environment);
     this.executor = executor;
     this.summary = summary;
     environment
@@ -123,7 +126,7 @@ public final class Listeners<E> {
         new Listener<>(
             name,
             executor,
-            listener,
+            observer.observe(name, Objects.requireNonNull(listener, "listener")),
             summary,
             sizeOf,
             failures,

@@ -281,7 +281,7 @@ public class Reply<T> extends CompletableFuture<T> {
   }
 
   private void beginWait() {
-    Waits.of(environment).require();
+    Waits.of(environment).require(environment);
     WAITING.incrementAndGet(this);
   }
 }

@@ -60,10 +60,12 @@ public final class Waits {
    *
    * @throws IllegalStateException with the reason
    */
-  void require() {
+  void require(Environment environment) {
     String reason = problem.get();
     if (!reason.isEmpty()) {
-      throw new IllegalStateException(reason);
+      IllegalStateException refusal = new IllegalStateException(reason);
+      CallbackObserver.of(environment).waitRefused(refusal);
+      throw refusal;
     }
   }
 }

@@ -13,6 +13,7 @@ import io.quorate.consensus.store.state.StoreCommand;
 import io.quorate.consensus.store.state.StoreResult;
 import io.quorate.core.EventLoop;
 import io.quorate.core.RefusedException;
+import io.quorate.core.callback.CallbackObserver;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
 import io.quorate.core.flow.ClosingTime;
@@ -139,6 +140,7 @@ public final class LeaseRenewal implements Kept {
                       command.logId(),
                       givenNanos);
               kept.begin(givenNanos);
+              CallbackObserver.of(access.environment()).leaseAcquired();
               if (!command.conditions().isEmpty() && kept.isTooLate(givenNanos)) {
                 kept.close();
                 throw new RefusedException("the answer of the store came too late for a renewal");

@@ -5,6 +5,7 @@ import io.quorate.core.EventLoop;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.Registration;
+import io.quorate.core.callback.CallbackObserver;
 import io.quorate.core.callback.Claim;
 import io.quorate.core.callback.ClosingStage;
 import io.quorate.core.callback.Failures;
@@ -146,6 +147,10 @@ public final class BrokerBus implements MessageBus {
   /** Creates a future for users. */
   <T> Reply<T> newReply() {
     return new Reply<>(environment);
+  }
+
+  CallbackObserver observer() {
+    return CallbackObserver.of(environment);
   }
 
   /** On the loop: the number of a new subscription or request. */

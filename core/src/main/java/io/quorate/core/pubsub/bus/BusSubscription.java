@@ -1,6 +1,7 @@
 package io.quorate.core.pubsub.bus;
 
 import io.quorate.core.EventLoop;
+import io.quorate.core.callback.CallbackObserver;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.pubsub.BrokerCommand;
 import io.quorate.core.pubsub.BrokerCommand.Settlement;
@@ -48,6 +49,8 @@ final class BusSubscription implements Subscription {
   final SubscribeOptions options;
   private final BrokerBus bus;
   private final Subscriber subscriber;
+  private final CallbackObserver observer;
+  private final String title;
   private final Executor executor;
 
   private final Places places = new Places();
@@ -109,6 +112,9 @@ final class BusSubscription implements Subscription {
     this.rewinds = new Rewinds(bus, this);
     this.renewals = new DeliveryRenewal(bus, this, loop, options);
     this.failing = new FailingMember(bus, this, loop);
+    this.observer = bus.observer();
+    this.title = pattern.toString();
+    observer.supplied(CallbackObserver.Kind.SUBSCRIBER, title);
   }
 
   /** On the loop: continues in another session. Returns the command to subscribe there. */
@@ -403,6 +409,9 @@ final class BusSubscription implements Subscription {
           delivery.sequence(),
           failure);
       delivery.settleIfOpen(Verdict.NACK, options.retryDelay().toMillis(), failure);
+      observer.threw(CallbackObserver.Kind.SUBSCRIBER, title, failure);
+    } else {
+      observer.returned(CallbackObserver.Kind.SUBSCRIBER, title);
     }
     if (options.acknowledgement() == SubscribeOptions.Acknowledgement.AUTOMATIC) {
       delivery.settleIfOpen(Verdict.ACK, 0, "");
