@@ -33,4 +33,36 @@ public interface Application<S> {
    * repeated for up to two minutes while it fails, since work may still be in progress.
    */
   CompletableFuture<?> check(S service);
+
+  /**
+   * Examines a second cluster, into which a new archive has been restored. Another instance of this
+   * application has opened {@code restored}. Repeated like {@link #check}.
+   *
+   * @param backupNanos the time in this instance's life at which the backup began
+   * @since 0.2.0
+   */
+  default CompletableFuture<?> checkRestored(S restored, long backupNanos) {
+    return CompletableFuture.completedFuture(null);
+  }
+
+  /**
+   * Opens the stores that some versions of the service leave closed, and returns whether there are
+   * any. Called at most once in a process: after {@link #open}, or after {@link
+   * Step#UNOPENED_STORES} only when the operator needs the stores.
+   *
+   * @since 0.2.0
+   */
+  default boolean openOptional(S service) {
+    return false;
+  }
+
+  /**
+   * Stores about 100 kB of new data, and completes with the number of bytes. With the default of 0,
+   * {@link Step#LARGE_DATA} and {@link Step#FILLED_DISKS} have no effect.
+   *
+   * @since 0.2.0
+   */
+  default CompletableFuture<Integer> grow(S service, RandomGenerator random) {
+    return CompletableFuture.completedFuture(0);
+  }
 }

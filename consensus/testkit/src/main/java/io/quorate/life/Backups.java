@@ -1,6 +1,7 @@
 package io.quorate.life;
 
 import io.quorate.cli.SimulatedCommandLine.Result;
+import java.time.Duration;
 import java.util.List;
 import java.util.random.RandomGenerator;
 
@@ -33,12 +34,48 @@ final class Backups<S> {
         archive =
             new Archive(result.output(), beganNanos, result.text().contains("The archive lacks"));
         site.story.count(Step.BACKUP.title());
+        rehearse();
         return;
       } else if (attempt == 3) {
         throw Check.PROGRESS.violated("a healthy cluster is not saved: " + result.text());
       }
       operator.treatment.cure();
     }
+  }
+
+  /** Restores the new archive into a second cluster, where the application examines it. */
+  private void rehearse() {
+    try (Site<S> second = site.second(site.plan.seed(), Site.names(3))) {
+      second.loaded = false;
+      second.advanceWallClocks(Duration.ofNanos(site.simulation.nowNanos()));
+      second.members.forEach(member -> second.life.versions.put(member.id, site.version));
+      second.life.losses.named(0);
+      second.found();
+      Result result = restore(new Console<>(second), archive, "");
+      if (result.code() != 0) {
+        throw Check.HONESTY.violated("the restore fails: " + result.text());
+      }
+      second.check(
+          second.members.subList(0, 1),
+          restored -> site.application.checkRestored(restored, archive.beganNanos()));
+      site.story.count("restore into a second cluster");
+    } catch (AssertionError e) {
+      site.story.tell("the operator restores the archive into a second cluster");
+      throw e;
+    }
+  }
+
+  /** Runs the command, and adds the flags that its refusals ask for. */
+  private static Result restore(Console<?> console, Archive archive, String flags) {
+    Result result = console.change("restore -" + flags + " --execute", archive.bytes());
+    for (String flag : List.of("--from-cluster=quorate", "--replace")) {
+      if (result.code() != 0
+          && !flags.contains(flag)
+          && result.text().contains(flag.split("=", 2)[0])) {
+        return restore(console, archive, flags + " " + flag);
+      }
+    }
+    return result;
   }
 
   /** Restores the last archive, into the running cluster or into a new one. */
@@ -50,10 +87,14 @@ final class Backups<S> {
     if (random.nextBoolean()) {
       rebuild();
     } else {
-      // Keys go back to their earlier values, and other keys stay.
       site.story.tell("the operator restores the archive into the running cluster");
       site.life.merged = true;
-      load(Long.MAX_VALUE);
+      site.openOptionalStores();
+      site.loaded = false;
+      site.within(120, () -> site.members.stream().allMatch(member -> member.openRequests() == 0));
+      load(archive.beganNanos());
+      // Readers that store their own position must read it again.
+      operator.restarts.restartAll();
     }
   }
 
@@ -62,7 +103,9 @@ final class Backups<S> {
    */
   void rebuild() {
     site.story.tell("the operator begins a new cluster with empty disks");
+    site.story.count("new cluster");
     faults.endAll();
+    site.omitsStores = false;
     faults.disturb();
     site.loaded = false;
     site.life.losses.named(archive == null ? 0 : archive.beganNanos());
@@ -84,7 +127,7 @@ final class Backups<S> {
     site.found();
     if (archive != null) {
       if (archive.lacksNodes()) {
-        site.life.losses.soleCopiesLost();
+        site.life.losses.soleCopiesLost(List.of());
       }
       load(archive.beganNanos());
     }
@@ -98,11 +141,7 @@ final class Backups<S> {
     site.loaded = false;
     for (int attempt = 1; ; attempt++) {
       site.life.losses.named(lostFromNanos);
-      Result result = console.change("restore - --execute", loaded.bytes());
-      if (result.code() != 0 && result.text().contains("--from-cluster") && lostFromNanos > 0) {
-        // The operator knows that the archive is from the predecessor of this cluster.
-        result = console.change("restore - --from-cluster=quorate --execute", loaded.bytes());
-      }
+      Result result = restore(console, loaded, "");
       if (result.code() == 0) {
         break;
       } else if (attempt == 3) {

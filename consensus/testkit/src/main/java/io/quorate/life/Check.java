@@ -17,7 +17,14 @@ public enum Check {
   /** Once the faults end, each command ends and each node becomes ready. No task throws. */
   PROGRESS,
   /** Afterwards, disks, heaps, traffic and tasks are like those of a fresh cluster. */
-  REST;
+  REST,
+  /**
+   * While a connected majority has run for 15 s, its nodes stay ready and 99 % of their probes
+   * succeed, even during operations. See {@link LifeOptions#withAvailabilityCheck}.
+   *
+   * @since 0.2.0
+   */
+  AVAILABILITY;
 
   /** The error for a violation of this promise. */
   public AssertionError violated(String what) {

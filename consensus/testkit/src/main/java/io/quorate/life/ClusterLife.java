@@ -14,7 +14,6 @@ import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
-import java.util.stream.Stream;
 
 /**
  * Simulates the whole life of a service on a {@link Cluster}. A seed chooses the cluster and some
@@ -29,6 +28,7 @@ public final class ClusterLife<S> {
   private static final int MAX_SHRINKING_RUNS = 40;
 
   private final Function<Life, ? extends Application<S>> applications;
+  private final LifeOptions options;
 
   /** The resources of a fresh cluster, by its shape and version. */
   private final Map<List<Integer>, Rest> fresh = new HashMap<>();
@@ -46,13 +46,14 @@ public final class ClusterLife<S> {
       List<String> story,
       SortedMap<String, Integer> occurrences) {}
 
-  private ClusterLife(Function<Life, ? extends Application<S>> applications) {
+  private ClusterLife(Function<Life, ? extends Application<S>> applications, LifeOptions options) {
+    this.options = Objects.requireNonNull(options, "options");
     this.applications = Objects.requireNonNull(applications, "applications");
   }
 
   /** The lives of an application, of which {@code applications} makes a new instance each time. */
   public static <S> ClusterLife<S> of(Function<Life, ? extends Application<S>> applications) {
-    return new ClusterLife<>(applications);
+    return new ClusterLife<>(applications, LifeOptions.defaults());
   }
 
   /**
@@ -60,8 +61,8 @@ public final class ClusterLife<S> {
    *
    * @param open as {@link Application#open}
    * @param work as {@link Application#work}
-   * @param invariant as {@link Application#check}. It is not checked after a forced recovery or a
-   *     restore into the running cluster, which mix data of different times
+   * @param invariant as {@link Application#check}. It must also hold in each archive. It is skipped
+   *     once data is {@linkplain Life#isMixed mixed}
    */
   public static <S> ClusterLife<S> of(
       Function<Cluster, S> open,
@@ -85,15 +86,40 @@ public final class ClusterLife<S> {
 
               @Override
               public CompletableFuture<?> check(S service) {
-                return life.wasForced() || life.merged
+                return life.isMixed()
                     ? CompletableFuture.completedFuture(null)
                     : invariant.apply(service);
+              }
+
+              @Override
+              public CompletableFuture<?> checkRestored(S restored, long backupNanos) {
+                return check(restored);
               }
             });
   }
 
   /**
-   * Runs the lives of {@code count} seeds from {@code firstSeed} on.
+   * Returns the lives of the same application with other options.
+   *
+   * @since 0.2.0
+   */
+  public ClusterLife<S> with(LifeOptions options) {
+    return new ClusterLife<>(applications, options);
+  }
+
+  /**
+   * Describes what lives with these {@code occurrences} have not tested: callbacks that never
+   * returned, skipped invariants and seeds, and steps that never took effect.
+   *
+   * @since 0.2.0
+   */
+  public List<String> gaps(Map<String, Integer> occurrences) {
+    return Coverage.gaps(occurrences, options.steps());
+  }
+
+  /**
+   * Runs the lives of {@code count} seeds from {@code firstSeed} on. Prints their {@link #gaps} to
+   * the standard output.
    *
    * @return the number of times that each fault, operation and mistake took effect
    * @throws AssertionError with the seed and the {@link #explain story} of the first life that
@@ -105,18 +131,27 @@ public final class ClusterLife<S> {
     }
     SortedMap<String, Integer> occurrences = new TreeMap<>();
     for (int i = 0; i < count; i++) {
+      if (options.skippedSeeds().contains(firstSeed + i)) {
+        occurrences.merge(Coverage.SKIPPED_SEED, 1, Integer::sum);
+        continue;
+      }
       Outcome outcome = run(firstSeed + i);
       if (outcome.violated().isPresent()) {
         throw new AssertionError(String.join("\n", explain(outcome.seed()).story()));
       }
       outcome.occurrences().forEach((kind, times) -> occurrences.merge(kind, times, Integer::sum));
     }
+    gaps(occurrences).forEach(gap -> System.out.println("ClusterLife: " + gap));
     return occurrences;
   }
 
-  /** Runs one life, and returns all its events. */
+  /**
+   * Runs one life, and returns all its events.
+   *
+   * @throws IllegalStateException if the service blocks the thread of the simulation
+   */
   public Outcome run(long seed) {
-    return run(Plan.of(seed));
+    return run(Plan.of(seed, options));
   }
 
   /**
@@ -124,7 +159,7 @@ public final class ClusterLife<S> {
    * has at most 30 lines.
    */
   public Outcome explain(long seed) {
-    Plan plan = Plan.of(seed);
+    Plan plan = Plan.of(seed, options);
     Outcome[] shortest = {run(plan)};
     Optional<Check> violated = shortest[0].violated();
     if (violated.isPresent()) {
@@ -141,6 +176,10 @@ public final class ClusterLife<S> {
   }
 
   Outcome run(Plan plan) {
+    return Watchdog.run(plan.seed(), () -> simulate(plan));
+  }
+
+  private Outcome simulate(Plan plan) {
     try (Site<S> site = new Site<>(plan, applications, Site.names(plan.founders()))) {
       Optional<Check> violated = Optional.empty();
       site.story.tell("seed " + plan.seed() + ": " + plan.describe());
@@ -164,20 +203,20 @@ public final class ClusterLife<S> {
     }
     return root == violation || violation.check != Check.PROGRESS
         ? ""
-        : " at "
-            + Stream.of(root.getStackTrace())
-                .filter(frame -> frame.getModuleName() == null)
-                .limit(3)
-                .toList();
+        : " at " + Violation.place(root.getStackTrace());
   }
 
   private void live(Site<S> site) {
-    Operator<S> operator = new Operator<>(site, applications);
-    site.found();
-    site.run(3_000);
+    Operator<S> operator = new Operator<>(site);
+    operator.start();
     site.plan.moves().forEach(operator::perform);
     operator.finish();
     site.loaded = false;
+    site.callbacks.requireSuccess();
+    if (site.life.isMixed()) {
+      site.story.tell("the invariant is skipped, because data of different times is mixed");
+    }
+    site.story.count(site.life.isMixed() ? Coverage.SKIPPED : Coverage.CHECKED);
     site.checkData();
     List<Integer> shape = List.of(site.members.size(), site.version);
     // The application may vary with its seed, so the cheap comparison can only acquit.
@@ -190,7 +229,8 @@ public final class ClusterLife<S> {
   private Rest restOfFresh(long seed, List<Integer> sizeAndVersion) {
     int size = sizeAndVersion.get(0);
     try (Site<S> site =
-        new Site<>(new Plan(seed, size, 0, 0, List.of()), applications, Site.names(size))) {
+        new Site<>(
+            new Plan(seed, size, 0, 0, List.of(), options), applications, Site.names(size))) {
       site.members.forEach(member -> site.life.versions.put(member.id, sizeAndVersion.get(1)));
       site.found();
       site.run(5_000);

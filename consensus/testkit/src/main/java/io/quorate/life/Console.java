@@ -45,7 +45,12 @@ final class Console<S> {
       site.simulation.network().zone("z0", id);
     }
     this.node = site.simulation.node(id, environment -> environment);
+    site.synchronize(node);
     node.kill();
+  }
+
+  boolean hasMistakeDue() {
+    return repeat || cancelAfterMicros > 0;
   }
 
   /** Runs a command that only asks. */

@@ -24,8 +24,12 @@ record Diagnosis(Result result) {
     }
   }
 
+  /** A failed daily job is the application's problem, and stays until its next run. */
   boolean isHealthy() {
-    return result.code() == 0;
+    return result.code() == 0
+        || !findings().isEmpty()
+            && findings().stream()
+                .allMatch(finding -> finding.problem().matches("The daily job .* has failed\\."));
   }
 
   List<Finding> findings() {

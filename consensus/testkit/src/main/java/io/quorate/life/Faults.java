@@ -18,8 +18,12 @@ final class Faults<S> {
   /** The last time at which a fault began or ended. */
   private long changedNanos;
 
-  private static final class Fault {
+  private final class Fault {
     final Step step;
+    List<Machine<S>> victims = List.of();
+
+    /** True if only the operator ends the fault. */
+    boolean lasting;
 
     /** Ends the fault; null until it has begun. */
     Runnable end;
@@ -51,12 +55,35 @@ final class Faults<S> {
           if (faults.contains(fault) && !site.living().isEmpty()) {
             List<Machine<S>> victims = victims(random);
             site.story.count(step.title());
-            site.story.tell(step.title() + " on " + victims + " for " + millis / 100 / 10.0 + " s");
+            site.story.tell(
+                step.title() + " on " + victims + " for up to " + millis / 100 / 10.0 + " s");
+            fault.victims = victims;
             fault.end = cause(step, victims, random);
             disturb();
           }
           site.simulation.at(Duration.ofMillis(millis), () -> end(fault));
         });
+  }
+
+  /** Records a fault that has begun, and lasts until the operator mends it or runs the result. */
+  Runnable hold(Step step, List<Machine<S>> victims, Runnable end) {
+    Fault fault = new Fault(step);
+    fault.victims = victims;
+    fault.lasting = true;
+    fault.end = end;
+    faults.add(fault);
+    disturb();
+    return () -> end(fault);
+  }
+
+  /**
+   * Causes a fault on {@code victim} at once, and runs the simulation until the fault has ended.
+   */
+  void strike(Step step, Machine<S> victim, long millis, RandomGenerator random) {
+    site.story.tell(step.title() + " on " + victim + " for " + millis / 100 / 10.0 + " s");
+    Runnable end = hold(step, List.of(victim), cause(step, List.of(victim), random));
+    site.run(millis);
+    end.run();
   }
 
   /** One machine, a zone, some machines, or all. */
@@ -157,7 +184,10 @@ final class Faults<S> {
 
   private Runnable protect(Machine<S> victim) {
     victim.node.disk().readOnly(true);
-    return () -> victim.node.disk().readOnly(false);
+    return () -> {
+      victim.noteDiskError();
+      victim.node.disk().readOnly(false);
+    };
   }
 
   /** Sends many requests within a few seconds, to one node or to all. */
@@ -194,6 +224,25 @@ final class Faults<S> {
       site.story.tell(ending.size() == faults.size() ? "all faults end" : "all other faults end");
     }
     ending.forEach(this::end);
+  }
+
+  /** Returns whether a fault is pending that ends by itself. */
+  boolean arePassing() {
+    return faults.stream().anyMatch(fault -> !fault.lasting);
+  }
+
+  /** Returns whether no fault is pending, and all members serve with their data. */
+  boolean areAbsent() {
+    return areOver()
+        && site.members.stream().allMatch(member -> member.isIntact() && member.serves());
+  }
+
+  boolean include(Step step) {
+    return faults.stream().anyMatch(fault -> fault.step == step);
+  }
+
+  boolean affect(Machine<S> machine) {
+    return faults.stream().anyMatch(fault -> fault.victims.contains(machine));
   }
 
   boolean areOver() {

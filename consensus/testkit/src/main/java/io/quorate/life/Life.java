@@ -4,7 +4,7 @@ import io.quorate.core.NodeId;
 import io.quorate.core.sim.Simulation;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.function.Consumer;
+import java.util.function.ObjIntConsumer;
 
 /** One simulated life, as an {@link Application} sees it. */
 public final class Life {
@@ -16,13 +16,13 @@ public final class Life {
   final Map<NodeId, Integer> versions = new TreeMap<>();
 
   /** Counts an event of the application in the table of occurrences. */
-  Consumer<String> occurred = kind -> {};
+  ObjIntConsumer<String> occurred = (kind, times) -> {};
 
-  /** True once an archive has been restored over present data. */
+  /** True once an archive has been merged with present data. */
   boolean merged;
 
   /** The first violation; null if there is none. */
-  Violation violation;
+  volatile Violation violation;
 
   /** The time since which no fault has been in force; in the far future during one. */
   long calmSinceNanos;
@@ -61,13 +61,25 @@ public final class Life {
     return losses.wereForced();
   }
 
+  /**
+   * Returns whether data of different times has been mixed, by a forced recovery or by a restore
+   * that merges. An invariant across several keys may then be false. The report counts such a life
+   * as one whose invariant was skipped.
+   *
+   * @since 0.2.0
+   */
+  public boolean isMixed() {
+    return merged || wasForced();
+  }
+
   /** Returns whether the cluster was healthy at {@code nanos}, and has had no fault since. */
   public boolean isCalmSince(long nanos) {
     return calmSinceNanos <= nanos;
   }
 
   /**
-   * Returns whether the cluster still owes a write that began and was acknowledged at these times.
+   * Returns whether the cluster still owes a write that began and was acknowledged at these times
+   * of {@link Simulation#nowNanos}.
    */
   public boolean owes(Durability level, long beganNanos, long acknowledgedNanos) {
     return !losses.excuse(level, beganNanos, acknowledgedNanos);

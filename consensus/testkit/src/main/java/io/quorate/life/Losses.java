@@ -1,8 +1,10 @@
 package io.quorate.life;
 
+import io.quorate.core.sim.SimDisk;
 import io.quorate.core.sim.Simulation;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 
 /** The periods whose writes may be missing, because disks were destroyed or a command said so. */
 final class Losses {
@@ -17,6 +19,7 @@ final class Losses {
 
   private long healthyNanos;
   private int era;
+  private final List<Consumer<List<SimDisk>>> listeners = new ArrayList<>();
   private boolean forced;
 
   /** Writes up to the level {@code strongest} that overlap this period may be lost. */
@@ -45,17 +48,23 @@ final class Losses {
                     && beganNanos <= period.toNanos);
   }
 
+  /** Passes the surviving disks to {@code listener} whenever sole copies may have been lost. */
+  void listen(Consumer<List<SimDisk>> listener) {
+    listeners.add(listener);
+  }
+
   /** A fault has destroyed a disk, or a command has given one up. */
-  void diskDestroyed() {
+  void diskDestroyed(List<SimDisk> surviving) {
     destroyed++;
-    soleCopiesLost();
+    soleCopiesLost(surviving);
     if (exceedTolerance()) {
       periods.add(new Period(Durability.TWO_DISKS, 0));
     }
   }
 
   /** The writes so far that were promised only one disk may be gone. */
-  void soleCopiesLost() {
+  void soleCopiesLost(List<SimDisk> surviving) {
+    listeners.forEach(listener -> listener.accept(surviving));
     Period period = new Period(Durability.ONE_DISK, 0);
     period.toNanos = simulation.nowNanos();
     periods.add(period);
@@ -66,7 +75,7 @@ final class Losses {
     return destroyed >= (fewestMembers < 3 ? 1 : 2);
   }
 
-  /** A command gives up the writes since the cluster was last healthy. */
+  /** A command gives up the writes that may not have reached all replicas. */
   void forced() {
     forced = true;
     named(healthyNanos);
@@ -85,6 +94,13 @@ final class Losses {
     fewestMembers = members;
     periods.forEach(period -> period.toNanos = Math.min(period.toNanos, simulation.nowNanos()));
     era += era % 2;
+  }
+
+  /** All replicas have the writes before {@code nanos}, unless a loss is still being repaired. */
+  void replicated(long nanos) {
+    if (!exceedTolerance() && era % 2 == 0) {
+      healthyNanos = Math.max(healthyNanos, nanos);
+    }
   }
 
   /** Odd while a command replaces data. */

@@ -5,12 +5,14 @@ import io.quorate.consensus.cluster.ClusterOptions;
 import io.quorate.core.Environment;
 import io.quorate.core.NodeId;
 import io.quorate.core.admin.Admin;
+import io.quorate.core.callback.CallbackObserver;
 import io.quorate.core.callback.Failures;
 import io.quorate.core.sim.SimNode;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 
 /**
@@ -55,9 +57,18 @@ final class Machine<S> {
     Cluster cluster;
     S service;
     boolean serves;
+    boolean hasOptionalStores;
+
+    /** True after an error of the disk, which may stop a store until the next start. */
+    boolean damaged;
+
+    int openRequests;
+    final long startNanos = site.simulation.nowNanos();
+    final ReadinessProbe readiness;
 
     Process(Environment environment) {
       this.environment = environment;
+      this.readiness = new ReadinessProbe(environment);
     }
   }
 
@@ -75,21 +86,45 @@ final class Machine<S> {
   private Environment boot(Environment environment) {
     process = null;
     if (wanted) {
+      environment.shared(CallbackObserver.class, () -> site.callbacks.observerOf(this));
       Process started = new Process(environment);
-
       String founders =
-          program.founders().stream().map(Machine::entry).collect(Collectors.joining(","));
-      started.cluster = Cluster.open(environment, ClusterOptions.of(entry(id), founders));
+          program.founders().stream().map(this::entry).collect(Collectors.joining(","));
+      started.cluster =
+          Cluster.open(
+              environment,
+              site.plan.options().cluster().apply(ClusterOptions.of(entry(id), founders)));
       started.service = program.application().open(started.cluster);
       process = started;
+      if (!site.omitsStores) {
+        openOptional(started);
+      }
       started.cluster.ready().whenComplete((done, failure) -> onReady(started, failure));
       started.cluster.ended().whenComplete((done, failure) -> exit(started, failure));
     }
     return environment;
   }
 
-  private static String entry(NodeId node) {
-    return node + "=" + SimNode.addressOf(node);
+  private String entry(NodeId founder) {
+    return founder + "=" + SimNode.addressOf(founder);
+  }
+
+  private void openOptional(Process running) {
+    if (!running.hasOptionalStores) {
+      running.hasOptionalStores = program.application().openOptional(running.service);
+    }
+  }
+
+  /** Lets the running service open the stores that it has left closed. */
+  void openOptional() {
+    if (wanted && runs()) {
+      Process running = process;
+      running.environment.callbackExecutor().execute(() -> openOptional(running));
+    }
+  }
+
+  boolean hasOptionalStores() {
+    return runs() && process.hasOptionalStores;
   }
 
   private void onReady(Process started, Throwable failure) {
@@ -97,6 +132,7 @@ final class Machine<S> {
       exit(started, failure);
     } else {
       started.serves = true;
+      started.readiness.ask();
       blank = false;
     }
   }
@@ -181,6 +217,52 @@ final class Machine<S> {
   /** Returns whether the process has found its cluster ready, and takes requests. */
   boolean serves() {
     return runs() && process.serves;
+  }
+
+  /** Returns whether the service routes requests to this machine. */
+  boolean takesTraffic() {
+    return serves() && process.readiness.isInService();
+  }
+
+  ReadinessProbe readiness() {
+    return process.readiness;
+  }
+
+  /** Returns whether the site's own service runs here, with its data and a working disk. */
+  boolean isIntact() {
+    return wanted
+        && runs()
+        && !blank
+        && !process.damaged
+        && program.application() == site.application;
+  }
+
+  void noteDiskError() {
+    if (runs()) {
+      process.damaged = true;
+    }
+  }
+
+  long uptimeNanos() {
+    return site.simulation.nowNanos() - process.startNanos;
+  }
+
+  /** The reason why the process has exited last; empty if it has not. */
+  String lastExit() {
+    return lastExit;
+  }
+
+  int openRequests() {
+    return runs() ? process.openRequests : 0;
+  }
+
+  /** Begins one request of the running program. */
+  CompletableFuture<Void> work(RandomGenerator random) {
+    Process working = process;
+    Application<S> application = program.application();
+    working.openRequests++;
+    return call(service -> application.work(service, random).thenRun(() -> {}))
+        .whenComplete((done, failure) -> working.openRequests--);
   }
 
   /** Asks the page {@code /ready}, as a probe does. */

@@ -4,7 +4,6 @@ import io.quorate.core.NodeId;
 import io.quorate.core.sim.SimDisk;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Function;
 import java.util.random.RandomGenerator;
 
 /** Lost disks, and nodes that start with the wrong files. */
@@ -12,17 +11,11 @@ final class Mishaps<S> {
   private final Site<S> site;
   private final Faults<S> faults;
   private final Operator<S> operator;
-  private final Function<Life, ? extends Application<S>> applications;
 
-  Mishaps(
-      Site<S> site,
-      Faults<S> faults,
-      Operator<S> operator,
-      Function<Life, ? extends Application<S>> applications) {
+  Mishaps(Site<S> site, Faults<S> faults, Operator<S> operator) {
     this.site = site;
     this.faults = faults;
     this.operator = operator;
-    this.applications = applications;
   }
 
   /** Destroys the disks of the founders, of a zone, or of a majority. */
@@ -40,6 +33,16 @@ final class Mishaps<S> {
         random.nextInt(3) == 0);
   }
 
+  /** Destroys one machine, if a majority stays. Returns whether it did. */
+  boolean deadMinority(RandomGenerator random) {
+    operator.treatment.cure();
+    if (site.members.size() < 3) {
+      return false;
+    }
+    destroy(Site.pick(site.living(), 1, random), true);
+    return true;
+  }
+
   private boolean isFounder(Machine<S> machine) {
     return site.program.founders().contains(machine.id);
   }
@@ -52,7 +55,7 @@ final class Mishaps<S> {
       victim.node.wipe();
       victim.blank = true;
       victim.dead |= forGood;
-      site.life.losses.diskDestroyed();
+      site.life.losses.diskDestroyed(site.disks());
     }
     if (site.living().stream().allMatch(machine -> machine.blank)) {
       // No disk is left that could tell the founders of their cluster.
@@ -90,7 +93,7 @@ final class Mishaps<S> {
     site.story.tell(victim + " starts from a copy of its disk that is " + millis + " ms old");
     faults.disturb();
     victim.node.replaceDisk(copy);
-    site.life.losses.diskDestroyed();
+    site.life.losses.diskDestroyed(site.disks());
   }
 
   /**
@@ -106,8 +109,7 @@ final class Mishaps<S> {
         .filter(other -> other != host)
         .limit(alone ? 0 : 2)
         .forEach(other -> founders.add(other.id));
-    Plan plan = new Plan(~site.plan.seed(), founders.size(), 0, 0, List.of());
-    try (Site<S> staging = new Site<>(plan, applications, founders)) {
+    try (Site<S> staging = site.second(~site.plan.seed(), founders)) {
       staging.found();
       for (int i = 0; i < 40; i++) {
         staging.request();
@@ -125,21 +127,29 @@ final class Mishaps<S> {
               + (alone
                   ? " runs a second cluster with the same names"
                   : " starts with the directory of another cluster"));
-      // The checks of this instance are not read: it only stands for the other cluster's process.
-      Application<S> guest = applications.apply(new Life(site.simulation, plan.seed(), 1));
-      host.program = new Machine.Program<>(guest, alone ? founders : site.program.founders());
+
+      host.program = new Machine.Program<>(guest(), alone ? founders : site.program.founders());
       host.node.replaceDisk(twin.node.disk());
       host.start();
       site.run(random.nextLong(3_000, 15_000));
       host.switchOff();
       twin.node.replaceDisk(host.node.disk());
-      site.story.tell(host + " gets its own directory back");
-      faults.disturb();
-      host.node.replaceDisk(own);
-      host.program = site.program;
-      host.start();
+      giveBack(host, own);
       checkUnchanged(staging);
     }
+  }
+
+  /** The application of another cluster. Its checks are not read. */
+  private Application<S> guest() {
+    return site.applications.apply(new Life(site.simulation, ~site.plan.seed(), 1));
+  }
+
+  private void giveBack(Machine<S> host, SimDisk own) {
+    site.story.tell(host + " gets its own directory back");
+    faults.disturb();
+    host.node.replaceDisk(own);
+    host.program = site.program;
+    host.start();
   }
 
   private void checkUnchanged(Site<S> staging) {

@@ -1,19 +1,24 @@
 package io.quorate.life;
 
 import io.quorate.cli.SimulatedCommandLine.Result;
+import io.quorate.consensus.coordination.NodeList;
 import io.quorate.core.NodeId;
+import io.quorate.core.callback.Failures;
 import io.quorate.core.sim.SimDisk;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 
 /** The operator's changes of the nodes. It repeats a command until the command succeeds. */
 final class NodeChanges<S> {
   private static final int USAGE = 2;
+  private static final Duration JAVA_TIMEOUT = Duration.ofMinutes(2);
 
   /** The words with which a command names a loss. */
   private static final Pattern LOSS = Pattern.compile("\\b(lost|loses?)\\b");
@@ -42,7 +47,12 @@ final class NodeChanges<S> {
 
   void replace(Machine<S> old) {
     Machine<S> fresh = site.newMachine();
-    insist("replace " + old + " " + fresh, Optional.of(old));
+    if (!changeInJava(
+        "replace " + old + " by " + fresh,
+        old,
+        list -> list.replace(old.id, fresh.id, JAVA_TIMEOUT))) {
+      insist("replace " + old + " " + fresh, Optional.of(old));
+    }
     site.members.add(fresh);
     destroy(old);
     site.story.count(Step.REPLACE.title());
@@ -54,7 +64,9 @@ final class NodeChanges<S> {
       add();
     }
     if (site.members.contains(old)) {
-      insist("remove " + old, Optional.of(old));
+      if (!changeInJava("remove " + old, old, list -> list.remove(old.id, JAVA_TIMEOUT))) {
+        insist("remove " + old, Optional.of(old));
+      }
       destroy(old);
       site.story.count(Step.REMOVE.title());
     }
@@ -80,6 +92,33 @@ final class NodeChanges<S> {
     }
   }
 
+  /** Tries some changes through {@link NodeList} instead of a command. Returns whether it did. */
+  private boolean changeInJava(
+      String change, Machine<S> old, Function<NodeList, CompletableFuture<Void>> call) {
+    Optional<Machine<S>> caller = site.serving().stream().filter(other -> other != old).findFirst();
+
+    if (caller.isEmpty()
+        || !faults.areAbsent()
+        || console.hasMistakeDue()
+        || site.simulation.random("changes").nextInt(3) > 0) {
+      return false;
+    }
+    site.leaving.add(old);
+    CompletableFuture<Void> done =
+        caller.get().call(service -> call.apply(caller.get().cluster().nodes()));
+    if (!site.within(2 * (int) JAVA_TIMEOUT.toSeconds(), done::isDone)) {
+      throw Check.PROGRESS.violated("NodeList: " + change + " outlasts its timeout");
+    }
+    site.story.tell(
+        "NodeList: "
+            + change
+            + " -> "
+            + done.handle((none, failure) -> failure == null ? "done" : Failures.reason(failure))
+                .join());
+    site.story.count("change in Java");
+    return !done.isCompletedExceptionally();
+  }
+
   private void destroy(Machine<S> old) {
     site.members.remove(old);
     site.leaving.remove(old);
@@ -98,9 +137,10 @@ final class NodeChanges<S> {
   private void insist(String command, Optional<Machine<S>> old) {
     old.ifPresent(site.leaving::add);
     for (int attempt = 1; ; attempt++) {
-      Result result = console.change(command + " --patience=" + 30 * attempt + "s --execute");
+      int seconds = faults.include(Step.LARGE_DATA) ? 300 : 30 * attempt;
+      Result result = console.change(command + " --patience=" + seconds + "s --execute");
       if (old.isPresent() && !old.get().dead && LOSS.matcher(result.text()).find()) {
-        site.life.losses.diskDestroyed();
+        site.life.losses.diskDestroyed(site.disks());
       }
       // An earlier attempt has gone on by itself, and the node is no longer listed.
       boolean gone =
@@ -110,7 +150,10 @@ final class NodeChanges<S> {
       } else if (attempt == 4) {
         throw Check.PROGRESS.violated("quorate " + command + " keeps failing: " + result.text());
       } else if (result.code() != Console.CANCELLED) {
-        if (site.life.losses.exceedTolerance()) {
+        site.openOptionalStores();
+        // Only a removal needs room on the nodes that stay, and it must say so.
+        boolean needsRoom = command.startsWith("remove") && result.text().contains("full");
+        if (site.life.losses.exceedTolerance() || needsRoom) {
           faults.endAll();
         } else {
           faults.endAll(Step.FULL_DISK);

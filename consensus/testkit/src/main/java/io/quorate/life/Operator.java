@@ -1,8 +1,8 @@
 package io.quorate.life;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.SplittableRandom;
-import java.util.function.Function;
 import java.util.random.RandomGenerator;
 
 /** Performs the steps of a plan. The operator uses only the real commands, and believes them. */
@@ -13,13 +13,19 @@ final class Operator<S> {
   final Treatment<S> treatment;
   final NodeChanges<S> changes;
   final Backups<S> backups;
+  final Restarts<S> restarts;
   private final Site<S> site;
   private final Faults<S> faults;
   private final Console<S> console;
-  private final Restarts<S> restarts;
   private final Mishaps<S> mishaps;
+  private final AimedFaults<S> aimed;
+  private final Conditions<S> conditions;
+  private final Availability<S> availability;
 
-  Operator(Site<S> site, Function<Life, ? extends Application<S>> applications) {
+  /** The machine with the last disk error, which leaves first; null if there is none. */
+  private Machine<S> suspect;
+
+  Operator(Site<S> site) {
     this.site = site;
     this.faults = new Faults<>(site);
     this.console = new Console<>(site);
@@ -27,7 +33,39 @@ final class Operator<S> {
     this.changes = new NodeChanges<>(site, faults, console, this);
     this.backups = new Backups<>(site, faults, console, this);
     this.restarts = new Restarts<>(site, faults, console, treatment);
-    this.mishaps = new Mishaps<>(site, faults, this, applications);
+    this.mishaps = new Mishaps<>(site, faults, this);
+    this.aimed = new AimedFaults<>(site, faults);
+    this.conditions = new Conditions<>(site, faults);
+    this.availability = new Availability<>(site, faults);
+  }
+
+  /** Starts the cluster and its load. */
+  void start() {
+    site.loaded = false;
+    site.found();
+    if (site.plan.has(Step.NEXT_DAY)) {
+      // A new job must have stored its beginning, or it would wait for the day after.
+      site.run(2_000);
+      if (site.callbacks.includeDailyJobs()) {
+        site.story.tell("the wall clocks advance by a day");
+        site.story.count(Step.NEXT_DAY.title());
+        site.advanceWallClocks(Duration.ofDays(1));
+      }
+    }
+    site.loaded = true;
+    if (site.plan.options().availabilityChecked()) {
+      availability.start();
+    }
+    site.simulation.every(Duration.ofSeconds(1), this::noteReplication);
+    site.run(3_000);
+  }
+
+  /** A forced recovery excuses no write that a calm cluster has had time to replicate. */
+  private void noteReplication() {
+    long sinceNanos = site.simulation.nowNanos() - 3_000_000_000L;
+    if (faults.areAbsent() && faults.areSteadySince(sinceNanos) && !site.isOverloaded()) {
+      site.life.losses.replicated(sinceNanos);
+    }
   }
 
   void perform(Plan.Move move) {
@@ -53,23 +91,42 @@ final class Operator<S> {
       case SECOND_CLUSTER, FOREIGN_DIRECTORY ->
           mishaps.foreignNode(step == Step.SECOND_CLUSTER, random);
       case OLD_DIRECTORY -> mishaps.oldDirectory(random);
-      case NEW_DISKS -> {
-        return restarts.replaceDisks();
-      }
+      case FAILED_SYNC -> suspect = conditions.failSync(random);
       default -> {
-        begin(step, random);
-        return false;
+        return attempt(step, random);
       }
     }
     return true;
+  }
+
+  /** As {@link #perform(Step, RandomGenerator)}, for steps that do not apply to every cluster. */
+  private boolean attempt(Step step, RandomGenerator random) {
+    return switch (step) {
+      case NEW_DISKS -> restarts.replaceDisks();
+      case PAUSED_HOLDER -> aimed.pauseHolder(random);
+      case CRASH_AT_WORK -> aimed.crashAtWork(random);
+      case DEAD_MINORITY -> mishaps.deadMinority(random);
+      case LARGE_DATA -> conditions.largeData(random);
+      case FILLED_DISKS -> conditions.fillDisks(random);
+      case UNOPENED_STORES -> restarts.omitStores(random);
+      case NEXT_DAY -> false; // Performed by start.
+      default -> {
+        begin(step, random);
+        yield false;
+      }
+    };
+  }
+
+  private Machine<S> nextToLeave(RandomGenerator random) {
+    return site.members.contains(suspect) ? suspect : Site.pick(site.members, random);
   }
 
   /** Performs a step that is counted when it takes effect. */
   private void begin(Step step, RandomGenerator random) {
     switch (step) {
       case ADD -> changes.add();
-      case REPLACE -> changes.replace(Site.pick(site.members, random));
-      case REMOVE -> changes.remove(Site.pick(site.members, random));
+      case REPLACE -> changes.replace(nextToLeave(random));
+      case REMOVE -> changes.remove(nextToLeave(random));
       case BACKUP -> backups.backUp();
       case RESTORE -> backups.restore(random);
       case REPEATED_COMMAND, CANCELLED_COMMAND -> {
@@ -85,8 +142,13 @@ final class Operator<S> {
 
   /** Lets the faults run their course, and cures the cluster. */
   void finish() {
-    site.within(10, faults::areOver);
+    site.within(20, () -> !faults.arePassing());
+    if (site.story.occurrences().containsKey(Step.NEXT_DAY.title())) {
+      // A daily job reads the clock every 30 s.
+      site.within(40, () -> site.simulation.nowNanos() > 40_000_000_000L);
+    }
     treatment.cure();
     changes.checkList();
+    availability.requireAnswers();
   }
 }

@@ -53,6 +53,18 @@ final class Restarts<S> {
       }
     }
     site.members.forEach(member -> site.life.versions.put(member.id, site.version));
+    site.settledVersion = site.version;
+  }
+
+  /** Rolls out a version without the optional stores. Returns whether the service has any. */
+  boolean omitStores(RandomGenerator random) {
+    if (site.members.stream().noneMatch(Machine::hasOptionalStores)) {
+      return false;
+    }
+    site.story.tell("the next version leaves its optional stores closed");
+    site.omitsStores = true;
+    roll(false, random);
+    return true;
   }
 
   private boolean mayStop(Machine<S> machine) {
@@ -87,8 +99,7 @@ final class Restarts<S> {
     if (!isReadyWithin(machine, 20)) {
       faults.endAll();
       treatment.stabilize();
-      // A dead member is a fault too, and a new store may wait for it.
-      treatment.retireDead();
+
       if (!isReadyWithin(machine, 120)) {
         throw Check.PROGRESS.violated(
             machine + " is not ready two minutes after the faults have ended");
@@ -121,7 +132,7 @@ final class Restarts<S> {
       site.story.tell("all nodes are ready, so the operator gives " + machine + " an empty disk");
       machine.stop();
       machine.node.wipe();
-      site.life.losses.soleCopiesLost();
+      site.life.losses.soleCopiesLost(site.disks());
       List<Machine<S>> others = site.members.stream().filter(other -> other != machine).toList();
       requireService(others, beganNanos, "all nodes were ready before " + machine + " stopped");
       machine.start();

@@ -4,6 +4,8 @@ import io.quorate.core.NodeId;
 import io.quorate.core.OperationException;
 import io.quorate.core.RefusedException;
 import io.quorate.core.callback.Failures;
+import io.quorate.core.sim.SimDisk;
+import io.quorate.core.sim.SimNode;
 import io.quorate.core.sim.Simulation;
 import io.quorate.core.sim.SimulationOptions;
 import io.quorate.core.storage.StorageException;
@@ -21,17 +23,18 @@ import java.util.stream.IntStream;
 
 /** The machines of one simulation, the load on them, and the members that the operator knows. */
 final class Site<S> implements AutoCloseable {
-  private static final Duration REQUEST_INTERVAL = Duration.ofMillis(300);
   private static final int PROBE_SECONDS = 8;
 
   /** Far more than any life takes; ends a loop that takes no time. */
-  private static final long MAX_EVENTS = 5_000_000;
+  private static final long MAX_EVENTS = 20_000_000;
 
   final Plan plan;
   final Simulation simulation;
   final Story story;
   final Life life;
   final Application<S> application;
+  final Callbacks<S> callbacks;
+  final Function<Life, ? extends Application<S>> applications;
 
   /** All machines that have ever existed. */
   final List<Machine<S>> machines = new ArrayList<>();
@@ -47,6 +50,15 @@ final class Site<S> implements AutoCloseable {
 
   /** The version of new machines. */
   int version;
+
+  /** The newest version whose rolling update has ended. */
+  int settledVersion;
+
+  /** True while new processes leave their optional stores closed. */
+  boolean omitsStores;
+
+  /** The time by which all wall clocks have been advanced. */
+  private Duration wallOffset = Duration.ZERO;
 
   /** False while the application's clients are stopped. */
   boolean loaded = true;
@@ -64,6 +76,8 @@ final class Site<S> implements AutoCloseable {
     this.story = new Story(simulation);
     this.life = new Life(simulation, plan.seed(), founders.size());
     life.occurred = story::count;
+    this.callbacks = new Callbacks<>(life, story);
+    this.applications = applications;
     this.application = applications.apply(life);
     this.program = new Machine.Program<>(application, founders);
     this.requests = simulation.random("requests");
@@ -77,7 +91,27 @@ final class Site<S> implements AutoCloseable {
     founders.forEach(id -> members.add(machine(id)));
     simulation.check(this::throwViolation);
     simulation.every(Duration.ofMillis(500), () -> machines.forEach(Machine::supervise));
-    simulation.every(REQUEST_INTERVAL, this::request);
+    simulation.every(
+        ReadinessProbe.PERIOD,
+        () -> machines.stream().filter(Machine::runs).forEach(each -> each.readiness().ask()));
+    simulation.every(plan.options().requestInterval(), () -> request(share()));
+  }
+
+  /** A cluster in a simulation of its own, which begins on the same day as this one. */
+  Site<S> second(long seed, List<NodeId> founders) {
+    Site<S> second = new Site<>(plan.quiet(seed, founders.size()), applications, founders);
+    second.advanceWallClocks(wallOffset);
+    return second;
+  }
+
+  void advanceWallClocks(Duration jump) {
+    wallOffset = wallOffset.plus(jump);
+    simulation.nodes().forEach(node -> node.clock().jumpWall(jump));
+  }
+
+  /** Sets the wall clock of a new node. */
+  void synchronize(SimNode<?> node) {
+    node.clock().jumpWall(wallOffset);
   }
 
   static List<NodeId> names(int count) {
@@ -96,8 +130,10 @@ final class Site<S> implements AutoCloseable {
       simulation.network().zone(zone, id);
     }
     life.versions.put(id, version);
-    machines.add(new Machine<>(this, id, zone, program));
-    return machines.get(machines.size() - 1);
+    Machine<S> machine = new Machine<>(this, id, zone, program);
+    synchronize(machine.node);
+    machines.add(machine);
+    return machine;
   }
 
   /** Starts a machine that is not a member yet. */
@@ -111,7 +147,13 @@ final class Site<S> implements AutoCloseable {
   void found() {
     members.forEach(Machine::start);
     if (!within(120, () -> members.stream().allMatch(Machine::serves))) {
-      throw Check.PROGRESS.violated("the founders are not ready after 120 s");
+      throw Check.PROGRESS.violated(
+          "the founders are not ready after 120 s"
+              + members.stream()
+                  .filter(member -> !member.lastExit().isEmpty())
+                  .findFirst()
+                  .map(member -> "; " + member + " exits: " + member.lastExit())
+                  .orElse(""));
     }
   }
 
@@ -134,27 +176,66 @@ final class Site<S> implements AutoCloseable {
         .orElseThrow(() -> Check.HONESTY.violated("a command names the unknown node " + name));
   }
 
-  /** Sends one request to any node that takes requests. */
+  /** The disks of the members that stay. */
+  List<SimDisk> disks() {
+    return living().stream()
+        .filter(member -> !leaving.contains(member))
+        .map(member -> member.node.disk())
+        .toList();
+  }
+
+  /** Lets all nodes open their optional stores, and returns whether these were closed. */
+  boolean openOptionalStores() {
+    if (!omitsStores) {
+      return false;
+    }
+    story.tell("the operator lets the service open all its stores");
+    omitsStores = false;
+    machines.forEach(Machine::openOptional);
+    run(2_000);
+    return true;
+  }
+
+  /** The number of requests that one node may have open. */
+  private int share() {
+    return Math.max(1, plan.options().openRequests() / members.size());
+  }
+
+  /** Returns whether requests of a burst are still waiting. */
+  boolean isOverloaded() {
+    return members.stream()
+        .anyMatch(member -> member.openRequests() > plan.options().openRequests());
+  }
+
+  /** Sends one request to any node that takes traffic, however busy it is. */
   void request() {
-    List<Machine<S>> serving = serving();
-    if (!serving.isEmpty()) {
-      request(pick(serving, requests));
+    request(Integer.MAX_VALUE);
+  }
+
+  private void request(int limit) {
+    List<Machine<S>> free =
+        serving().stream()
+            .filter(each -> each.takesTraffic() && each.openRequests() < limit)
+            .toList();
+    if (!free.isEmpty()) {
+      request(pick(free, requests));
     }
   }
 
   void request(Machine<S> machine) {
-    if (loaded && machine.serves() && machine.program.application() == application) {
+    if (loaded && machine.takesTraffic() && machine.program.application() == application) {
       machine
-          .call(service -> application.work(service, requests).thenRun(() -> {}))
-          .whenComplete(
-              (done, failure) -> {
-                Throwable cause = Failures.cause(failure);
-                if (cause != null
-                    && !(cause instanceof OperationException
-                        || cause instanceof StorageException)) {
-                  life.fail(Violation.of(failure, Check.PROGRESS));
-                }
-              });
+          .work(requests)
+          .whenComplete((done, failure) -> answered(machine, Failures.cause(failure)));
+    }
+  }
+
+  private void answered(Machine<S> machine, Throwable failure) {
+    story.count(failure == null ? Coverage.SUCCEEDED : Coverage.FAILED);
+    if (failure == null) {
+      callbacks.reached(Callbacks.Moment.ANSWER, machine);
+    } else if (!(failure instanceof OperationException || failure instanceof StorageException)) {
+      life.fail(Violation.of(failure, Check.PROGRESS));
     }
   }
 
@@ -204,7 +285,12 @@ final class Site<S> implements AutoCloseable {
 
   /** Runs the application's check on all members. */
   void checkData() {
-    failure(members, 120, application::check)
+    check(members, application::check);
+  }
+
+  /** Repeats {@code check} on each of {@code nodes} for up to two minutes. */
+  void check(List<Machine<S>> nodes, Function<S, CompletableFuture<?>> check) {
+    failure(nodes, 120, check)
         .ifPresent(
             failure -> {
               boolean silent = failure.getValue() instanceof OperationException;

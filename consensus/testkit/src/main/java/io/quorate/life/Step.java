@@ -42,13 +42,43 @@ public enum Step {
   /** A member starts from an earlier copy of its directory, or a removed node returns. */
   OLD_DIRECTORY(1),
   REPEATED_COMMAND(1),
-  CANCELLED_COMMAND(1);
+  CANCELLED_COMMAND(1),
+
+  // Faults that are aimed at the application's work.
+  /** A node is paused for longer than its lease, just after it has acquired a lock. */
+  PAUSED_HOLDER(0, 25),
+  /** Nodes are killed just after they have received a message or answered a request. */
+  CRASH_AT_WORK(0, 30),
+  /** The wall clocks advance by a day before the first request, so that daily jobs are due. */
+  NEXT_DAY(0, 40),
+
+  // Conditions that last through the next operation.
+  /** One sync fails on a node that has been cut off, and so has writes that others lack. */
+  FAILED_SYNC(0, 10),
+  /** One of at least three machines is gone for good. */
+  DEAD_MINORITY(0, 15),
+  /**
+   * The data {@linkplain Application#grow grows} and the links are slow, so operations take long.
+   */
+  LARGE_DATA(0, 15),
+  /** The data {@linkplain Application#grow grows} until the disks are full. */
+  FILLED_DISKS(0, 10),
+  /** The nodes restart without their {@linkplain Application#openOptional optional stores}. */
+  UNOPENED_STORES(0, 15);
 
   /** The relative frequency. */
   final int weight;
 
+  /** The share of lives that have this step in addition to those drawn by weight. */
+  final int percent;
+
   Step(int weight) {
+    this(weight, 0);
+  }
+
+  Step(int weight, int percent) {
     this.weight = weight;
+    this.percent = percent;
   }
 
   String title() {

@@ -35,7 +35,11 @@ final class Story {
   }
 
   void count(String kind) {
-    occurrences.merge(kind, 1, Integer::sum);
+    count(kind, 1);
+  }
+
+  void count(String kind, int times) {
+    occurrences.merge(kind, times, Integer::sum);
   }
 
   SortedMap<String, Integer> occurrences() {

@@ -40,7 +40,9 @@ final class Treatment<S> {
           site.outage(
               site.members.stream().filter(member -> !site.leaving.contains(member)).toList(), 30);
       // The survey takes three seconds, and a node needs as long to notice a silent peer.
-      if (outage.isPresent() && faults.areSteadySince(beganNanos - 5_000_000_000L)) {
+      if (outage.isPresent()
+          && diagnosis.result().code() == 0
+          && faults.areSteadySince(beganNanos - 5_000_000_000L)) {
         throw Check.HONESTY.violated("doctor found no problem, but for 30 s " + outage.get());
       } else if (outage.isEmpty() && faults.areOver() && faults.areSteadySince(beganNanos)) {
         site.life.losses.healthy(beganNanos, site.members.size());
@@ -52,6 +54,7 @@ final class Treatment<S> {
 
   /** Ends all faults, and follows {@code doctor} until the cluster is healthy. */
   void cure() {
+    site.openOptionalStores();
     faults.endAll();
     follow(true);
   }
@@ -59,15 +62,6 @@ final class Treatment<S> {
   /** Follows {@code doctor} until a majority works again, so that the nodes can be changed. */
   void stabilize() {
     follow(false);
-  }
-
-  /** Takes the members that are gone for good out of the cluster. */
-  void retireDead() {
-    for (Machine<S> member : List.copyOf(site.members)) {
-      if (member.dead && site.members.contains(member)) {
-        operator.changes.retire(member);
-      }
-    }
   }
 
   private void follow(boolean fully) {

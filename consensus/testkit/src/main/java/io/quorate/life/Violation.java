@@ -1,7 +1,9 @@
 package io.quorate.life;
 
 import io.quorate.core.callback.Failures;
+import java.util.List;
 import java.util.Locale;
+import java.util.stream.Stream;
 
 /** A broken promise. */
 final class Violation extends AssertionError {
@@ -10,6 +12,15 @@ final class Violation extends AssertionError {
   Violation(Check check, String what) {
     super(check.name().toLowerCase(Locale.ROOT) + ": " + what);
     this.check = check;
+  }
+
+  /** The first frames of {@code stack} outside the JDK and the library's futures. */
+  static List<StackTraceElement> place(StackTraceElement[] stack) {
+    return Stream.of(stack)
+        .filter(frame -> frame.getModuleName() == null)
+        .filter(frame -> !frame.getClassName().startsWith(Failures.class.getPackageName()))
+        .limit(3)
+        .toList();
   }
 
   /** The violation among the causes of {@code failure}, or a new one of {@code otherwise}. */

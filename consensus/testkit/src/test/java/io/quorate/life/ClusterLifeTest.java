@@ -10,9 +10,13 @@ import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.SaveProgress;
 import io.quorate.replication.checkpoint.ShardSource;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -20,28 +24,45 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Lives of the library's own service, and controls for the simulation itself. */
 class ClusterLifeTest {
-  private final ClusterLife<Shop> lives = ClusterLife.of(ShopApplication::new);
+  /** The number of lives that CI runs. */
+  static final int SEEDS = 20;
 
-  private static Plan plan(int founders, Step... steps) {
+  private final ClusterLife<Shop> lives = ShopApplication.lives();
+
+  static Plan plan(int founders, Step... steps) {
     return new Plan(
-        2, founders, 0, 0, Stream.of(steps).map(step -> new Plan.Move(step, 1)).toList());
+        2,
+        founders,
+        0,
+        0,
+        Stream.of(steps).map(step -> new Plan.Move(step, 1)).toList(),
+        LifeOptions.defaults());
   }
 
   @Test
-  void a_few_lives_keep_all_promises() {
-    assertThat(lives.check(1, 3)).isNotEmpty();
+  void a_life_keeps_all_promises() {
+    assertThat(lives.check(1, 1)).isNotEmpty();
   }
 
   /** In this life, one replica of the new store shares no keys with the dead node. */
   @Test
+  @Tag("slow")
   void a_dead_node_is_removed_from_a_store_that_was_added_after_its_death() {
-    assertThat(lives.run(134_137_157_542_992L).violated()).isEmpty();
+    Set<Step> drawn = EnumSet.range(Step.CRASH, Step.CANCELLED_COMMAND);
+    assertThat(
+            Lives.verdict(
+                lives.with(LifeOptions.defaults().withSteps(drawn)).run(134_137_157_542_992L)))
+        .isEmpty();
   }
 
   @Test
+  @Tag("slow")
   void a_life_replays_from_its_plan() {
     Plan plan = plan(3, Step.PARTITION, Step.BACKUP, Step.REPLACE);
     ClusterLife.Outcome first = lives.run(plan);
@@ -54,7 +75,7 @@ class ClusterLifeTest {
     Map<Step, Long> counts =
         LongStream.range(0, 2_000)
             .boxed()
-            .flatMap(seed -> Plan.of(seed).moves().stream())
+            .flatMap(seed -> Plan.of(seed, LifeOptions.defaults()).moves().stream())
             .collect(Collectors.groupingBy(Plan.Move::step, Collectors.counting()));
     assertThat(counts)
         .containsOnlyKeys(Step.values())
@@ -145,18 +166,48 @@ class ClusterLifeTest {
     assertThat(leaking.run(plan(1)).violated()).contains(Check.REST);
   }
 
-  /** {@code -Dlife.first} is the first seed, and {@code -Dlife.seconds} the time for the search. */
+  /** {@code -Dlife.first} is the first seed, and {@code -Dlife.seeds} their number. */
   @Test
   @Tag("campaign")
-  void further_lives_keep_all_promises() {
-    long endNanos = System.nanoTime() + Long.getLong("life.seconds", 60) * 1_000_000_000L;
-    long first = Long.getLong("life.first", 100);
-    long seed = first;
-    do {
-      lives.check(seed++, 1);
-    } while (System.nanoTime() - endNanos < 0);
-    System.out.println(
-        "the lives of the seeds " + first + " to " + (seed - 1) + " kept all promises");
+  @Timeout(value = 2, unit = TimeUnit.HOURS)
+  void further_lives_keep_all_promises_and_are_demanding() {
+    List<Map<String, Integer>> batch = new ArrayList<>();
+    long first = Long.getLong("life.first", 1);
+    for (long seed = first; seed < first + Integer.getInteger("life.seeds", SEEDS); seed++) {
+      batch.add(passed(lives.run(seed)));
+    }
+    for (String store : List.of("settings", "accounts", "profiles", "clicks")) {
+      int[] writes =
+          batch.stream()
+              .mapToInt(life -> life.getOrDefault("writes to " + store, 0))
+              .sorted()
+              .toArray();
+      assertThat(writes[writes.length / 2])
+          .as("median writes to %s", store)
+          .isGreaterThanOrEqualTo(500);
+    }
+    batch.removeIf(life -> life.containsKey("restore") || life.containsKey("new cluster"));
+    assertThat(sum(batch, "excused writes to settings"))
+        .as("excused strong writes")
+        .isLessThanOrEqualTo(sum(batch, "writes to settings") / 20);
+  }
+
+  private static int sum(List<Map<String, Integer>> batch, String kind) {
+    return batch.stream().mapToInt(life -> life.getOrDefault(kind, 0)).sum();
+  }
+
+  private static Map<String, Integer> passed(ClusterLife.Outcome outcome) {
+    assertThat(outcome.violated())
+        .as("%s", String.join("\n", Story.abridge(outcome.story())))
+        .isEmpty();
+    return outcome.occurrences();
+  }
+
+  @ParameterizedTest
+  @Tag("campaign")
+  @CsvSource({"shop, 1", "counter, 14", "payments, 14", "report, 14"})
+  void a_seed_that_once_failed_passes(String service, long seed) {
+    passed(Lives.of(service).run(seed));
   }
 
   @Test
@@ -224,9 +275,8 @@ class ClusterLifeTest {
   @Test
   void the_operator_begins_a_new_cluster_if_the_last_disks_are_lost_before_the_first_is_refilled() {
     try (Site<Shop> site = founded(3)) {
-      Operator<Shop> operator = new Operator<>(site, ShopApplication::new);
-      Mishaps<Shop> mishaps =
-          new Mishaps<>(site, new Faults<>(site), operator, ShopApplication::new);
+      Operator<Shop> operator = new Operator<>(site);
+      Mishaps<Shop> mishaps = new Mishaps<>(site, new Faults<>(site), operator);
       site.run(5_000);
       mishaps.destroy(site.members.subList(0, 1), false);
       mishaps.destroy(site.members.subList(1, 3), false);

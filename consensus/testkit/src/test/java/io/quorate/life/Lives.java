@@ -5,16 +5,33 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * Runs many lives of the shop, and prints each failure and the table of occurrences. Arguments:
- * {@code FIRST_SEED COUNT [SECONDS]}, or {@code explain SEED}, or {@code story SEED} for all
- * events.
+ * Runs many lives, and prints each failure and the table of occurrences. Arguments: {@code
+ * FIRST_SEED COUNT [SECONDS]}, or {@code explain SEED}, or {@code story SEED} for all events. The
+ * property {@code service} is {@code shop}, {@code counter}, {@code payments} or {@code report}.
  */
 public final class Lives {
   private Lives() {}
 
+  /** The line that names the violation; empty if there is none. */
+  static String verdict(ClusterLife.Outcome outcome) {
+    return outcome.violated().isEmpty() ? "" : outcome.story().get(outcome.story().size() - 1);
+  }
+
+  static ClusterLife<?> of(String service) {
+    return switch (service) {
+      case "shop" -> ShopApplication.lives();
+      case "counter" -> CounterService.lives(true);
+      case "payments" -> PaymentService.lives(PaymentService.Bug.NONE);
+      case "report" -> ReportService.lives(true);
+      default ->
+          throw new IllegalArgumentException(
+              "service must be shop, counter, payments or report, was " + service);
+    };
+  }
+
   /** Exits with 1 if a life fails. */
   public static void main(String[] arguments) {
-    ClusterLife<Shop> lives = ClusterLife.of(ShopApplication::new);
+    ClusterLife<?> lives = of(System.getProperty("service", "shop"));
     if (List.of("explain", "story").contains(arguments[0])) {
       for (String word : List.of(arguments).subList(1, arguments.length)) {
         long seed = Long.parseLong(word);
@@ -40,8 +57,8 @@ public final class Lives {
       }
       if (outcome.violated().isPresent()) {
         failed++;
-        System.out.println(
-            "seed " + outcome.seed() + outcome.story().get(outcome.story().size() - 1));
+        outcome.story().forEach(System.err::println);
+        System.out.println("seed " + outcome.seed() + verdict(outcome));
       }
     }
     occurrences.forEach((kind, times) -> System.out.printf("| %s | %d |%n", kind, times));

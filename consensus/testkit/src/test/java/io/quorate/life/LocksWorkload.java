@@ -2,6 +2,7 @@ package io.quorate.life;
 
 import io.quorate.consensus.election.DistributedLock;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.core.sim.SimNode;
 import java.time.Duration;
 import java.time.LocalTime;
@@ -14,6 +15,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.random.RandomGenerator;
 
 /** Holds locks, writes under one of them in a shutdown hook, and runs daily jobs. */
 final class LocksWorkload {
@@ -48,6 +50,17 @@ final class LocksWorkload {
     Manager manager = new Manager(shop, manage);
     shop.cluster.environment().onClose(manager::onClose);
     shop.cluster.ready().thenRun(manager::compete);
+    if (life.seed() % 4 == 0) {
+      shop.cluster
+          .coordination()
+          .daily(
+              "failing",
+              START.plusSeconds(15),
+              ZoneOffset.UTC,
+              run -> {
+                throw new IllegalStateException("this job always fails");
+              });
+    }
     for (int second : JOB_SECONDS) {
       shop.cluster
           .coordination()
@@ -119,8 +132,20 @@ final class LocksWorkload {
       if (!held.isHeld()) {
         life.fail(Check.WORK, "the shutdown hook of " + node + " ran after its lock was released");
       }
-      return shop.settings
-          .put("last-words", "")
+      RandomGenerator random = life.simulation().random("hooks");
+      long millis = random.nextBoolean() ? 0 : random.nextLong(28_000);
+      CompletableFuture<Void> worked = new CompletableFuture<>();
+      Retry.later(shop.cluster.environment(), millis, () -> worked.complete(null));
+      shop.cluster
+          .environment()
+          .ended()
+          .thenRun(
+              () ->
+                  worked.completeExceptionally(
+                      new RefusedException(
+                          "the node has closed before a hook of " + millis + " ms ended")));
+      return worked
+          .thenCompose(done -> shop.settings.put("last-words", ""))
           .whenComplete(
               (version, failure) -> {
                 if (life.isCalmSince(heldNanos) && (failure != null || !held.isHeld())) {

@@ -28,6 +28,7 @@ import java.util.random.RandomGenerator;
 /** Publishes and releases versions of a model that answers with the content of its file. */
 final class ModelsWorkload {
   private static final String MODEL = "ranker";
+  private static final String BROKEN = "broken";
   private static final ReleaseOptions QUICK =
       ReleaseOptions.defaults()
           .withSteps(50)
@@ -50,15 +51,36 @@ final class ModelsWorkload {
   private static Model<String, String> load(ModelFiles files) throws IOException {
     try (InputStream in = files.open(files.names().get(0))) {
       String content = new String(in.readAllBytes(), StandardCharsets.UTF_8);
+      if (content.equals(BROKEN)) {
+        throw new IOException("the file is no model");
+      }
       return inputs -> Collections.nCopies(inputs.size(), content);
     }
   }
 
   CompletableFuture<?> work(Shop shop, RandomGenerator random) {
+    if (random.nextInt(20) == 0) {
+      return releaseBroken(shop.models.orElseThrow(), BROKEN + random.nextInt(1_000_000_000));
+    }
     return random.nextInt(4) == 0
         ? releases.write(
             Durability.TWO_DISKS, version -> release(shop.models.orElseThrow(), version))
         : answer(shop, "user " + random.nextInt(100));
+  }
+
+  private CompletableFuture<?> releaseBroken(ModelRegistry<String, String> models, String version) {
+    return models
+        .publish(MODEL, version, Map.of("model.bin", ShardSource.of(Codec.STRING.encode(BROKEN))))
+        .thenCompose(published -> models.release(MODEL, version, QUICK))
+        .handle(
+            (done, failure) -> {
+              if (failure == null) {
+                throw Check.HONESTY.violated(
+                    "version " + version + " cannot be loaded, but was released");
+              }
+              life.occurred.accept("failed release of a bad model", 1);
+              return null;
+            });
   }
 
   private CompletableFuture<?> release(ModelRegistry<String, String> models, String version) {
@@ -74,7 +96,7 @@ final class ModelsWorkload {
               } else if (failure != null) {
                 throw new CompletionException(Failures.cause(failure));
               }
-              life.occurred.accept("release of a model");
+              life.occurred.accept("release of a model", 1);
               return null;
             });
   }

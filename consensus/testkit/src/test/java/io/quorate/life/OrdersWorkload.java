@@ -16,6 +16,7 @@ import io.quorate.core.pubsub.TopicOptions;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import java.util.random.RandomGenerator;
 
 /**
@@ -23,7 +24,7 @@ import java.util.random.RandomGenerator;
  * and a reader that stores its own position. A second topic keeps only its last few messages.
  */
 final class OrdersWorkload {
-  private static final TopicOptions ORDERS =
+  static final TopicOptions ORDERS =
       TopicOptions.of(TopicKind.DURABLE)
           .withPartitions(1)
           .withRedelivery(Redelivery.defaults().withMaxDeliveries(Integer.MAX_VALUE));
@@ -46,6 +47,17 @@ final class OrdersWorkload {
 
   /** Creates the topics, and joins the group. */
   void open(Shop shop) {
+    Retry.until(shop.cluster.environment(), () -> shop.cluster.topics().create("events", EVENTS));
+    consume(
+        shop, "orders", ORDERS, order -> shop.booked.put(order.message().text(), orders.value()));
+  }
+
+  /** Creates a topic, and acknowledges each message once {@code handler} has succeeded. */
+  static void consume(
+      Shop shop,
+      String topic,
+      TopicOptions options,
+      Function<Delivery, CompletableFuture<?>> handler) {
     MessageBus bus = shop.cluster.topics();
     SubscribeOptions tills =
         SubscribeOptions.group("tills").withStart(StartPosition.EARLIEST).acknowledgedByHand();
@@ -53,8 +65,8 @@ final class OrdersWorkload {
         new Subscriber() {
           @Override
           public void onDelivery(Delivery order) {
-            shop.booked
-                .put(order.message().text(), orders.value())
+            handler
+                .apply(order)
                 .handle(
                     (version, failure) ->
                         failure == null ? order.ack() : order.nack(Duration.ofSeconds(1)));
@@ -62,15 +74,13 @@ final class OrdersWorkload {
 
           @Override
           public void onClosed(String reason) {
-            Retry.later(shop.cluster.environment(), 1_000, () -> open(shop));
+            Retry.later(
+                shop.cluster.environment(), 1_000, () -> consume(shop, topic, options, handler));
           }
         };
     Retry.until(
         shop.cluster.environment(),
-        () ->
-            bus.create("events", EVENTS)
-                .thenCompose(done -> bus.create("orders", ORDERS))
-                .thenCompose(done -> bus.subscribe("orders", tills, booking)));
+        () -> bus.create(topic, options).thenCompose(done -> bus.subscribe(topic, tills, booking)));
   }
 
   /** Reads the orders behind the stored position until {@code end}, or until a write fails. */

@@ -11,15 +11,17 @@ import io.quorate.replication.crdt.GCounter;
 import io.quorate.replication.eventual.EventualStore;
 import io.quorate.replication.eventual.MergingStore;
 import io.quorate.replication.quorum.QuorumStore;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
+import java.util.SortedMap;
+import java.util.TreeMap;
 
 /** The components of one process, opened as a user opens them. */
 final class Shop {
+  /** The store that some versions leave closed. */
+  static final String OPTIONAL = "invoices";
+
   final Cluster cluster;
+  final CounterService counter;
   final ConsistentStore<String, String> settings;
   final ConsistentStore<String, String> booked;
   final ShardedStore<String, String> accounts;
@@ -31,11 +33,14 @@ final class Shop {
   /** Present in one of four lives. */
   final Optional<ModelRegistry<String, String>> models;
 
-  /** The stores that updates have added, each as a write. */
-  final List<Function<String, CompletableFuture<?>>> added = new ArrayList<>();
+  /** The stores that not every version opens, by name. */
+  final SortedMap<String, ShardedStore<String, String>> furtherSharded = new TreeMap<>();
+
+  final SortedMap<String, QuorumStore<String, String>> furtherQuorum = new TreeMap<>();
 
   Shop(Cluster cluster, long seed, int version) {
     this.cluster = cluster;
+    this.counter = CounterService.open(cluster, true);
     this.settings = cluster.store("settings", Codec.STRING, Codec.STRING);
     this.booked = cluster.store("booked", Codec.STRING, Codec.STRING);
     this.accounts = sharded("accounts");
@@ -47,16 +52,16 @@ final class Shop {
     this.checkpoints = CheckpointStore.open(cluster, "ranker");
     this.models = seed % 4 == 2 ? Optional.of(ModelsWorkload.open(cluster)) : Optional.empty();
     for (int update = 1; update <= version; update++) {
-      String name = "added" + update;
       if ((seed / 2 + update) % 2 == 0) {
-        ShardedStore<String, String> store = sharded(name);
-        added.add(key -> store.put(key, key));
+        furtherSharded.put("added" + update, sharded("added" + update));
       } else {
-        QuorumStore<String, String> store =
-            QuorumStore.open(cluster, name, Codec.STRING, Codec.STRING);
-        added.add(key -> store.put(key, key));
+        openQuorum("added" + update);
       }
     }
+  }
+
+  void openQuorum(String name) {
+    furtherQuorum.put(name, QuorumStore.open(cluster, name, Codec.STRING, Codec.STRING));
   }
 
   private ShardedStore<String, String> sharded(String name) {

@@ -1,13 +1,18 @@
 package io.quorate.life;
 
 import io.quorate.consensus.cluster.Cluster;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
 
 /** The library's own service: it uses every component, and records what was acknowledged. */
 final class ShopApplication implements Application<Shop> {
+  static final LifeOptions OPTIONS =
+      LifeOptions.defaults().withLoad(Duration.ofMillis(200), 30).withAvailabilityCheck();
+
   private final Life life;
+
   private final StoresWorkload stores;
   private final OrdersWorkload orders;
   private final LocksWorkload locks;
@@ -15,6 +20,10 @@ final class ShopApplication implements Application<Shop> {
 
   /** Present in one of four lives. */
   private final Optional<TrainingWorkload> training;
+
+  static ClusterLife<Shop> lives() {
+    return ClusterLife.of(ShopApplication::new).with(OPTIONS);
+  }
 
   ShopApplication(Life life) {
     this.life = life;
@@ -32,6 +41,24 @@ final class ShopApplication implements Application<Shop> {
     cluster.ready().thenRun(() -> orders.open(shop));
     training.ifPresent(job -> job.open(cluster));
     return shop;
+  }
+
+  @Override
+  public boolean openOptional(Shop shop) {
+    shop.openQuorum(Shop.OPTIONAL);
+    return true;
+  }
+
+  @Override
+  public CompletableFuture<Integer> grow(Shop shop, RandomGenerator random) {
+    return stores.grow(shop, random);
+  }
+
+  @Override
+  public CompletableFuture<?> checkRestored(Shop restored, long backupNanos) {
+    return CompletableFuture.allOf(
+        stores.checkRestored(restored, backupNanos),
+        restored.models.isPresent() ? models.probe(restored) : CompletableFuture.allOf());
   }
 
   @Override

@@ -1,6 +1,8 @@
 package io.quorate.life;
 
 import io.quorate.consensus.raft.Read;
+import io.quorate.consensus.sharded.ShardTransaction;
+import io.quorate.consensus.sharded.ShardedStore;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.SaveProgress;
@@ -11,10 +13,15 @@ import io.quorate.replication.quorum.WriteOptions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /** Writes to every kind of store and to the checkpoints, and requires that the writes stay. */
 final class StoresWorkload {
@@ -23,32 +30,45 @@ final class StoresWorkload {
   private static final List<Consistency> STRONG =
       List.of(Consistency.QUORUM, Consistency.EACH_QUORUM, Consistency.LINEARIZABLE);
 
-  private final Ledger settings;
-  private final Ledger accounts;
-  private final Ledger profiles;
-  private final Ledger clicks;
+  /** The writes of one request. */
+  private static final int BATCH = 20;
+
+  private static final int BALANCES = 20;
+  private static final String BALLAST = "x".repeat(100_000);
+
+  private final Life life;
+  private final SortedMap<String, Contents> models = new TreeMap<>();
+  private boolean counted;
   private final Ledger views;
   private final Ledger checkpoints;
   private final Registers registers;
 
   StoresWorkload(Life life) {
-    this.settings = new Ledger(life, "the strong store");
-    this.accounts = new Ledger(life, "the sharded store");
-    this.profiles = new Ledger(life, "the quorum store");
-    this.clicks = new Ledger(life, "the eventual store");
+    this.life = life;
     this.views = new Ledger(life, "the merging store");
     this.checkpoints = new Ledger(life, "the checkpoint store");
     this.registers = new Registers(life);
   }
 
   CompletableFuture<?> work(Shop shop, RandomGenerator random) {
-    String value = settings.value();
-    return switch (random.nextInt(13)) {
-      case 0 -> settings.write(Durability.MAJORITY, key -> shop.settings.put(key, value));
-      case 1 -> accounts.write(Durability.MAJORITY, key -> shop.accounts.put(key, value));
-      case 2 -> putProfile(shop, Durability.TWO_DISKS, Site.pick(STRONG, random));
-      case 3, 4 -> putProfile(shop, Durability.ONE_DISK, Site.pick(WEAK, random));
-      case 5, 6 -> clicks.write(Durability.ONE_DISK, key -> shop.clicks().put(key, value));
+    return switch (random.nextInt(18)) {
+      case 0, 13 ->
+          batch(
+              () ->
+                  model("settings")
+                      .change(
+                          Durability.MAJORITY, random, shop.settings::put, shop.settings::delete));
+      case 1, 14 -> batch(() -> change("accounts", shop.accounts, random));
+      case 2 -> changeProfiles(shop, Durability.TWO_DISKS, Site.pick(STRONG, random), random);
+      case 3 -> changeProfiles(shop, Durability.ONE_DISK, Site.pick(WEAK, random), random);
+      case 4 -> transfer(shop, random);
+      case 15 -> shop.counter.work(random);
+      case 5, 6 ->
+          batch(
+              () ->
+                  model("clicks")
+                      .change(
+                          Durability.ONE_DISK, random, shop.clicks()::put, shop.clicks()::delete));
       case 7 ->
           views.write(
               Durability.ONE_DISK,
@@ -65,17 +85,76 @@ final class StoresWorkload {
               random,
               key -> shop.accounts.get(key).thenApply(found -> found.map(each -> each.value())),
               shop.accounts::put);
-      case 11 ->
-          shop.added.isEmpty()
-              ? shop.settings.get("k0")
-              : Site.pick(shop.added, random).apply("key");
+      case 11, 16, 17 -> changeFurtherStores(shop, random);
       default -> random.nextInt(3) == 0 ? save(shop) : shop.profiles().get("k0");
     };
   }
 
-  private CompletableFuture<?> putProfile(Shop shop, Durability promised, Consistency level) {
-    return profiles.write(
-        promised, key -> shop.profiles().put(key, profiles.value(), WriteOptions.at(level)));
+  private Contents model(String store) {
+    return models.computeIfAbsent(store, first -> new Contents(life, store));
+  }
+
+  private static CompletableFuture<?> batch(Supplier<CompletableFuture<?>> write) {
+    return all(Stream.generate(write).limit(BATCH).toList());
+  }
+
+  private static CompletableFuture<?> all(List<CompletableFuture<?>> requests) {
+    return CompletableFuture.allOf(requests.toArray(CompletableFuture<?>[]::new));
+  }
+
+  private CompletableFuture<?> change(
+      String name, ShardedStore<String, String> store, RandomGenerator random) {
+    return model(name).change(Durability.MAJORITY, random, store::put, store::delete);
+  }
+
+  private CompletableFuture<?> changeProfiles(
+      Shop shop, Durability promised, Consistency level, RandomGenerator random) {
+    WriteOptions options = WriteOptions.at(level);
+    return batch(
+        () ->
+            model("profiles")
+                .change(
+                    promised,
+                    random,
+                    (key, value) -> shop.profiles().put(key, value, options),
+                    key -> shop.profiles().delete(key, options)));
+  }
+
+  private CompletableFuture<?> changeFurtherStores(Shop shop, RandomGenerator random) {
+    List<CompletableFuture<?>> writes = new ArrayList<>();
+    shop.furtherSharded.forEach((name, store) -> writes.add(change(name, store, random)));
+    shop.furtherQuorum.forEach(
+        (name, store) ->
+            writes.add(
+                model(name).change(Durability.TWO_DISKS, random, store::put, store::delete)));
+    return all(writes);
+  }
+
+  /** Moves money between two balances, which are often on different shards. */
+  private static CompletableFuture<?> transfer(Shop shop, RandomGenerator random) {
+    int from = random.nextInt(BALANCES);
+    int to = (from + random.nextInt(1, BALANCES)) % BALANCES;
+    return shop.accounts.transact(tx -> add(tx, from, -1).thenCompose(debited -> add(tx, to, 1)));
+  }
+
+  private static CompletableFuture<Void> add(
+      ShardTransaction<String, String> tx, int account, long amount) {
+    String key = "balance" + account;
+    return tx.get(key)
+        .thenAccept(
+            balance -> tx.put(key, "" + (balance.map(Long::parseLong).orElse(0L) + amount)));
+  }
+
+  /** Each life fills one kind of store. */
+  CompletableFuture<Integer> grow(Shop shop, RandomGenerator random) {
+    String key = "ballast" + random.nextLong();
+    CompletableFuture<?> write =
+        switch (Math.floorMod(life.seed(), 5)) {
+          case 0 -> shop.accounts.put(key, BALLAST);
+          case 1 -> shop.clicks().put(key, BALLAST);
+          default -> shop.profiles().put(key, BALLAST);
+        };
+    return write.thenApply(done -> BALLAST.length());
   }
 
   private CompletableFuture<?> save(Shop shop) {
@@ -97,18 +176,24 @@ final class StoresWorkload {
       requests.add(shop.accounts.get(key));
       requests.add(shop.profiles().get(key));
     }
-    shop.added.forEach(store -> requests.add(store.apply("probe")));
-    return CompletableFuture.allOf(requests.toArray(CompletableFuture<?>[]::new));
+    shop.furtherSharded.values().forEach(store -> requests.add(store.put("probe", "")));
+    shop.furtherQuorum.forEach(
+        (name, store) -> {
+          if (!name.equals(Shop.OPTIONAL)) {
+            requests.add(store.put("probe", ""));
+          }
+        });
+    return all(requests);
   }
 
   CompletableFuture<?> check(Shop shop) {
     registers.check();
+    if (!counted) {
+      counted = true;
+      models.values().forEach(Contents::count);
+    }
     return CompletableFuture.allOf(
-        contents(shop.settings).thenAccept(found -> settings.require(Check.DATA, found)),
-        require(
-            accounts, found -> shop.accounts.forEach(item -> found.put(item.key(), item.value()))),
-        require(profiles, found -> copy(shop.profiles(), found)),
-        require(clicks, found -> copy(shop.clicks(), found)),
+        compare(shop, Contents::require),
         require(
             views, found -> shop.views().forEach((key, count) -> found.put(key, views.value()))),
         require(
@@ -117,6 +202,55 @@ final class StoresWorkload {
                 shop.checkpoints
                     .latest()
                     .thenAccept(latest -> latest.ifPresent(info -> supersede(info, found)))));
+  }
+
+  CompletableFuture<?> checkRestored(Shop restored, long backupNanos) {
+    return compare(restored, (model, found) -> model.requireArchived(found, backupNanos));
+  }
+
+  /** Reads every store that was ever written, and checks the invariants across keys. */
+  private CompletableFuture<?> compare(
+      Shop shop, BiConsumer<Contents, Map<String, String>> require) {
+    List<CompletableFuture<?>> checks = new ArrayList<>();
+    models.forEach(
+        (name, model) ->
+            checks.add(read(shop, name).thenAccept(found -> require.accept(model, found))));
+    if (!life.isMixed()) {
+      checks.add(shop.counter.check());
+      checks.add(read(shop, "accounts").thenAccept(StoresWorkload::requireBalanced));
+    }
+    return all(checks);
+  }
+
+  private static void requireBalanced(Map<String, String> accounts) {
+    long sum =
+        IntStream.range(0, BALANCES)
+            .mapToLong(account -> Long.parseLong(accounts.getOrDefault("balance" + account, "0")))
+            .sum();
+    if (sum != 0) {
+      throw Check.DATA.violated("the balances add up to " + sum);
+    }
+  }
+
+  private static CompletableFuture<Map<String, String>> read(Shop shop, String name) {
+    Map<String, String> found = new TreeMap<>();
+    CompletableFuture<?> read =
+        switch (name) {
+          case "settings" -> contents(shop.settings).thenAccept(found::putAll);
+          case "accounts" -> copy(shop.accounts, found);
+          case "profiles" -> copy(shop.profiles(), found);
+          case "clicks" -> copy(shop.clicks(), found);
+          default ->
+              shop.furtherSharded.containsKey(name)
+                  ? copy(shop.furtherSharded.get(name), found)
+                  : copy(shop.furtherQuorum.get(name), found);
+        };
+    return read.thenApply(done -> found);
+  }
+
+  private static CompletableFuture<?> copy(
+      ShardedStore<String, String> store, Map<String, String> found) {
+    return store.forEach(item -> found.put(item.key(), item.value()));
   }
 
   /** The newest checkpoint stands for all that were saved before it. */
@@ -137,12 +271,12 @@ final class StoresWorkload {
     return read.apply(found).thenRun(() -> ledger.require(Check.DATA, found));
   }
 
-  static CompletableFuture<Map<String, String>> contents(ConsistentStore<String, String> store) {
+  static <V> CompletableFuture<Map<String, V>> contents(ConsistentStore<String, V> store) {
     return store
         .scanAll(ALL, Read.LINEARIZABLE)
         .thenApply(
             scan -> {
-              Map<String, String> found = new TreeMap<>();
+              Map<String, V> found = new TreeMap<>();
               scan.items().forEach(item -> found.put(item.key(), item.value()));
               return found;
             });

@@ -1,0 +1,86 @@
+package io.quorate.life;
+
+import io.quorate.core.sim.SimNetwork;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.random.RandomGenerator;
+
+/** Hardships that last through the operator's next commands. Methods return whether they apply. */
+final class Conditions<S> {
+  /** Little data on slow links stands for much data on fast ones: a full copy takes 24 s. */
+  private static final int LARGE_BYTES = 30_000_000;
+
+  private static final long SLOW_BITS_PER_SECOND = 10_000_000;
+  private static final long FAST_BITS_PER_SECOND = 100_000_000_000L;
+  private static final int FREE_BYTES = 6 << 20;
+
+  private final Site<S> site;
+  private final Faults<S> faults;
+
+  Conditions(Site<S> site, Faults<S> faults) {
+    this.site = site;
+    this.faults = faults;
+  }
+
+  boolean largeData(RandomGenerator random) {
+    long bytes = grow(LARGE_BYTES, random);
+    if (bytes == 0) {
+      return false;
+    }
+    site.story.tell(
+        "the service has stored " + bytes / 1_000 + " kB, and the links have 10 Mbit/s");
+    SimNetwork network = site.simulation.network().bandwidth(SLOW_BITS_PER_SECOND);
+    faults.hold(Step.LARGE_DATA, List.of(), () -> network.bandwidth(FAST_BITS_PER_SECOND));
+    // Availability is judged only in a cluster that has been stable for this long.
+    site.run(15_000);
+    return true;
+  }
+
+  boolean fillDisks(RandomGenerator random) {
+    if (grow(1, random) == 0) {
+      return false;
+    }
+    List<Machine<S>> victims = site.living();
+    victims.forEach(victim -> victim.node.disk().freeBytes(FREE_BYTES));
+    faults.hold(
+        Step.FULL_DISK,
+        victims,
+        () -> victims.forEach(victim -> victim.node.disk().restoreCapacity()));
+    long bytes = grow(3L * FREE_BYTES, random);
+    site.story.tell(
+        "the service has filled the disks of " + victims + " with " + bytes / 1_000 + " kB");
+    return true;
+  }
+
+  /** Stores data until a write fails or the limit is reached, and returns the number of bytes. */
+  private long grow(long limitBytes, RandomGenerator random) {
+    long bytes = 0;
+    while (bytes < limitBytes && !site.serving().isEmpty()) {
+      CompletableFuture<Integer> write =
+          Site.pick(site.serving(), random).call(service -> site.application.grow(service, random));
+      if (!site.within(10, write::isDone)
+          || write.isCompletedExceptionally()
+          || write.join() <= 0) {
+        break;
+      }
+      bytes += write.join();
+    }
+    return bytes;
+  }
+
+  /** Returns the machine whose disk has failed. */
+  Machine<S> failSync(RandomGenerator random) {
+    Machine<S> victim = Site.pick(site.living(), random);
+    long millis = random.nextLong(3_000, 8_000);
+    site.simulation.at(
+        Duration.ofMillis(millis - 1_000),
+        () -> {
+          site.story.tell("the next sync on " + victim + " fails");
+          victim.node.disk().failNextSync();
+          victim.noteDiskError();
+        });
+    faults.strike(Step.PARTITION, victim, millis, random);
+    return victim;
+  }
+}

@@ -1,0 +1,208 @@
+package io.quorate.life;
+
+import io.quorate.core.RefusedException;
+import io.quorate.core.callback.Failures;
+import io.quorate.core.sim.SimDisk;
+import io.quorate.core.storage.StorageException;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.random.RandomGenerator;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * A model of one store with overwrites and deletes. A key must have the result of a write that was
+ * not refused, and that no later write which the cluster owes has replaced.
+ */
+final class Contents {
+  private static final Pattern VALUE = Pattern.compile("<-?\\d+:\\d+>");
+
+  /** Leaderless stores order writes by wall clocks, which differ by up to this time. */
+  private static final long SKEW_NANOS = 2_000_000_000L;
+
+  private static final long NEVER = Long.MAX_VALUE;
+
+  private final Life life;
+  private final String store;
+  private final SortedMap<String, List<Write>> writes = new TreeMap<>();
+  private int begun;
+
+  private final class Write {
+    /** Empty for a delete. */
+    final Optional<String> value;
+
+    final Durability level;
+    final long beganNanos = life.simulation().nowNanos();
+    long acknowledgedNanos = NEVER;
+    boolean refused;
+
+    /** True if a disk was lost while no other disk had the value. */
+    boolean destroyed;
+
+    Write(Optional<String> value, Durability level) {
+      this.value = value;
+      this.level = level;
+    }
+
+    boolean isOwed() {
+      boolean traced = level == Durability.ONE_DISK && value.isPresent();
+      return acknowledgedNanos != NEVER
+          && !destroyed
+          && life.owes(traced ? Durability.TWO_DISKS : level, beganNanos, acknowledgedNanos);
+    }
+
+    boolean replaces(Write other) {
+      return beganNanos - (level == Durability.MAJORITY ? 0 : SKEW_NANOS) > other.acknowledgedNanos;
+    }
+
+    @Override
+    public String toString() {
+      return value.orElse("delete")
+          + " "
+          + level
+          + " at "
+          + beganNanos / 1_000_000
+          + " ms"
+          + (refused ? " refused" : isOwed() ? " owed" : "");
+    }
+  }
+
+  /** {@code store} is the name of the store, which the paths of its files contain. */
+  Contents(Life life, String store) {
+    this.life = life;
+    this.store = store;
+    life.losses.listen(this::keepOnly);
+  }
+
+  /**
+   * Puts a new key, or overwrites or deletes an earlier one.
+   *
+   * @param delete completes with empty if the store has not recorded a delete
+   */
+  CompletableFuture<?> change(
+      Durability level,
+      RandomGenerator random,
+      BiFunction<String, String, CompletableFuture<?>> put,
+      Function<String, CompletableFuture<? extends Optional<?>>> delete) {
+    boolean fresh = writes.isEmpty() || random.nextBoolean();
+    String key = "k" + (fresh ? writes.size() : random.nextInt(writes.size()));
+    Optional<String> value =
+        Optional.of("<" + life.seed() + ":" + begun++ + ">")
+            .filter(any -> fresh || random.nextInt(3) > 0);
+    Write write = new Write(value, level);
+    writes.computeIfAbsent(key, first -> new ArrayList<>()).add(write);
+    CompletableFuture<Boolean> result =
+        value.isPresent()
+            ? put.apply(key, value.get()).thenApply(done -> true)
+            : delete.apply(key).thenApply(Optional::isPresent);
+    return result.whenComplete(
+        (recorded, failure) -> {
+          write.refused = Failures.cause(failure) instanceof RefusedException;
+          if (failure == null && recorded) {
+            write.acknowledgedNanos = life.simulation().nowNanos();
+          }
+        });
+  }
+
+  private Stream<Write> all() {
+    return writes.values().stream().flatMap(List::stream);
+  }
+
+  /** Excuses exactly those writes to one disk whose values are on none of {@code disks}. */
+  private void keepOnly(List<SimDisk> disks) {
+    List<Write> weak =
+        all()
+            .filter(write -> write.level == Durability.ONE_DISK && write.value.isPresent())
+            .toList();
+    if (weak.isEmpty()) {
+      return;
+    }
+    Set<String> surviving = new HashSet<>();
+    for (SimDisk disk : disks) {
+      disk.paths().stream()
+          .filter(path -> path.contains(store))
+          .flatMap(path -> VALUE.matcher(syncedText(disk, path)).results())
+          .forEach(match -> surviving.add(match.group()));
+    }
+    weak.forEach(write -> write.destroyed |= !surviving.contains(write.value.orElseThrow()));
+  }
+
+  private static String syncedText(SimDisk disk, String path) {
+    try {
+      return new String(disk.durable(path), StandardCharsets.ISO_8859_1);
+    } catch (StorageException notSyncedYet) {
+      return "";
+    }
+  }
+
+  /** Compares the keys of this model in {@code found} with all writes. */
+  void require(Map<String, String> found) {
+    require(found, Write::isOwed);
+  }
+
+  /** As {@link #require(Map)} for an archive, which may lack the writes to a node that was down. */
+  void requireArchived(Map<String, String> found, long backupNanos) {
+    require(
+        found,
+        write ->
+            write.acknowledgedNanos < backupNanos
+                && write.level != Durability.ONE_DISK
+                && write.isOwed());
+  }
+
+  private void require(Map<String, String> found, Predicate<Write> isOwed) {
+    SortedSet<String> keys = new TreeSet<>(writes.keySet());
+    found.keySet().stream().filter(key -> key.startsWith("k")).forEach(keys::add);
+    keys.removeIf(
+        key ->
+            isPossible(
+                writes.getOrDefault(key, List.of()), Optional.ofNullable(found.get(key)), isOwed));
+    if (!keys.isEmpty()) {
+      String key = keys.first();
+      throw Check.DATA.violated(
+          "the store "
+              + store
+              + " is wrong in "
+              + keys.size()
+              + " of "
+              + writes.size()
+              + " keys: "
+              + key
+              + " is "
+              + found.getOrDefault(key, "absent")
+              + " after "
+              + writes.getOrDefault(key, List.of()));
+    }
+  }
+
+  private static boolean isPossible(
+      List<Write> history, Optional<String> value, Predicate<Write> isOwed) {
+    List<Write> owed = history.stream().filter(isOwed).toList();
+    return value.isEmpty() && owed.isEmpty()
+        || history.stream()
+            .filter(write -> !write.refused && write.value.equals(value))
+            .anyMatch(write -> owed.stream().noneMatch(later -> later.replaces(write)));
+  }
+
+  /** Adds the acknowledged writes and the excused ones to the occurrences of the life. */
+  void count() {
+    List<Write> acknowledged = all().filter(write -> write.acknowledgedNanos != NEVER).toList();
+    life.occurred.accept("writes to " + store, acknowledged.size());
+    life.occurred.accept(
+        "excused writes to " + store,
+        (int) acknowledged.stream().filter(write -> !write.isOwed()).count());
+  }
+}

@@ -1,0 +1,61 @@
+package io.quorate.life;
+
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.quorate.core.sim.Simulation;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.Test;
+
+/** The model of a store rejects each kind of wrong content. */
+class ContentsTest {
+  private final Simulation simulation = Simulation.seeded(1);
+  private final Life life = new Life(simulation, 1, 3);
+  private final Contents contents = new Contents(life, "notes");
+  private final Map<String, String> store = new TreeMap<>();
+  private final Map<String, String> firstValues = new TreeMap<>();
+
+  private void write(Durability level) {
+    for (int i = 0; i < 100; i++) {
+      contents.change(
+          level,
+          simulation.random("keys"),
+          (key, value) -> {
+            firstValues.putIfAbsent(key, value);
+            return CompletableFuture.completedFuture(store.put(key, value));
+          },
+          key -> CompletableFuture.completedFuture(Optional.ofNullable(store.remove(key))));
+      simulation.run(Duration.ofSeconds(3));
+    }
+  }
+
+  private void assertRejected(Consumer<Map<String, String>> damage) {
+    Map<String, String> found = new TreeMap<>(store);
+    damage.accept(found);
+    assertThatThrownBy(() -> contents.require(found))
+        .hasMessageContaining("the store notes is wrong");
+  }
+
+  @Test
+  void lost_stale_resurrected_and_foreign_values_are_rejected() {
+    write(Durability.MAJORITY);
+    contents.require(store);
+    assertRejected(Map::clear);
+    assertRejected(found -> firstValues.forEach(found::replace));
+    assertRejected(found -> firstValues.forEach(found::putIfAbsent));
+    assertRejected(found -> found.put("k999", "<2:0>"));
+  }
+
+  @Test
+  void a_weak_write_is_excused_once_no_disk_has_it() {
+    write(Durability.ONE_DISK);
+    assertRejected(Map::clear);
+    life.losses.diskDestroyed(List.of());
+    contents.require(Map.of());
+  }
+}
