@@ -404,6 +404,7 @@ final class ReconcilerDriver {
       // A node that stays is asked first, since it can finish the change.
       List<NodeId> asked =
           new ArrayList<>(ListState.without(list.followed().nodes(), list.leaving()));
+      Collections.rotate(asked, transfers);
       asked.addAll(list.leaving());
       CompletableFuture<Survey> survey =
           observer.survey(needsReports ? list.all() : List.<NodeId>of());
@@ -417,7 +418,7 @@ final class ReconcilerDriver {
                 found.forEach(components::putIfAbsent);
                 return new Reconciler.Observations(
                     environment.self(),
-                    !isUnable(),
+                    !delegateGroups(found),
                     List.copyOf(components.keySet()),
                     working.join(),
                     survey.join(),
@@ -427,16 +428,29 @@ final class ReconcilerDriver {
     }
 
     /**
-     * Returns true while this node is outside one of the groups, and from time to time while its
-     * part in one of them has stopped.
+     * Leaves each group that this node has left to another node, since no other voter may be able
+     * to take the leadership.
+     *
+     * @return true if there is such a group, and from time to time while a group has stopped on
+     *     this node
      */
-    private boolean isUnable() {
+    private boolean delegateGroups(Map<String, Component> elsewhere) {
       if (list.followed().covers(list.wanted().number(), components.keySet())) {
         return false;
+      } else if (groups(components).anyMatch(GroupMembers::isStopped)) {
+        return ++attemptsWhileStopped % ATTEMPTS_BEFORE_TRANSFER == 0;
       }
-      return groups(components).anyMatch(GroupMembers::isStopped)
-          ? ++attemptsWhileStopped % ATTEMPTS_BEFORE_TRANSFER == 0
-          : groups(components).anyMatch(some -> some.isOutside(environment.self()));
+      List<String> left =
+          components.keySet().stream()
+              .filter(
+                  name ->
+                      components.get(name) instanceof GroupMembers some
+                          && some.isOutside(environment.self()))
+              .toList();
+      left.stream()
+          .filter(name -> !name.equals(Reconciler.OWN) && elsewhere.containsKey(name))
+          .forEach(name -> components.put(name, elsewhere.get(name)));
+      return !left.isEmpty();
     }
 
     private CompletableFuture<Void> perform(Reconciler.Action action) {

@@ -5,12 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.quorate.consensus.raft.RaftOptions;
 import io.quorate.core.NodeId;
+import io.quorate.core.RefusedException;
 import io.quorate.core.codec.Codec;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -221,5 +223,29 @@ class SickClusterTest {
     nodes.pass(10);
 
     assertThat(nodes.on("n4").topics().node().status().leader()).isPresent();
+  }
+
+  @Test
+  void a_change_that_leaves_only_a_learner_continues_after_a_failed_step() {
+    try (Nodes own = new Nodes(1, "n1", "n2", "n3")) {
+      AtomicBoolean failed = new AtomicBoolean();
+      own.application =
+          cluster ->
+              cluster
+                  .nodes()
+                  .follow(
+                      "flaky",
+                      listed ->
+                          listed.size() == 1 && !failed.getAndSet(true)
+                              ? CompletableFuture.failedFuture(new RefusedException("busy"))
+                              : CompletableFuture.allOf());
+      own.run("n1", "n2", "n3");
+      own.add("n1", "n4");
+
+      own.await(own.on("n4").nodes().set(List.of(NodeId.of("n4")), Nodes.LONG));
+
+      assertThat(failed).isTrue();
+      assertThat(own.voters("n4")).containsExactly("n4");
+    }
   }
 }
