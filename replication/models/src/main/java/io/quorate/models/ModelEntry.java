@@ -110,8 +110,21 @@ record ModelEntry(
     List<String> old = new ArrayList<>(next.keySet()).subList(0, Math.max(0, next.size() - keep));
     old.removeAll(inUse());
     old.forEach(next::remove);
-    return new ModelEntry(name, next, main, previous, release, releases, history, probation)
-        .noting(new Event(wallMillis, Kind.PUBLISHED, version, ""));
+    ModelEntry added =
+        new ModelEntry(name, next, main, previous, release, releases, history, probation);
+    // Nodes that repeat a publication at each start must not push the releases out of the history.
+    return versions.containsKey(version)
+        ? added
+        : added.noting(new Event(wallMillis, Kind.PUBLISHED, version, ""));
+  }
+
+  /** Returns whether the history has the outcome of a release of {@code version}. */
+  boolean hasOutcome(String version) {
+    return history.stream()
+        .anyMatch(
+            event ->
+                event.version().equals(version)
+                    && (event.kind() == Kind.RELEASED || event.kind() == Kind.ROLLED_BACK));
   }
 
   /** Begins a release, unless the same one is running or the version has all users. */

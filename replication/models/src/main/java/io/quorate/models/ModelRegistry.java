@@ -35,6 +35,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 
 /**
  * The models of a cluster: publish a version on one node, release it, and every replica serves it.
@@ -319,7 +320,33 @@ public final class ModelRegistry<I, O> implements Lifecycle {
    *     signature differs, or if it fails more often or is slower than the main version
    */
   public CompletableFuture<Void> release(String name, String version, ReleaseOptions plan) {
-    return reach(name, version, Objects.requireNonNull(plan, "plan"), false);
+    Objects.requireNonNull(plan, "plan");
+    return reach(name, version, entry -> entry.releasing(version, plan, false), false);
+  }
+
+  /**
+   * As {@link #release(String, String, ReleaseOptions)}, for code that runs at each start of a
+   * node. If one of the model's last 20 events has released the version or rolled it back, this
+   * call only reports that outcome. So a restart undoes neither a rollback nor a later release.
+   *
+   * @since 0.2.0
+   */
+  public CompletableFuture<Void> releaseOnce(String name, String version, ReleaseOptions plan) {
+    Objects.requireNonNull(plan, "plan");
+    return reach(
+        name,
+        version,
+        entry -> entry.hasOutcome(version) ? entry : entry.releasing(version, plan, false),
+        false);
+  }
+
+  /**
+   * As {@link #releaseOnce(String, String, ReleaseOptions)}, with the default steps.
+   *
+   * @since 0.2.0
+   */
+  public CompletableFuture<Void> releaseOnce(String name, String version) {
+    return releaseOnce(name, version, ReleaseOptions.defaults());
   }
 
   /**
@@ -333,15 +360,17 @@ public final class ModelRegistry<I, O> implements Lifecycle {
     if (!(percent >= 0.01 && percent <= 100)) {
       throw new IllegalArgumentException("percent must be 0.01 to 100, was " + percent);
     }
-    return reach(name, version, ReleaseOptions.defaults().withSteps(percent), true);
+    ReleaseOptions plan = ReleaseOptions.defaults().withSteps(percent);
+    return reach(name, version, entry -> entry.releasing(version, plan, true), true);
   }
 
   private CompletableFuture<Void> reach(
-      String name, String version, ReleaseOptions plan, boolean stays) {
+      String name, String version, UnaryOperator<ModelEntry> begin, boolean stays) {
     Names.check(name, version);
     return reply(
         () ->
-            begin(name, version, plan, stays)
+            member()
+                .update(name, begin)
                 .thenComposeAsync(
                     begun ->
                         replica.when(

@@ -13,6 +13,7 @@ import io.quorate.replication.checkpoint.ShardSource;
 import io.quorate.resilience.serving.ServingOptions;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.NoSuchElementException;
@@ -297,6 +298,23 @@ class ModelRegistryTest {
       assertThat(all.failureOf(all.first().release("unserved", "7", brief)))
           .hasMessageContaining("0 of 0 replicas");
       assertThat(all.node("a").disk().paths()).noneMatch(path -> path.contains("incoming/"));
+    }
+  }
+
+  @Test
+  void a_release_that_is_repeated_at_each_start_undoes_no_later_decision() {
+    try (Replicas all = Replicas.of("a")) {
+      for (String word : List.of("one", "two", "three")) {
+        all.publish(word);
+        all.await(all.first().releaseOnce(MODEL, word, AT_ONCE));
+      }
+      all.await(all.first().rollback(MODEL, "three"));
+      Collections.nCopies(25, "one").forEach(all::publish);
+
+      all.await(all.first().releaseOnce(MODEL, "one"));
+      assertThat(all.failureOf(all.first().releaseOnce(MODEL, "three")))
+          .isInstanceOf(RolledBackException.class);
+      assertThat(all.predict("a")).isEqualTo("two");
     }
   }
 
