@@ -201,7 +201,7 @@ record CsvDialect(
     try (InputStream other = first ? null : file.open()) {
       InputStream head = first ? bytes : other;
       byte[] sample = head.readNBytes(SAMPLE_BYTES);
-      CsvDialect dialect = of(sample, table.separators());
+      CsvDialect dialect = FileHead.of(file).dialect(sample, table.separators());
       String separator = String.valueOf(dialect.separator);
       LineReader<String> lines =
           new LineReader<>(rejoin(sample, head), FilePosition.BEGIN, separator, text -> text);
@@ -209,6 +209,9 @@ record CsvDialect(
         lines.header();
       }
       String header = table.skipsHeader(dialect) ? lines.header() : "";
+      if (table instanceof CsvNumbers) {
+        FileHead.of(file).positionalHeader(header, dialect.separator);
+      }
       LineReader<String> rows =
           first ? lines : new LineReader<>(bytes, start, separator, text -> text);
       // A format with a fixed separator takes its rows literally, as it did in earlier releases.

@@ -20,7 +20,7 @@ record CsvRows<E>(char separator, boolean header, Parser<String, E> parser)
       throws IOException {
     LineReader<E> reader = reader(bytes, start);
     if (header) {
-      reader.skipHeaders(start, file);
+      FileHead.of(file).positionalHeader(reader.skipHeaders(start, file), separator);
     }
     return reader;
   }

@@ -31,8 +31,8 @@ public interface DataFolder {
   }
 
   /**
-   * The files below {@code path}, or that single file. Files and directories whose names begin with
-   * a dot or an underscore, or end with a tilde, are ignored.
+   * The files below {@code path}, or that single file. {@link TableFiles} decides which files are
+   * data.
    */
   static DataFolder of(Path path) {
     return new PathFolder(path);

@@ -11,6 +11,7 @@ import java.nio.file.FileSystemException;
 import java.nio.file.FileSystemLoopException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -22,8 +23,12 @@ import java.util.zip.ZipException;
 
 /** Opens files of examples, compressed with gzip or not, and counts their examples. */
 final class ExampleFiles<E> {
+  private static final int MAX_HEADS = 256;
+
   private final DataFolder folder;
   private final ExampleFormat<E> format;
+  private final Map<String, FileHead> heads =
+      Collections.synchronizedMap(new Recent<>(MAX_HEADS, head -> {}));
 
   ExampleFiles(DataFolder folder, ExampleFormat<E> format) {
     this.folder = folder;
@@ -109,13 +114,26 @@ final class ExampleFiles<E> {
     try {
       InputStream bytes = filter.apply(unpacked(file, at.offset()));
       try {
-        return new Open<>(file, bytes, format.openPart(bytes, at, () -> unpacked(file, 0)));
+        return new Open<>(file, bytes, format.openPart(bytes, at, head(file)));
       } catch (IOException | RuntimeException e) {
         bytes.close();
         throw e;
       }
     } catch (IOException e) {
       throw named(file, at, e);
+    }
+  }
+
+  private FileHead head(String file) {
+    return heads.computeIfAbsent(file, any -> new FileHead(() -> unpacked(file, 0)));
+  }
+
+  /** The files of the table, sorted. The folder may be a user's, so logs are refused here too. */
+  List<String> names() throws IOException {
+    try {
+      return TableFiles.select(folder.files(), any -> true);
+    } catch (IOException e) {
+      throw new IOException("files of examples in " + folder + ": " + reason(e), e);
     }
   }
 
@@ -152,34 +170,23 @@ final class ExampleFiles<E> {
     List<ExampleIndex.File> counted = new ArrayList<>();
     Map<String, Long> checksums = new TreeMap<>();
     BrokenLines broken = new BrokenLines(maxBroken);
-    List<String> files;
-    try {
-      files = new ArrayList<>(folder.files());
-    } catch (IOException e) {
-      throw new IOException("files of examples in " + folder + ": " + reason(e), e);
-    }
-    files.sort(null);
+    List<String> files = names();
     if (files.isEmpty()) {
       throw new IOException("no files of examples in " + folder);
     }
-    Map<String, Column> columns = new TreeMap<>();
+    TableColumns columns = new TableColumns();
     for (String file : files) {
       counted.add(
           format instanceof IndexedFormat<E> indexed
               ? summarize(indexed, file, checksums, columns)
               : count(file, broken, checksums));
+      columns.requireOrder(file, head(file).columns());
     }
     return new ExampleIndex(counted, broken.count(), checksums);
   }
 
-  /** The kind of a column in the first file that has it. */
-  private record Column(String kind, String file) {}
-
   private ExampleIndex.File summarize(
-      IndexedFormat<E> indexed,
-      String file,
-      Map<String, Long> checksums,
-      Map<String, Column> columns)
+      IndexedFormat<E> indexed, String file, Map<String, Long> checksums, TableColumns columns)
       throws IOException {
     long bytes = bytes(file);
     IndexedFormat.Summary summary;
@@ -188,23 +195,7 @@ final class ExampleFiles<E> {
     } catch (IOException e) {
       throw new IOException(file + ": " + reason(e), e);
     }
-    for (Map.Entry<String, String> own : summary.kinds().entrySet()) {
-      Column first = columns.computeIfAbsent(own.getKey(), any -> new Column(own.getValue(), file));
-      if (!first.kind.equals(own.getValue())) {
-        throw new IOException(
-            "column "
-                + own.getKey()
-                + " has "
-                + first.kind
-                + " in "
-                + first.file
-                + ", but "
-                + own.getValue()
-                + " in "
-                + file
-                + ": write all files with one type");
-      }
-    }
+    columns.requireKinds(file, summary.kinds());
     checksums.put(file, summary.checksum());
     Marks marks = new Marks();
     marks.add(0, FilePosition.BEGIN);

@@ -7,14 +7,12 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Iterator;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.function.Consumer;
 
 /**
  * Training data in many files, as batches. Each epoch contains every example once. The examples of
@@ -29,27 +27,6 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
   private record StretchKey(long epoch, int shard) {}
 
   private record WindowKey(StretchKey stretch, long window) {}
-
-  /** A map that removes the least recently used entry. */
-  private static final class Recent<K, V> extends LinkedHashMap<K, V> {
-    private final int most;
-    private final Consumer<V> forget;
-
-    Recent(int most, Consumer<V> forget) {
-      super(16, 0.75f, true);
-      this.most = most;
-      this.forget = forget;
-    }
-
-    @Override
-    protected boolean removeEldestEntry(Map.Entry<K, V> eldest) {
-      if (size() <= most) {
-        return false;
-      }
-      forget.accept(eldest.getValue());
-      return true;
-    }
-  }
 
   private final ExampleFiles<E> files;
   private final ExampleIndex index;

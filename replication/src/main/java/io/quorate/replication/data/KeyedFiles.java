@@ -113,7 +113,7 @@ public final class KeyedFiles {
       }
       ExampleFiles<E> files = new ExampleFiles<>(folder, format);
       Optional<String> header = Optional.empty();
-      for (String file : folder.files().stream().sorted().toList()) {
+      for (String file : files.names()) {
         String own = copy(files, file, key, outputs, header.isEmpty());
         if (format instanceof CsvTable && !header.orElse(own).equals(own)) {
           throw new IOException(

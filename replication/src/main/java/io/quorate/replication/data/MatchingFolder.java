@@ -19,7 +19,11 @@ final class MatchingFolder implements DataFolder {
 
   @Override
   public List<String> files() throws IOException {
-    return folder.files().stream().filter(matcher).toList();
+    try {
+      return folder.files().stream().filter(matcher).toList();
+    } catch (TableFiles.LoggedTableException e) {
+      return e.select(matcher);
+    }
   }
 
   @Override

@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /** Files of the user in the file system. Never writes there. */
 record PathFolder(Path root) implements DataFolder {
@@ -25,6 +26,7 @@ record PathFolder(Path root) implements DataFolder {
     if (!Files.isDirectory(root)) {
       return List.of(root.getFileName().toString());
     }
+    TableFiles.requireNoLogAbove(withSlashes(root.toRealPath()) + "/", PathFolder::namesIn);
     List<String> files = new ArrayList<>();
     Files.walkFileTree(
         root,
@@ -33,7 +35,11 @@ record PathFolder(Path root) implements DataFolder {
         new SimpleFileVisitor<>() {
           @Override
           public FileVisitResult preVisitDirectory(Path path, BasicFileAttributes attributes) {
-            return isData(path) ? FileVisitResult.CONTINUE : FileVisitResult.SKIP_SUBTREE;
+            if (isData(path)) {
+              return FileVisitResult.CONTINUE;
+            }
+            files.add(withSlashes(root.relativize(path)) + "/");
+            return FileVisitResult.SKIP_SUBTREE;
           }
 
           @Override
@@ -54,7 +60,21 @@ record PathFolder(Path root) implements DataFolder {
             return FileVisitResult.CONTINUE;
           }
         });
-    return files;
+    return TableFiles.select(files);
+  }
+
+  private static List<String> namesIn(String directory) throws IOException {
+    Path path = Path.of(directory);
+    if (!Files.isDirectory(path) || !Files.isReadable(path)) {
+      return List.of();
+    }
+    try (Stream<Path> entries = Files.list(path)) {
+      return entries.map(entry -> entry.getFileName().toString()).toList();
+    }
+  }
+
+  private static String withSlashes(Path path) {
+    return path.toString().replace(path.getFileSystem().getSeparator(), "/");
   }
 
   private String nameOf(Path path, BasicFileAttributes attributes) throws FileSystemException {
@@ -64,7 +84,7 @@ record PathFolder(Path root) implements DataFolder {
           attributes.isSymbolicLink() ? "a link to a file that does not exist" : "not a file";
       throw new FileSystemException(path.toString(), null, problem);
     }
-    return root.relativize(path).toString().replace(path.getFileSystem().getSeparator(), "/");
+    return withSlashes(root.relativize(path));
   }
 
   /** Returns whether a name matches {@code pattern}, as in a shell. */
@@ -73,15 +93,8 @@ record PathFolder(Path root) implements DataFolder {
     return name -> matcher.matches(Path.of(name));
   }
 
-  /**
-   * Excludes files that other programs leave behind, such as {@code _SUCCESS}, and the copy {@code
-   * a.csv~} that an editor keeps of {@code a.csv}.
-   */
   private boolean isData(Path path) {
-    String name = String.valueOf(path.getFileName());
-    // As in Spark, the folder of a partition column such as _day=1 is data.
-    boolean hidden = name.startsWith(".") || (name.startsWith("_") && !name.contains("="));
-    return path.equals(root) || (!hidden && !name.endsWith("~"));
+    return path.equals(root) || TableFiles.isData(String.valueOf(path.getFileName()));
   }
 
   @Override

@@ -1,13 +1,15 @@
 package io.quorate.s3;
 
 import io.quorate.replication.data.DataFolder;
+import io.quorate.replication.data.TableFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 import software.amazon.awssdk.core.ResponseBytes;
@@ -25,6 +27,7 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 public final class S3Folder implements DataFolder {
   private static final int FIRST_RANGE_BYTES = 64 << 10;
   private static final int MAX_RANGE_BYTES = 8 << 20;
+  private static final int FORBIDDEN = 403;
   private static final int NOT_FOUND = 404;
   private static final int PRECONDITION_FAILED = 412;
 
@@ -42,8 +45,7 @@ public final class S3Folder implements DataFolder {
   }
 
   /**
-   * The objects below {@code folder}. As in {@link DataFolder#of}, files and directories whose
-   * names begin with a dot or an underscore, or end with a tilde, are ignored.
+   * The objects below {@code folder}. {@link TableFiles} decides which of them are data.
    *
    * @param client stays open; its settings determine time-outs and retries
    * @param folder such as {@code clicks/2026}; empty for the whole bucket
@@ -55,28 +57,29 @@ public final class S3Folder implements DataFolder {
   @Override
   public List<String> files() throws IOException {
     versions.clear();
-    return call(
-        "",
-        () ->
-            client
-                .listObjectsV2Paginator(list -> list.bucket(bucket).prefix(prefix))
-                .contents()
-                .stream()
-                .map(object -> object.key().substring(prefix.length()))
-                .filter(S3Folder::isData)
-                .toList());
+    TableFiles.requireNoLogAbove(prefix, this::namesIn);
+    return TableFiles.select(call("", () -> sizesBelow(prefix)).keySet());
   }
 
-  private static boolean isData(String name) {
-    // Consoles and Hadoop create empty objects that stand for directories.
-    return !name.endsWith("_$folder$")
-        && Arrays.stream(name.split("/", -1))
-            .noneMatch(
-                part ->
-                    part.isEmpty()
-                        || part.startsWith(".")
-                        || part.startsWith("_")
-                        || part.endsWith("~"));
+  private SortedMap<String, Long> sizesBelow(String start) {
+    SortedMap<String, Long> sizes = new TreeMap<>();
+    client
+        .listObjectsV2Paginator(list -> list.bucket(bucket).prefix(start))
+        .contents()
+        .forEach(object -> sizes.put(object.key().substring(start.length()), object.size()));
+    return sizes;
+  }
+
+  private List<String> namesIn(String directory) throws IOException {
+    try {
+      return List.copyOf(call("", () -> sizesBelow(directory + "/")).keySet());
+    } catch (IOException e) {
+      // A policy may limit the client to its own folder.
+      if (e.getCause() instanceof S3Exception refused && refused.statusCode() == FORBIDDEN) {
+        return List.of();
+      }
+      throw e;
+    }
   }
 
   @Override

@@ -192,4 +192,15 @@ class S3FolderTest {
     assertThatThrownBy(() -> folder("ranges").bytes("none"))
         .hasMessage("s3://checkpoints/ranges/none: no such file or bucket");
   }
+
+  @Test
+  void partitions_are_data_and_a_table_with_a_log_is_refused() throws IOException {
+    put("logged/_day=1/part", new byte[1]);
+    assertThat(folder("logged").files()).containsExactly("_day=1/part");
+    assertThat(folder("logged/_day=1").files()).containsExactly("part");
+
+    put("logged/_delta_log/00000000000000000000.json", new byte[1]);
+    assertThatThrownBy(folder("logged")::files).hasMessageContaining("Delta Lake");
+    assertThatThrownBy(folder("logged/_day=1")::files).hasMessageContaining("Delta Lake");
+  }
 }
