@@ -1,5 +1,6 @@
 package io.quorate.replication.data;
 
+import io.quorate.core.Registration;
 import io.quorate.core.storage.Storage;
 import java.io.IOException;
 import java.io.InputStream;
@@ -19,6 +20,17 @@ public interface DataFolder {
 
   /** Reads a file from byte {@code from} on. The caller closes the stream. */
   InputStream open(String file, long from) throws IOException;
+
+  /**
+   * Announces that the bytes from {@code from} to before {@code to} will be read in many small
+   * pieces. A remote folder fetches them in a few large requests, and keeps them until the result
+   * is closed. The default does nothing.
+   *
+   * @since 0.2.0
+   */
+  default Registration retain(String file, long from, long to) throws IOException {
+    return () -> {};
+  }
 
   /**
    * The files of this folder whose names match {@code pattern}: {@code *.csv} in the folder itself,

@@ -1,5 +1,6 @@
 package io.quorate.replication.data;
 
+import io.quorate.core.Registration;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;
@@ -34,6 +35,11 @@ final class MatchingFolder implements DataFolder {
   @Override
   public InputStream open(String file, long from) throws IOException {
     return folder.open(file, from);
+  }
+
+  @Override
+  public Registration retain(String file, long from, long to) throws IOException {
+    return folder.retain(file, from, to);
   }
 
   @Override

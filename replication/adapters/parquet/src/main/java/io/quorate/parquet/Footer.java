@@ -8,6 +8,8 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.zip.CRC32C;
 import org.apache.parquet.ParquetReadOptions;
 import org.apache.parquet.conf.PlainParquetConfiguration;
@@ -22,7 +24,8 @@ import org.apache.parquet.hadoop.metadata.CompressionCodecName;
  *
  * @param checksum of the sizes and statistics of all columns
  */
-record Footer(FolderFile file, Columns columns, List<RowGroup> groups, long checksum) {
+record Footer(
+    FolderFile file, long fileBytes, Columns columns, List<RowGroup> groups, long checksum) {
   private static final String LFS_POINTER = "version https://git-lfs";
 
   /** For the codecs that Parquet does not bring along, a class of their library. */
@@ -33,7 +36,18 @@ record Footer(FolderFile file, Columns columns, List<RowGroup> groups, long chec
           CompressionCodecName.BROTLI, "org.apache.hadoop.io.compress.BrotliCodec");
 
   /** A row group, with one chunk for each leaf of the columns. */
-  record RowGroup(long count, List<ColumnChunkMetaData> chunks) {}
+  record RowGroup(long count, List<ColumnChunkMetaData> chunks) {
+    /** The end of each run of adjacent chunks, by its first byte. */
+    SortedMap<Long, Long> ranges() {
+      SortedMap<Long, Long> ranges = new TreeMap<>();
+      for (ColumnChunkMetaData chunk : chunks) {
+        long from = chunk.getStartingPos();
+        boolean adjacent = !ranges.isEmpty() && ranges.get(ranges.lastKey()) == from;
+        ranges.put(adjacent ? ranges.lastKey() : from, from + chunk.getTotalSize());
+      }
+      return ranges;
+    }
+  }
 
   static Footer read(FolderFile file, List<String> chosen) throws IOException {
     ParquetReadOptions options =
@@ -44,7 +58,7 @@ record Footer(FolderFile file, Columns columns, List<RowGroup> groups, long chec
       for (BlockMetaData group : reader.getRowGroups()) {
         groups.add(new RowGroup(group.getRowCount(), chunks(group, columns)));
       }
-      return new Footer(file, columns, groups, checksum(reader.getRowGroups()));
+      return new Footer(file, file.getLength(), columns, groups, checksum(reader.getRowGroups()));
     } catch (RuntimeException e) {
       // Parquet reports damaged files and other formats with unchecked exceptions.
       String problem =

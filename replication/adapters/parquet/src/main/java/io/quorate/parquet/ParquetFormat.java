@@ -3,11 +3,14 @@ package io.quorate.parquet;
 import io.quorate.replication.data.DataFolder;
 import io.quorate.replication.data.IndexedFormat;
 import java.io.IOException;
+import java.lang.ref.WeakReference;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.WeakHashMap;
 
 /**
  * Examples in Parquet files: one for each row, made from the columns that the caller names.
@@ -19,6 +22,10 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
 
   /** The units of the folder that was read last; empty again when files are counted. */
   private volatile Optional<TimeUnits> units = Optional.empty();
+
+  /** The footers that open readers share. Each footer refers to its own key. */
+  private final Map<FolderFile, WeakReference<Footer>> footers =
+      Collections.synchronizedMap(new WeakHashMap<>());
 
   private ParquetFormat(List<String> columns, Parser<ParquetRow, E> parser) {
     this.columns = List.copyOf(columns);
@@ -44,6 +51,7 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
   @Override
   public Summary summarize(DataFolder folder, String file) throws IOException {
     units = Optional.empty();
+    footers.remove(new FolderFile(folder, file));
     Footer footer = Footer.read(new FolderFile(folder, file), columns);
     // Spark writes files without rows, whose types cannot matter.
     Map<String, String> kinds = footer.rows() == 0 ? Map.of() : footer.columns().kinds();
@@ -58,9 +66,20 @@ public final class ParquetFormat<E> implements IndexedFormat<E> {
     TimeUnits known =
         units.filter(last -> last.isOf(folder)).orElseGet(() -> new TimeUnits(folder, columns));
     units = Optional.of(known);
-    Footer footer = Footer.read(new FolderFile(folder, file), columns);
+    Footer footer = footerOf(new FolderFile(folder, file));
     return new RowReader<>(
         footer, (column, unit) -> known.require(file, column, unit), parser, first);
+  }
+
+  private Footer footerOf(FolderFile file) throws IOException {
+    WeakReference<Footer> shared = footers.get(file);
+    Footer footer = shared == null ? null : shared.get();
+    if (footer == null || footer.fileBytes() != file.getLength()) {
+      footer = Footer.read(file, columns);
+      footers.remove(file);
+      footers.put(file, new WeakReference<>(footer));
+    }
+    return footer;
   }
 
   @Override

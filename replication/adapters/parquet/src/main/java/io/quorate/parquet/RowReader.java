@@ -1,5 +1,6 @@
 package io.quorate.parquet;
 
+import io.quorate.core.Registration;
 import io.quorate.replication.data.BrokenExampleException;
 import io.quorate.replication.data.ExampleFormat;
 import io.quorate.replication.data.FilePosition;
@@ -7,6 +8,7 @@ import io.quorate.replication.data.IndexedFormat;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.apache.parquet.hadoop.metadata.ColumnChunkMetaData;
 
@@ -27,6 +29,9 @@ final class RowReader<E> implements IndexedFormat.Reader<E> {
   private long groupStart;
   private long groupEnd;
   private final List<ChunkReader> chunks = new ArrayList<>();
+
+  /** The ranges of the present row group, which a remote folder fetches whole. */
+  private final List<Registration> retained = new ArrayList<>();
 
   RowReader(
       Footer footer,
@@ -74,7 +79,12 @@ final class RowReader<E> implements IndexedFormat.Reader<E> {
       groupStart = groupEnd;
       groupEnd += rows.count();
       if (next < groupEnd) {
+        close();
         chunks.clear();
+        FolderFile file = footer.file();
+        for (Map.Entry<Long, Long> range : rows.ranges().entrySet()) {
+          retained.add(file.folder().retain(file.name(), range.getKey(), range.getValue()));
+        }
         for (Leaf leaf : footer.columns().leaves()) {
           ColumnChunkMetaData chunk = rows.chunks().get(leaf.index());
           chunks.add(new ChunkReader(footer.file(), leaf, chunk, next - groupStart));
@@ -104,5 +114,7 @@ final class RowReader<E> implements IndexedFormat.Reader<E> {
   @Override
   public void close() {
     trim(0);
+    retained.forEach(Registration::close);
+    retained.clear();
   }
 }

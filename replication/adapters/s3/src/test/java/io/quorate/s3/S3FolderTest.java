@@ -31,6 +31,7 @@ import org.apache.parquet.schema.MessageType;
 import org.apache.parquet.schema.MessageTypeParser;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.core.interceptor.Context;
@@ -202,5 +203,64 @@ class S3FolderTest {
     put("logged/_delta_log/00000000000000000000.json", new byte[1]);
     assertThatThrownBy(folder("logged")::files).hasMessageContaining("Delta Lake");
     assertThatThrownBy(folder("logged/_day=1")::files).hasMessageContaining("Delta Lake");
+  }
+
+  @Test
+  @Tag("slow")
+  void an_epoch_of_many_pages_takes_few_requests_and_fetches_each_byte_once(@TempDir Path local)
+      throws IOException {
+    int rows = 40_000;
+    List<String> columns = IntStream.range(0, 20).mapToObj(i -> "f" + i).toList();
+    MessageType schema =
+        MessageTypeParser.parseMessageType(
+            columns.stream()
+                .map(name -> "required int32 " + name + ";")
+                .collect(Collectors.joining(" ", "message rows { ", " }")));
+    Path file = local.resolve("wide");
+    try (ParquetWriter<Group> out =
+        ExampleParquetWriter.builder(new LocalOutputFile(file))
+            .withType(schema)
+            .withPageRowCountLimit(2_000)
+            .build()) {
+      for (int id = 0; id < rows; id++) {
+        Group row = new SimpleGroup(schema);
+        for (String column : columns) {
+          row.add(column, id);
+        }
+        out.write(row);
+      }
+    }
+    put("wide/part.parquet", Files.readAllBytes(file));
+    LongAdder requests = new LongAdder();
+    LongAdder fetched = new LongAdder();
+    ExecutionInterceptor counter =
+        new ExecutionInterceptor() {
+          @Override
+          public void afterExecution(Context.AfterExecution call, ExecutionAttributes unused) {
+            requests.increment();
+            fetched.add(
+                call.response() instanceof GetObjectResponse range ? range.contentLength() : 0);
+          }
+        };
+
+    try (S3Client client = server.connect(counter);
+        Environment node = Environment.local(local, "worker").get(0);
+        FileBatches<Long> batches =
+            FileBatches.open(
+                    node,
+                    S3Folder.of(client, S3Server.BUCKET, "wide"),
+                    ParquetFormat.of(columns, row -> row.integer("f19")),
+                    FileBatchOptions.of(rows / 4, 4, 1))
+                .join()) {
+      assertThat(
+              IntStream.range(0, 4)
+                  .boxed()
+                  .flatMap(shard -> batches.batch(0, 0, shard, 4).stream())
+                  .sorted()
+                  .toList())
+          .isEqualTo(LongStream.range(0, rows).boxed().toList());
+      assertThat(requests.sum()).as("requests for 400 pages").isLessThanOrEqualTo(10);
+      assertThat(fetched.sum()).isLessThanOrEqualTo(Files.size(file));
+    }
   }
 }
