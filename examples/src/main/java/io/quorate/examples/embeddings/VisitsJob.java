@@ -47,7 +47,8 @@ record VisitsJob(int areas, long seed) {
   }
 
   private FileBatchOptions batches() {
-    return FileBatchOptions.of(VISITORS_A_SHARD, SHARDS, seed);
+    // Users are in no meaningful order, so one reader for each shard saves memory for rows.
+    return FileBatchOptions.of(VISITORS_A_SHARD, SHARDS, seed).withInterleave(0);
   }
 
   /** Opens the tables on a node with {@code memoryBytes} for rows; 0 for a node without rows. */

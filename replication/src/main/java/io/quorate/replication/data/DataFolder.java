@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.OptionalLong;
 
 /**
  * A folder with files of examples. Called by several threads at once; may block. All workers must
@@ -30,6 +31,26 @@ public interface DataFolder {
    */
   default Registration retain(String file, long from, long to) throws IOException {
     return () -> {};
+  }
+
+  /**
+   * The version of the table that this folder shows; empty for plain files. A job keeps the version
+   * with which it began.
+   *
+   * @since 0.2.0
+   */
+  default OptionalLong version() {
+    return OptionalLong.empty();
+  }
+
+  /**
+   * The same table at another {@link #version}.
+   *
+   * @throws IOException if the table does not have that version
+   * @since 0.2.0
+   */
+  default DataFolder atVersion(long version) throws IOException {
+    throw new IOException(this + " has no versions, but version " + version + " was requested");
   }
 
   /**

@@ -2,6 +2,7 @@ package io.quorate.replication.data;
 
 import io.quorate.replication.parameters.core.Mix;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
@@ -63,11 +64,8 @@ final class EpochFiles {
 
   /** The index of the file that contains the example at {@code place}. */
   int fileAt(long place) {
-    int file = 0;
-    while (starts[file + 1] <= place) {
-      file++;
-    }
-    return file;
+    int found = Arrays.binarySearch(starts, place);
+    return found >= 0 ? found : -found - 2;
   }
 
   ExampleIndex.File file(int number) {

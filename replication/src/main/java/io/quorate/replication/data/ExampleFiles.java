@@ -30,7 +30,15 @@ final class ExampleFiles<E> {
   private final Map<String, FileHead> heads =
       Collections.synchronizedMap(new Recent<>(MAX_HEADS, head -> {}));
 
+  private final UnpackedFiles unpackedFiles;
+
   ExampleFiles(DataFolder folder, ExampleFormat<E> format) {
+    this(folder, format, 0);
+  }
+
+  /** As above, and keeps up to {@code unpackedBytes} of decompressed files for seeks. */
+  ExampleFiles(DataFolder folder, ExampleFormat<E> format, long unpackedBytes) {
+    this.unpackedFiles = new UnpackedFiles(unpackedBytes);
     this.folder = folder;
     this.format = format;
   }
@@ -145,6 +153,12 @@ final class ExampleFiles<E> {
       boolean packed = (raw.read() << 8 | raw.read()) == GzipInput.MAGIC;
       raw.reset();
       if (packed) {
+        Optional<InputStream> kept =
+            offset == 0 ? Optional.empty() : unpackedFiles.open(file, offset, head(file));
+        if (kept.isPresent()) {
+          raw.close();
+          return kept.get();
+        }
         InputStream all = new GzipInput(raw);
         all.skipNBytes(offset);
         return all;
@@ -179,7 +193,7 @@ final class ExampleFiles<E> {
       counted.add(
           format instanceof IndexedFormat<E> indexed
               ? summarize(indexed, file, checksums, columns)
-              : count(file, broken, checksums));
+              : count(file, new Marks(files.size()), broken, checksums));
       columns.requireOrder(file, head(file).columns());
     }
     return new ExampleIndex(counted, broken.count(), checksums);
@@ -202,11 +216,11 @@ final class ExampleFiles<E> {
     return new ExampleIndex.File(file, bytes, summary.examples(), marks.all());
   }
 
-  private ExampleIndex.File count(String file, BrokenLines broken, Map<String, Long> checksums)
+  private ExampleIndex.File count(
+      String file, Marks marks, BrokenLines broken, Map<String, Long> checksums)
       throws IOException {
     CRC32C checksum = new CRC32C();
     long bytes = bytes(file);
-    Marks marks = new Marks();
     long examples = 0;
     Open<E> open =
         open(file, FilePosition.BEGIN, content -> new CheckedInputStream(content, checksum));

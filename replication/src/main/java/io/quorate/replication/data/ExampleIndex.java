@@ -28,6 +28,17 @@ public final class ExampleIndex {
     File {
       marks = List.copyOf(marks);
     }
+
+    /** Returns whether both may be counts of the same bytes. Their marks may differ in density. */
+    boolean agreesWith(File other) {
+      Map<Long, FilePosition> positions = new TreeMap<>();
+      marks.forEach(mark -> positions.put(mark.number, mark.position));
+      return bytes == other.bytes
+          && examples == other.examples
+          && other.marks.stream()
+              .allMatch(
+                  mark -> positions.getOrDefault(mark.number, mark.position).equals(mark.position));
+    }
   }
 
   /** The position of the example with index {@code number}, from 0 on. */
@@ -99,7 +110,7 @@ public final class ExampleIndex {
       Long sum = other.checksums.get(file.name());
       Long knownSum = sum == null ? null : sums.putIfAbsent(file.name(), sum);
       boolean isEdited = knownSum != null && !knownSum.equals(sum);
-      if (known != null && (isEdited || !known.equals(file))) {
+      if (known != null && (isEdited || !known.agreesWith(file))) {
         throw new IllegalArgumentException(
             file.name()
                 + " changed between two counts: "

@@ -9,7 +9,7 @@ import io.quorate.core.argument.Bounds;
  *     into steps of equal size; at least 1
  * @param shards the number of shards of the job; 1 to 4,096
  * @param seed determines the order of the examples; the same on all workers
- * @param window the number of consecutive examples that are shuffled together; at least 1
+ * @param window the number of examples of one shard that are shuffled together; at least 1
  * @param maxWindows the number of windows that a worker keeps in memory; two for each of its shards
  *     avoid reading twice; at least 2
  * @param maxBroken limit for skipped lines that are not valid examples; with more, the start fails;
@@ -18,6 +18,8 @@ import io.quorate.core.argument.Bounds;
  * @param maxBytes limit for the examples that a worker keeps in memory, measured by their length in
  *     the files; at least 1. Larger windows are read several times, without a change to the order
  *     of the examples
+ * @param interleave the number of places in the table at which all shards together read at once; 0
+ *     to 65,536. With 0, each shard reads its part in sequence. A job keeps its first value
  */
 public record FileBatchOptions(
     int batchSize,
@@ -27,7 +29,10 @@ public record FileBatchOptions(
     int maxWindows,
     long maxBroken,
     boolean wholeFiles,
-    long maxBytes) {
+    long maxBytes,
+    int interleave) {
+  private static final int DEFAULT_INTERLEAVE = 128;
+  private static final int MAX_INTERLEAVE = 1 << 16;
   private static final int MOST_EXAMPLES = 1 << 18;
 
   public FileBatchOptions {
@@ -37,6 +42,29 @@ public record FileBatchOptions(
     Bounds.requireAtLeast("maxWindows", maxWindows, 2);
     Bounds.requireAtLeast("maxBroken", maxBroken, 0);
     Bounds.requireAtLeast("maxBytes", maxBytes, 1);
+    Bounds.requireRange("interleave", interleave, 0, MAX_INTERLEAVE);
+  }
+
+  /** Creates options that read at 128 places. */
+  public FileBatchOptions(
+      int batchSize,
+      int shards,
+      long seed,
+      int window,
+      int maxWindows,
+      long maxBroken,
+      boolean wholeFiles,
+      long maxBytes) {
+    this(
+        batchSize,
+        shards,
+        seed,
+        window,
+        maxWindows,
+        maxBroken,
+        wholeFiles,
+        maxBytes,
+        DEFAULT_INTERLEAVE);
   }
 
   /** Creates options with a quarter of the heap for examples. */
@@ -71,22 +99,22 @@ public record FileBatchOptions(
 
   public FileBatchOptions withWindow(int window) {
     return new FileBatchOptions(
-        batchSize, shards, seed, window, maxWindows, maxBroken, wholeFiles, maxBytes);
+        batchSize, shards, seed, window, maxWindows, maxBroken, wholeFiles, maxBytes, interleave);
   }
 
   public FileBatchOptions withMaxWindows(int maxWindows) {
     return new FileBatchOptions(
-        batchSize, shards, seed, window, maxWindows, maxBroken, wholeFiles, maxBytes);
+        batchSize, shards, seed, window, maxWindows, maxBroken, wholeFiles, maxBytes, interleave);
   }
 
   public FileBatchOptions withMaxBroken(long maxBroken) {
     return new FileBatchOptions(
-        batchSize, shards, seed, window, maxWindows, maxBroken, wholeFiles, maxBytes);
+        batchSize, shards, seed, window, maxWindows, maxBroken, wholeFiles, maxBytes, interleave);
   }
 
   public FileBatchOptions withMaxBytes(long maxBytes) {
     return new FileBatchOptions(
-        batchSize, shards, seed, window, maxWindows, maxBroken, wholeFiles, maxBytes);
+        batchSize, shards, seed, window, maxWindows, maxBroken, wholeFiles, maxBytes, interleave);
   }
 
   /**
@@ -96,6 +124,19 @@ public record FileBatchOptions(
    */
   public FileBatchOptions withWholeFiles() {
     return new FileBatchOptions(
-        batchSize, shards, seed, window, maxWindows, maxBroken, true, maxBytes);
+        batchSize, shards, seed, window, maxWindows, maxBroken, true, maxBytes, interleave);
+  }
+
+  /**
+   * Reads the table at {@code interleave} places at once. A table that is sorted or partitioned by
+   * its label needs several places for each label. Each place holds an open file and its buffers. A
+   * table of up to 4 GiB with many partitions gets four places for each, up to four times {@code
+   * interleave}.
+   *
+   * @since 0.2.0
+   */
+  public FileBatchOptions withInterleave(int interleave) {
+    return new FileBatchOptions(
+        batchSize, shards, seed, window, maxWindows, maxBroken, wholeFiles, maxBytes, interleave);
   }
 }

@@ -10,6 +10,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -19,34 +20,47 @@ import java.util.concurrent.RejectedExecutionException;
  * a shard in a step depend only on the files, the seed and the options. So there is no position to
  * save, and any worker that takes a step reads the same examples. Thread-safe.
  *
- * <p>An epoch puts the files into a random order, divides the sequence of all examples into equal
- * parts, one for each shard, and shuffles each part in windows. A limited number of windows is in
- * memory; the next one is read ahead.
+ * <p>An epoch puts the files into a random order, and reads the sequence of all examples at
+ * {@linkplain FileBatchOptions#interleave many places} at once. Each shard mixes its places in
+ * shuffled windows. A limited number of windows is in memory; the next one is read ahead.
  */
 public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable {
-  private record StretchKey(long epoch, int shard) {}
+  private static final String INTERLEAVE = "pinned.interleave";
+  private static final String VERSION = "pinned.version";
 
-  private record WindowKey(StretchKey stretch, long window) {}
+  private record WindowKey(Stretch.Key stretch, long window) {}
 
+  private final Environment environment;
+  private final DataFolder folder;
+  private final ExampleFormat<E> format;
   private final ExampleFiles<E> files;
   private final ExampleIndex index;
   private final FileBatchOptions options;
   private final Executor ahead;
-  private final Map<StretchKey, Stretch<E>> stretches;
+  private final Map<Stretch.Key, Stretch<E>> stretches;
   private final Map<WindowKey, Piece<E>> windows;
 
   /** The files of each shard, if files are not split between shards. */
   private final List<List<ExampleIndex.File>> dealt;
 
   private final long longest;
+  private final int strands;
   private final Map<Long, EpochFiles> epochs = new Recent<>(2, epoch -> {});
+
+  /** The last result of {@link #pinnedTo}, which closes with these batches. */
+  private volatile Optional<FileBatches<E>> pinned = Optional.empty();
 
   private FileBatches(
       Environment environment,
-      ExampleFiles<E> files,
+      DataFolder folder,
+      ExampleFormat<E> format,
       ExampleIndex index,
       FileBatchOptions options) {
-    this.files = files;
+    this.environment = environment;
+    this.folder = folder;
+    this.format = format;
+    this.strands = Interleaving.strands(index, options);
+    this.files = new ExampleFiles<>(folder, format, strands > 1 ? options.maxBytes() / 8 : 0);
     this.index = index;
     this.options = options;
     this.ahead = environment.blockingExecutor("training-data");
@@ -111,7 +125,7 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
     if (index.examples() == 0) {
       throw new IllegalArgumentException("no examples in " + index.files().size() + " files");
     }
-    return new FileBatches<>(environment, new ExampleFiles<>(folder, format), index, options);
+    return new FileBatches<>(environment, folder, format, index, options);
   }
 
   /**
@@ -146,7 +160,41 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
         + " window="
         + options.window()
         + " wholeFiles="
-        + options.wholeFiles();
+        + options.wholeFiles()
+        + " "
+        + INTERLEAVE
+        + "="
+        + options.interleave()
+        + (folder.version().isPresent() ? " " + VERSION + "=" + folder.version().getAsLong() : "");
+  }
+
+  /**
+   * These batches with the interleave and the table version of a job. The result closes with these
+   * batches.
+   */
+  @Override
+  public FileBatches<E> pinnedTo(Map<String, String> settings) throws IOException {
+    int interleave = Integer.parseInt(settings.getOrDefault(INTERLEAVE, "0"));
+    OptionalLong version =
+        folder.version().isPresent() && settings.containsKey(VERSION)
+            ? OptionalLong.of(Long.parseLong(settings.get(VERSION)))
+            : folder.version();
+    for (FileBatches<E> known : List.of(this, pinned.orElse(this))) {
+      if (known.options.interleave() == interleave && known.folder.version().equals(version)) {
+        return known;
+      }
+    }
+    DataFolder table = folder;
+    ExampleIndex counted = index;
+    if (!version.equals(folder.version())) {
+      table = folder.atVersion(version.getAsLong());
+      counted = new ExampleFiles<>(table, format).count(options.maxBroken());
+    }
+    FileBatches<E> other =
+        open(environment, table, format, options.withInterleave(interleave), counted);
+    pinned.ifPresent(FileBatches::close);
+    pinned = Optional.of(other);
+    return other;
   }
 
   @Override
@@ -166,7 +214,7 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
       throw new IllegalArgumentException(
           "shards must be " + options.shards() + " as in the options, was " + shards);
     }
-    StretchKey key = new StretchKey(epoch, shard);
+    Stretch.Key key = new Stretch.Key(epoch, shard);
     Stretch<E> stretch = stretch(key);
     long steps = stepsPerEpoch();
     long to = Stretch.place(stretch.examples(), step + 1, steps);
@@ -186,16 +234,16 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
   }
 
   /** Reads the next window ahead; at the end of the epoch, the first one of the next epoch. */
-  private void readAfter(StretchKey key, long window, Stretch<E> stretch) {
+  private void readAfter(Stretch.Key key, long window, Stretch<E> stretch) {
     if ((window + 1) * options.window() < stretch.examples()) {
       readAhead(new WindowKey(key, window + 1), stretch);
     } else {
-      StretchKey next = new StretchKey(key.epoch() + 1, key.shard());
+      Stretch.Key next = new Stretch.Key(key.epoch() + 1, key.shard());
       readAhead(new WindowKey(next, 0), stretch(next));
     }
   }
 
-  private synchronized Stretch<E> stretch(StretchKey key) {
+  private synchronized Stretch<E> stretch(Stretch.Key key) {
     return stretches.computeIfAbsent(
         key,
         wanted -> {
@@ -203,12 +251,12 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
           int shard = key.shard();
           if (options.wholeFiles()) {
             EpochFiles own = new EpochFiles(dealt.get(shard), options.seed(), epoch);
-            return Stretch.whole(files, own, options, epoch, shard);
+            return new Stretch<>(files, own, options, key, strands);
           }
           EpochFiles all =
               epochs.computeIfAbsent(
                   epoch, none -> new EpochFiles(index.files(), options.seed(), epoch));
-          return Stretch.part(files, all, options, epoch, shard);
+          return new Stretch<>(files, all, options, key, strands);
         });
   }
 
@@ -236,7 +284,7 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
 
   /** The memory limit for one window: each shard in use has a current one and one read ahead. */
   private synchronized long bytesOfWindow() {
-    long shards = stretches.keySet().stream().map(StretchKey::shard).distinct().count();
+    long shards = stretches.keySet().stream().map(Stretch.Key::shard).distinct().count();
     return options.maxBytes() / Math.max(2, 2 * shards);
   }
 
@@ -284,5 +332,6 @@ public final class FileBatches<E> implements BatchSource<List<E>>, AutoCloseable
     stretches.values().forEach(Stretch::discard);
     stretches.clear();
     windows.clear();
+    pinned.ifPresent(FileBatches::close);
   }
 }

@@ -39,9 +39,18 @@ public interface IndexedFormat<E> extends ExampleFormat<E> {
   interface Reader<E> extends ExampleReader<E>, Closeable {
     /**
      * Frees buffers of more than {@code maxBytes} before a pause, and keeps the position. A worker
-     * has one reader for each of its shards.
+     * has several readers for each of its shards.
      */
     default void trim(long maxBytes) {}
+
+    /**
+     * The size of the buffers that {@link #trim} can free.
+     *
+     * @since 0.2.0
+     */
+    default long bufferedBytes() {
+      return 0;
+    }
   }
 
   /** Reads the index of a file, and no examples. */

@@ -8,10 +8,25 @@ import java.util.List;
  * the positions of all files are in memory.
  */
 final class Marks {
-  private static final int MOST = 64;
+  private static final int MARKS_OF_A_FILE = 64;
+  private static final int MARKS_OF_A_TABLE = 4_096;
+  private static final int MANY_FILES = 1_024;
+  private static final long MIN_DISTANCE_BYTES = 1_024;
 
   private final List<ExampleIndex.Mark> marks = new ArrayList<>();
-  private long distance = 1 << 20;
+  private final int most;
+  private long distance;
+
+  /** Creates the marks of one of many files. */
+  Marks() {
+    this(MANY_FILES);
+  }
+
+  /** Creates the marks of one of {@code files}. With fewer files, more seeks fall into each. */
+  Marks(int files) {
+    this.most = Math.max(MARKS_OF_A_FILE, MARKS_OF_A_TABLE / files);
+    this.distance = MIN_DISTANCE_BYTES * Math.min(files, MANY_FILES);
+  }
 
   /** Adds the position of the example with index {@code number}; in ascending order. */
   void add(long number, FilePosition position) {
@@ -20,7 +35,7 @@ final class Marks {
       return;
     }
     marks.add(new ExampleIndex.Mark(number, position));
-    if (marks.size() > MOST) {
+    if (marks.size() > most) {
       distance *= 2;
       for (int i = marks.size() / 2; i > 0; i--) {
         marks.remove(2 * i - 1);

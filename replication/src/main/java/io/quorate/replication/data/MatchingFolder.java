@@ -4,6 +4,7 @@ import io.quorate.core.Registration;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.function.Predicate;
 
 /** The files of another folder whose names match a pattern. */
@@ -40,6 +41,16 @@ final class MatchingFolder implements DataFolder {
   @Override
   public Registration retain(String file, long from, long to) throws IOException {
     return folder.retain(file, from, to);
+  }
+
+  @Override
+  public OptionalLong version() {
+    return folder.version();
+  }
+
+  @Override
+  public DataFolder atVersion(long version) throws IOException {
+    return folder.atVersion(version).matching(pattern);
   }
 
   @Override

@@ -5,69 +5,62 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.Random;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
- * The examples of one shard in one epoch: a part of the sequence, read in windows whose examples
- * are shuffled. Continues from its last position, so that a compressed file is decompressed once.
- * Thread-safe; one thread reads at a time.
+ * The examples of one shard in one epoch. The epoch's sequence is cut into {@linkplain Strand
+ * strands} of equal length, which are dealt to the shards in turn. Each window takes equally many
+ * examples from each strand of its shard, and shuffles them. A window is therefore a stratified
+ * sample of the table, although each file is read in long runs. Thread-safe; one thread reads at a
+ * time.
  */
 final class Stretch<E> {
-  private final ExampleFiles<E> data;
-  private final EpochFiles files;
+  private static final int MAX_AHEAD_EXAMPLES = 4_096;
+
+  /** Identifies a stretch. */
+  record Key(long epoch, int shard) {}
+
   private final FileBatchOptions options;
   private final long epoch;
   private final int shard;
+
+  /** The positions of this shard among all, before shuffling. They seed the windows. */
   private final long from;
+
   private final long to;
 
-  /** The index of the next example, if a file is open. */
-  private long next = -1;
+  /** Before shuffling, the example {@code i} comes from the strand {@code i % strands.size()}. */
+  private final List<Strand<E>> strands = new ArrayList<>();
 
-  private int file;
-
-  /** The index of the next mark in the open file. */
-  private int mark;
-
-  /** The length of the last example in its file. */
-  private long lastBytes;
-
-  private Optional<ExampleFiles.Open<E>> open = Optional.empty();
   private final ReentrantLock lock = new ReentrantLock();
   private volatile boolean discarded;
 
-  private Stretch(
-      ExampleFiles<E> data,
-      EpochFiles files,
-      FileBatchOptions options,
-      long epoch,
-      int shard,
-      long from,
-      long to) {
-    this.data = data;
-    this.files = files;
+  /**
+   * Takes an equal part of {@code files}, or all if shards have whole files, in {@code count}
+   * strands.
+   */
+  Stretch(ExampleFiles<E> data, EpochFiles files, FileBatchOptions options, Key key, int count) {
     this.options = options;
-    this.epoch = epoch;
-    this.shard = shard;
-    this.from = from;
-    this.to = to;
-  }
+    this.epoch = key.epoch;
+    this.shard = key.shard;
+    long parts = options.wholeFiles() ? 1 : options.shards();
+    long part = options.wholeFiles() ? 0 : shard;
+    this.from = place(files.examples(), part, parts);
+    this.to = place(files.examples(), part + 1, parts);
 
-  /** Returns an equal part of {@code files}. */
-  static <E> Stretch<E> part(
-      ExampleFiles<E> data, EpochFiles files, FileBatchOptions options, long epoch, int shard) {
-    long from = place(files.examples(), shard, options.shards());
-    long to = place(files.examples(), shard + 1L, options.shards());
-    return new Stretch<>(data, files, options, epoch, shard, from, to);
-  }
-
-  /** Returns all of {@code files}, which no other shard uses. */
-  static <E> Stretch<E> whole(
-      ExampleFiles<E> data, EpochFiles files, FileBatchOptions options, long epoch, int shard) {
-    return new Stretch<>(data, files, options, epoch, shard, 0, files.examples());
+    // Without offsets, all strands could be at the same label of equal files that are each sorted.
+    boolean rotates = count > 1 && examples() > options.window();
+    Random offsets = EpochFiles.random(options.seed(), epoch, -2L - shard);
+    for (long number = part; number < parts * count; number += parts) {
+      long first = place(files.examples(), number, parts * count);
+      long end = place(files.examples(), number + 1, parts * count);
+      long offset = rotates ? (long) (offsets.nextDouble() * (end - first)) : 0;
+      strands.add(new Strand<>(data, files, new Strand.Span(first, end, offset)));
+    }
   }
 
   /** The start of a part of the examples; the sizes of the parts differ by at most one. */
@@ -111,23 +104,20 @@ final class Stretch<E> {
     long end = Math.min(to, begin + options.window());
     int[] places = places(begin, (int) (end - begin));
     Piece.Collector<E> piece = new Piece.Collector<>(places.length, place, maxBytes);
+    int count = strands.size();
     try {
-      if (next != begin) {
-        seek(begin);
-      }
-      while (next < end) {
-        int number = (int) (next - begin);
-        E example = read();
-        piece.add(places[number], example, lastBytes);
+      for (int first = 0; first < Math.min(count, places.length); first++) {
+        Strand<E> strand = strands.get((int) ((begin - from + first) % count));
+        long index = (begin - from + first) / count;
+        for (int number = first; number < places.length; number += count) {
+          Strand.Example<E> example = strand.take(index++);
+          piece.add(places[number], example.value(), example.bytes());
+        }
+        strand.pause(index, maxBytes / count, Math.min(options.window(), MAX_AHEAD_EXAMPLES));
       }
     } catch (IOException | RuntimeException e) {
       close();
       throw e;
-    }
-    if (end == to) {
-      close();
-    } else if (open.orElseThrow().reader() instanceof IndexedFormat.Reader<E> reader) {
-      reader.trim(maxBytes);
     }
     return piece.piece();
   }
@@ -144,71 +134,7 @@ final class Stretch<E> {
     return places;
   }
 
-  private void seek(long place) throws IOException {
-    file = files.fileAt(place);
-    long number = place - files.start(file);
-    ExampleIndex.Mark nearest = data.markBefore(files.file(file), number);
-    open(nearest.position());
-    for (next = files.start(file) + nearest.number(); next < place; ) {
-      read();
-    }
-  }
-
-  private void open(FilePosition position) throws IOException {
-    closeFile();
-    data.requireSame(files.file(file));
-    open = Optional.of(data.open(files.file(file).name(), position));
-    mark = 0;
-  }
-
-  private E read() throws IOException {
-    if (next == files.start(file) + files.file(file).examples()) {
-      file++;
-      open(files.file(file).marks().get(0).position());
-    }
-    ExampleIndex.File now = files.file(file);
-    ExampleFiles.Open<E> reading = open.orElseThrow();
-    E example =
-        reading
-            .next()
-            .orElseThrow(
-                () ->
-                    new IOException(
-                        now.name()
-                            + " has changed since it was counted: it had "
-                            + now.examples()
-                            + " examples when it was counted"));
-    requireMark(now, next - files.start(file), reading.begin());
-    lastBytes = reading.reader().position().offset() - reading.begin().offset();
-    next++;
-    return example;
-  }
-
-  /**
-   * Rejects a file that was changed without changing its length: other examples would begin at its
-   * marks.
-   */
-  private void requireMark(ExampleIndex.File now, long number, FilePosition position)
-      throws IOException {
-    while (mark < now.marks().size() && now.marks().get(mark).number() < number) {
-      mark++;
-    }
-    if (mark < now.marks().size()) {
-      ExampleIndex.Mark expected = now.marks().get(mark);
-      if (expected.number() == number && expected.position().offset() != position.offset()) {
-        throw new IOException(
-            now.name()
-                + " has changed: example "
-                + number
-                + " began at byte "
-                + expected.position().offset()
-                + " when it was counted, now at byte "
-                + position.offset());
-      }
-    }
-  }
-
-  /** Closes the open file. Never waits: a thread that is reading closes the file itself. */
+  /** Closes the open files. Never waits: a thread that is reading closes them itself. */
   void discard() {
     discarded = true;
     closeIfDiscarded();
@@ -225,12 +151,6 @@ final class Stretch<E> {
   }
 
   private void close() {
-    closeFile();
-    next = -1;
-  }
-
-  private void closeFile() {
-    open.ifPresent(ExampleFiles.Open::close);
-    open = Optional.empty();
+    strands.forEach(Strand::close);
   }
 }

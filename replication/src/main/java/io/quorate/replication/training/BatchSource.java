@@ -1,5 +1,8 @@
 package io.quorate.replication.training;
 
+import java.io.IOException;
+import java.util.Map;
+
 /**
  * The training data, by index: which examples belong to a shard in a step depends on nothing else,
  * so that any worker can compute any shard, and a restarted job reads the same data again.
@@ -27,11 +30,26 @@ public interface BatchSource<B> {
   /**
    * Everything that decides which examples a shard contains, as settings like {@code files=10
    * examples=1000}, separated by blanks. The master compares its workers by the settings that both
-   * name, and refuses a worker with other data. Called once, when the worker starts.
+   * name, and refuses a worker with other data. Called before the worker joins a master.
    *
    * @return at most 1,000 characters; empty if the data is not compared
    */
   default String description() {
     return "";
+  }
+
+  /**
+   * This data with the settings that a job keeps from its first step to its last, such as the
+   * version of a table. They are the settings of the {@link #description} whose names begin with
+   * {@code pinned.}. A worker that has such settings makes this call before it joins a master, and
+   * then reads from the result. May block. A source that wraps another should forward the call.
+   *
+   * @param settings the job's values by their full names. A setting is missing if the job began
+   *     without it; in comparisons, it then counts as {@code 0}
+   * @throws IOException if that data is not available, which ends the worker
+   * @since 0.2.0
+   */
+  default BatchSource<B> pinnedTo(Map<String, String> settings) throws IOException {
+    return this;
   }
 }

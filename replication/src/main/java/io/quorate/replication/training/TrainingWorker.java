@@ -87,7 +87,7 @@ public final class TrainingWorker implements Lifecycle {
             environment,
             options,
             parameters,
-            () -> WorkerDriver.Lane.of(function, batches),
+            new WorkerDriver.Lanes<>(batches, data -> WorkerDriver.Lane.of(function, data)),
             master,
             parallelism));
   }

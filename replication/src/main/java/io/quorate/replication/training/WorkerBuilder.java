@@ -14,7 +14,7 @@ import java.util.function.Supplier;
 public final class WorkerBuilder<B> {
   private final Environment environment;
   private final TrainingOptions options;
-  private final Supplier<WorkerDriver.Lane<?>> lanes;
+  private final WorkerDriver.Lanes<B> lanes;
   private Optional<Supplier<Optional<NodeId>>> master = Optional.empty();
   private int parameters;
   private int parallelism = 1;
@@ -28,7 +28,7 @@ public final class WorkerBuilder<B> {
     this.options = Objects.requireNonNull(options, "options");
     Objects.requireNonNull(function, "function");
     Objects.requireNonNull(batches, "batches");
-    this.lanes = () -> WorkerDriver.Lane.of(function, batches);
+    this.lanes = new WorkerDriver.Lanes<>(batches, data -> WorkerDriver.Lane.of(function, data));
   }
 
   WorkerBuilder(
@@ -44,7 +44,9 @@ public final class WorkerBuilder<B> {
       throw new IllegalArgumentException(
           "a staged gradient does not support local steps: " + options.sync());
     }
-    this.lanes = () -> WorkerDriver.Lane.staged(options, gradient, batches);
+    this.lanes =
+        new WorkerDriver.Lanes<>(
+            batches, data -> WorkerDriver.Lane.staged(options, gradient, data));
   }
 
   /** The number of parameters; the same as for the master. */

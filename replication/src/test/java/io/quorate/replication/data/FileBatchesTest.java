@@ -191,7 +191,10 @@ class FileBatchesTest {
   void the_next_window_is_read_ahead_also_that_of_the_next_epoch() {
     MemoryFolder folder = new MemoryFolder().with("a", lines(0, 100_000));
     FileBatches<Integer> batches =
-        open(folder, NUMBERS, FileBatchOptions.of(10_000, 1, 42).withWindow(50_000));
+        open(
+            folder,
+            NUMBERS,
+            FileBatchOptions.of(10_000, 1, 42).withWindow(50_000).withInterleave(0));
 
     for (long step = 0; step < 12; step++) {
       int opened = folder.opened;

@@ -101,6 +101,11 @@ final class RowReader<E> implements IndexedFormat.Reader<E> {
   }
 
   @Override
+  public long bufferedBytes() {
+    return chunks.stream().mapToLong(ChunkReader::bytesInMemory).sum();
+  }
+
+  @Override
   public void trim(long maxBytes) {
     long left = maxBytes;
     for (ChunkReader chunk : chunks) {

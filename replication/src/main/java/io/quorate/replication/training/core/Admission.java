@@ -14,9 +14,28 @@ final class Admission {
   /** The data of each admitted worker that has described its data. All are alike. */
   private final TreeMap<NodeId, String> data = new TreeMap<>();
 
+  /**
+   * The data whose pinned settings the job keeps; empty until a checkpoint or a worker names it.
+   */
+  private Optional<String> jobData = Optional.empty();
+
+  /** The pinned settings that each joining worker has received. */
+  private final Map<NodeId, Map<String, String>> announced = new TreeMap<>();
+
   Admission(TrainingOptions options, int parameters) {
     this.job = JobDescription.of(options);
     this.parameters = parameters;
+  }
+
+  void resume(String checkpointData) {
+    jobData = Optional.of(checkpointData);
+  }
+
+  /** Returns the data of the job. In a new job, the first proposal wins. */
+  String propose(NodeId worker, String proposal) {
+    jobData = Optional.of(jobData.orElse(proposal));
+    announced.put(worker, DataDescription.pinned(jobData.get()));
+    return jobData.get();
   }
 
   /** The answer to a worker that must not join; empty if it may. */
@@ -29,6 +48,15 @@ final class Admission {
     }
     if (join.parameters() != parameters) {
       return rejection(worker, "has " + join.parameters() + " parameters, expected " + parameters);
+    }
+    boolean informed =
+        jobData
+            .filter(its -> DataDescription.pinned(its).equals(announced.get(worker)))
+            .isPresent();
+    announced.remove(worker);
+    if (!informed && !DataDescription.pinned(itsData).isEmpty()) {
+      // The worker's proposal was lost, or the answer is outdated.
+      return Optional.of(new TrainingMessage.JoinAgain());
     }
     String reason = otherData(worker, itsData);
     return reason.isEmpty() ? Optional.empty() : Optional.of(new TrainingMessage.OtherData(reason));
@@ -50,7 +78,11 @@ final class Admission {
             + ", which joined before: "
             + differences
                 .replace(" here", " at " + other.getKey())
-                .replace(" there", " at " + worker);
+                .replace(" there", " at " + worker)
+            + (DataDescription.pinned(itsData).isEmpty()
+                    && !DataDescription.pinned(other.getValue()).isEmpty()
+                ? "; upgrade " + worker + " if it runs an earlier release"
+                : "");
       }
     }
     return "";
@@ -61,6 +93,7 @@ final class Admission {
     String itsData = DataDescription.of(join.description(), job);
     if (!itsData.isEmpty()) {
       data.put(worker, itsData);
+      jobData = Optional.of(itsData);
     }
     return itsData;
   }

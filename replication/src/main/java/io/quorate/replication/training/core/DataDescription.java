@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 
 /**
  * The description of a worker's data as text. It follows the description of the job when the worker
@@ -12,6 +13,7 @@ import java.util.Map;
  */
 public final class DataDescription {
   private static final String MARK = " data: ";
+  private static final String PINNED = "pinned.";
 
   private DataDescription() {}
 
@@ -32,20 +34,36 @@ public final class DataDescription {
 
   /**
    * Lists the settings that both sides have with different values, as in {@code files=9 there,
-   * files=10 here}. Settings of only one side are ignored: they may come from another release.
+   * files=10 here}. Settings of only one side are ignored: they may come from another release. Only
+   * a missing pinned setting counts, as 0.
    */
   public static String differences(String there, String here) {
     Map<String, String> theirs = settings(there);
     List<String> found = new ArrayList<>();
-    settings(here)
+    Map<String, String> ours = settings(here);
+    pinned(here).keySet().forEach(name -> theirs.putIfAbsent(name + "=", "0"));
+    pinned(there).keySet().forEach(name -> ours.putIfAbsent(name + "=", "0"));
+    ours.forEach(
+        (name, own) -> {
+          String other = theirs.getOrDefault(name, own);
+          if (!other.equals(own)) {
+            found.add(name + other + " there, " + name + own + " here");
+          }
+        });
+    return String.join("; ", found);
+  }
+
+  /** The settings of {@code text} that a job keeps, by name. */
+  public static Map<String, String> pinned(String text) {
+    Map<String, String> pinned = new TreeMap<>();
+    settings(text)
         .forEach(
-            (name, own) -> {
-              String other = theirs.getOrDefault(name, own);
-              if (!other.equals(own)) {
-                found.add(name + other + " there, " + name + own + " here");
+            (name, value) -> {
+              if (name.startsWith(PINNED)) {
+                pinned.put(name.substring(0, name.length() - 1), value);
               }
             });
-    return String.join("; ", found);
+    return pinned;
   }
 
   /**

@@ -121,6 +121,8 @@ public final class MasterCore implements MasterInputs, MasterEffects {
       asked(asked);
     } else if (input instanceof Tick tick) {
       tick(tick.nowNanos());
+    } else if (input instanceof Resumed resumed) {
+      admission.resume(resumed.data());
     } else if (input instanceof UsedUp used) {
       buffers.usedUp(used.results());
       if (progress instanceof LockStep steps) {
@@ -184,6 +186,10 @@ public final class MasterCore implements MasterInputs, MasterEffects {
 
   private void asked(Asked asked) {
     TrainingMessage message = asked.message();
+    if (message instanceof PeerMessage.Data own) {
+      answer(asked, new PeerMessage.Data(admission.propose(asked.from(), own.description())));
+      return;
+    }
     if (message instanceof TrainingMessage.Join join) {
       join(asked, join);
       return;

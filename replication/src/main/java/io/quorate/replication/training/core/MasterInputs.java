@@ -13,6 +13,9 @@ public sealed interface MasterInputs permits MasterCore {
 
   record Tick(long nowNanos) implements Input {}
 
+  /** The job resumes from a checkpoint with this description of its data, which may be empty. */
+  record Resumed(String data) implements Input {}
+
   /** The job is to end early, with the model that it has. */
   record Finish(long nowNanos) implements Input {}
 

@@ -162,6 +162,23 @@ public sealed interface PeerMessage extends TrainingMessage {
     }
   }
 
+  /**
+   * The {@linkplain DataDescription description} of data with pinned settings. A worker sends its
+   * own before it joins, and the master answers with that of the job. Masters up to 0f55ed9e refuse
+   * it.
+   */
+  record Data(String description) implements PeerMessage {
+    @Override
+    public long term() {
+      return -1;
+    }
+
+    @Override
+    public void write(ByteWriter out) {
+      out.int8(30).text(description);
+    }
+  }
+
   /** Reads the fields of a message of this kind. */
   static PeerMessage read(int kind, ByteReader in) {
     try {
@@ -189,6 +206,7 @@ public sealed interface PeerMessage extends TrainingMessage {
             new Supplied(
                 new Task(Work.read(in), in.varint(), in.bool(), in.bool(), 0),
                 TrainingMessage.block(in));
+        case 30 -> new Data(in.text(MAX_TEXT_BYTES, "description"));
         default -> throw in.malformed("message kind " + kind);
       };
     } catch (IllegalArgumentException e) {

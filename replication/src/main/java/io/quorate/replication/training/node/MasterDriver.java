@@ -270,6 +270,9 @@ public final class MasterDriver {
     channels = new Channels(environment, opened, options);
     announcer.begin(master, step);
     best.ifPresent(BestCheckpoint::resume);
+    if (step > 0) {
+      step(new MasterCore.Resumed(saver.data()));
+    }
     checkpoints.open(this::step);
     leading.complete(null);
     if (finishing) {

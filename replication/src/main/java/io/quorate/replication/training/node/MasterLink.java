@@ -16,10 +16,13 @@ import io.quorate.replication.training.core.PeerMessage;
 import io.quorate.replication.training.core.ShardComputer;
 import io.quorate.replication.training.core.Slice;
 import io.quorate.replication.training.core.TrainingMessage;
+import java.io.IOException;
 import java.nio.ByteOrder;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -52,7 +55,7 @@ final class MasterLink {
   private final Scope scope;
 
   private final TrainingOptions options;
-  private final String data;
+  private final WorkerData<?> data;
   private final int parameters;
 
   private final LeaderLookup leader;
@@ -60,6 +63,7 @@ final class MasterLink {
   /** Set before the first request. */
   private Channels channels;
 
+  private Executor dataThread;
   private Transfers uploads;
   private Transfers downloads;
   private Window relayWindow;
@@ -92,10 +96,14 @@ final class MasterLink {
   /**
    * A way to the master.
    *
-   * @param data of this worker, for comparison with others; empty if it is not compared
+   * @param data of this worker, for comparison with others
    */
   MasterLink(
-      Scope scope, TrainingOptions options, String data, int parameters, LeaderLookup leader) {
+      Scope scope,
+      TrainingOptions options,
+      WorkerData<?> data,
+      int parameters,
+      LeaderLookup leader) {
     this.options = options;
     this.data = data;
     this.parameters = parameters;
@@ -112,6 +120,7 @@ final class MasterLink {
   /** Sends all requests through {@code channels}. */
   void open(Environment environment, Channels channels) {
     this.channels = channels;
+    this.dataThread = environment.blockingExecutor("training-data");
     this.uploads =
         new Transfers(
             scope,
@@ -202,21 +211,53 @@ final class MasterLink {
       return CompletableFuture.completedFuture(null);
     }
     if (joining.isEmpty() || joining.get().isDone()) {
-      String job = JobDescription.of(options);
-      String all = DataDescription.append(job, data);
       joining =
           Optional.of(
-              join(leader.get(), all)
-                  .thenCompose(
-                      answer ->
-                          // A master of release 0.1 takes the data for a part of the job.
-                          answer instanceof TrainingMessage.Rejected && !all.equals(job)
-                              ? join(leader.get(), job)
-                              : CompletableFuture.completedFuture(answer))
+              agreeOnData(leader.get())
+                  .thenCompose(agreed -> joinWithData(leader.get(), agreed))
                   .thenAccept(answer -> welcome(leader, answer))
                   .thenCompose(welcomed -> offer()));
     }
     return joining.get();
+  }
+
+  /** Prepares the data with the pinned settings of the job, and returns its description. */
+  private CompletableFuture<String> agreeOnData(NodeId master) {
+    if (DataDescription.pinned(data.description()).isEmpty()) {
+      return CompletableFuture.completedFuture(data.description());
+    }
+    return ask(master, new PeerMessage.Data(data.description()).encode())
+        .handle(
+            (answer, failure) -> {
+              // An older master refuses the request. Its job has no pinned settings.
+              if (failure != null && !(Failures.cause(failure) instanceof RefusedException)) {
+                throw new CompletionException(Failures.cause(failure));
+              }
+              return answer instanceof PeerMessage.Data job ? job.description() : "";
+            })
+        .thenCompose(job -> scope.blocking(dataThread, () -> prepare(job)));
+  }
+
+  private String prepare(String jobData) {
+    try {
+      return data.prepare(jobData);
+    } catch (IOException | RuntimeException e) {
+      throw new RejectedWorkerException(
+          "the data of the job, with %s, cannot be opened: %s"
+              .formatted(DataDescription.pinned(jobData), Failures.text(e)));
+    }
+  }
+
+  private CompletableFuture<TrainingMessage> joinWithData(NodeId master, String description) {
+    String job = JobDescription.of(options);
+    String all = DataDescription.append(job, description);
+    return join(master, all)
+        .thenCompose(
+            answer ->
+                // A master of release 0.1 takes the data for a part of the job.
+                answer instanceof TrainingMessage.Rejected && !all.equals(job)
+                    ? join(master, job)
+                    : CompletableFuture.completedFuture(answer));
   }
 
   private CompletableFuture<TrainingMessage> join(NodeId master, String description) {
@@ -227,6 +268,9 @@ final class MasterLink {
     if (answer instanceof TrainingMessage.Rejected rejected) {
       throw new RejectedWorkerException(rejected.reason());
     }
+    if (answer instanceof TrainingMessage.JoinAgain) {
+      throw new TrainingException("the master expects other pinned settings, or another run");
+    }
     if (answer instanceof TrainingMessage.OtherData other) {
       throw new RejectedWorkerException(other.reason());
     }
@@ -234,6 +278,7 @@ final class MasterLink {
       joinedTo = leader;
       term = welcome.term();
       joins++;
+      data.commit();
       offered = false;
       welcomed.complete(null);
       rosterNumber = 0;

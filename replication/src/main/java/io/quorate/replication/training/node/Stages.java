@@ -72,10 +72,5 @@ interface Stages {
     public long stepsPerEpoch() {
       return batches.stepsPerEpoch();
     }
-
-    @Override
-    public String description() {
-      return batches.description();
-    }
   }
 }

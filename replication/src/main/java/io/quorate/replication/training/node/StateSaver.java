@@ -106,6 +106,11 @@ final class StateSaver {
     return state;
   }
 
+  /** The description of the data of the steps until now; empty if it is unknown. */
+  String data() {
+    return data;
+  }
+
   /** A worker with the data {@code itsData} takes part. */
   void trainsWith(String itsData) {
     if (itsData.isEmpty()) {

@@ -20,16 +20,14 @@ import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.ShardComputer;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 
 /** The lanes of one worker and their link to the master. Owned by the event loop. */
 public final class WorkerDriver {
-  private static final int MAX_DATA_CHARS = 1_000;
 
   private final Scope loop;
   private final MasterLink link;
@@ -48,7 +46,7 @@ public final class WorkerDriver {
       TrainingOptions options,
       int parameters,
       int parallelism,
-      String data,
+      WorkerData<?> data,
       Supplier<Optional<NodeId>> master) {
     this.environment = environment;
     this.parameters = parameters;
@@ -85,37 +83,27 @@ public final class WorkerDriver {
     }
   }
 
-  /** Starts the worker; {@code lanes} creates the components of each lane. */
-  public static WorkerDriver start(
+  /** The data of a worker, and a factory for its lanes. */
+  public record Lanes<B>(BatchSource<B> batches, Function<BatchSource<B>, Lane<?>> factory) {}
+
+  /** Starts the worker. */
+  public static <B> WorkerDriver start(
       Environment environment,
       TrainingOptions options,
       int parameters,
-      Supplier<Lane<?>> lanes,
+      Lanes<B> lanes,
       Supplier<Optional<NodeId>> master,
       int parallelism) {
     Bounds.requireAtLeast("parameters", parameters, 1);
     Bounds.requireRange("parallelism", parallelism, 1, 256);
-    List<Lane<?>> own = Stream.<Lane<?>>generate(lanes).limit(parallelism).toList();
-    String data = dataOf(own.get(0).batches());
+    WorkerData<B> data = new WorkerData<>(lanes.batches);
     WorkerDriver worker =
         new WorkerDriver(environment, options, parameters, parallelism, data, master);
     for (int number = 0; number < parallelism; number++) {
-      worker.add(own.get(number), parameters, number);
+      worker.add(lanes.factory.apply(data), parameters, number);
     }
     worker.loop.then(worker.endpoint, worker::begin);
     return worker;
-  }
-
-  private static String dataOf(BatchSource<?> batches) {
-    String data = Objects.requireNonNull(batches.description(), "description of the batches");
-    if (data.length() > MAX_DATA_CHARS) {
-      throw new IllegalArgumentException(
-          "the description of the batches must have at most "
-              + MAX_DATA_CHARS
-              + " characters, had "
-              + data.length());
-    }
-    return data;
   }
 
   private <B> void add(Lane<B> lane, int parameters, int number) {

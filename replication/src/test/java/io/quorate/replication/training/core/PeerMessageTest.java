@@ -47,6 +47,7 @@ class PeerMessageTest {
     all.put(
         new TrainingMessage.Fetch(1, 2, 0, 4, 5, ByteOrder.LITTLE_ENDIAN),
         "1d" + TERM + "02000405");
+    all.put(new PeerMessage.Data("a=1"), "1e03613d31");
     return all;
   }
 
