@@ -458,6 +458,7 @@
         <module>consensus/adapters/spring-integration</module>
         <module>replication/adapters/cassandra</module>
         <module>replication/adapters/parquet</module>
+        <module>replication/adapters/delta</module>
         <module>replication/adapters/pytorch</module>
         <module>replication/adapters/s3</module>
         <module>replication/adapters/spark</module>

@@ -7,6 +7,8 @@ import java.io.InputStream;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.SortedMap;
+import java.util.TreeMap;
 
 /**
  * A folder with files of examples. Called by several threads at once; may block. All workers must
@@ -15,6 +17,22 @@ import java.util.OptionalLong;
 public interface DataFolder {
   /** The names of the files, in any order. */
   List<String> files() throws IOException;
+
+  /**
+   * The lengths of all files below {@code directory} by their paths within it, even if the
+   * directory is hidden, as a table's log is. The default finds only the {@link #files}.
+   *
+   * @since 0.2.0
+   */
+  default SortedMap<String, Long> list(String directory) throws IOException {
+    SortedMap<String, Long> lengths = new TreeMap<>();
+    for (String file : files()) {
+      if (file.startsWith(directory + "/")) {
+        lengths.put(file.substring(directory.length() + 1), bytes(file));
+      }
+    }
+    return lengths;
+  }
 
   /** The length of a file. The file is refused if its length has changed since it was counted. */
   long bytes(String file) throws IOException;

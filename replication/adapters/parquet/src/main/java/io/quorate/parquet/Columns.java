@@ -38,25 +38,54 @@ final class Columns {
   private final Map<String, Field> fields = new HashMap<>();
   private final Map<String, Optional<String>> partitions = new HashMap<>();
 
-  Columns(MessageType schema, String file, List<String> chosen) throws IOException {
+  Columns(MessageType schema, FolderFile file, List<String> chosen) throws IOException {
     this.schema = schema;
     this.chosen = chosen;
-    for (Type field : schema.getFields()) {
-      visit(field, field.getName(), List.of(), 0, 0);
+    Map<String, String> names = new LinkedHashMap<>();
+    Map<String, Optional<String>> constants = new LinkedHashMap<>();
+    if (file.folder() instanceof ParquetTable table) {
+      names.putAll(table.columnNames());
+      constants.putAll(table.partitionValues(file.name()));
+      names.values().removeAll(constants.keySet());
+    } else {
+      schema.getFields().forEach(field -> names.put(field.getName(), field.getName()));
+      constants.putAll(partitionsOf(file.name()));
     }
-    Map<String, Optional<String>> folders = partitionsOf(file);
+    List<String> absent = new ArrayList<>(names.values());
+    for (Type field : schema.getFields()) {
+      String name = nameOf(field, names);
+      if (absent.remove(name)) {
+        visit(field, name, List.of(), 0, 0);
+      }
+    }
     for (String column : chosen) {
       if (fields.containsKey(column)) {
         continue;
       }
-      if (!folders.containsKey(column)) {
-        Stream<String> stored = schema.getFields().stream().map(Type::getName);
+      if (!constants.containsKey(column)
+          && absent.stream().noneMatch(name -> (column + ".").startsWith(name + "."))) {
         throw new IOException(
             "there is no column %s, only %s"
-                .formatted(column, Stream.concat(stored, folders.keySet().stream()).toList()));
+                .formatted(
+                    column,
+                    Stream.concat(names.values().stream(), constants.keySet().stream()).toList()));
       }
-      partitions.put(column, folders.get(column));
+      partitions.put(column, constants.getOrDefault(column, Optional.empty()));
     }
+  }
+
+  /**
+   * The table's name for a stored field, which may differ in letter case; empty if it was dropped.
+   */
+  private static String nameOf(Type field, Map<String, String> names) {
+    String exact = names.get(field.getName());
+    return exact != null
+        ? exact
+        : names.keySet().stream()
+            .filter(field.getName()::equalsIgnoreCase)
+            .map(names::get)
+            .findFirst()
+            .orElse("");
   }
 
   /** The values in folder names such as {@code label=7}, as Spark and pyarrow escape them. */

@@ -25,7 +25,12 @@ import org.apache.parquet.hadoop.metadata.CompressionCodecName;
  * @param checksum of the sizes and statistics of all columns
  */
 record Footer(
-    FolderFile file, long fileBytes, Columns columns, List<RowGroup> groups, long checksum) {
+    FolderFile file,
+    long fileBytes,
+    Columns columns,
+    List<RowGroup> groups,
+    DeletedRows deleted,
+    long checksum) {
   private static final String LFS_POINTER = "version https://git-lfs";
 
   /** For the codecs that Parquet does not bring along, a class of their library. */
@@ -53,12 +58,18 @@ record Footer(
     ParquetReadOptions options =
         ParquetReadOptions.builder(new PlainParquetConfiguration()).build();
     try (ParquetFileReader reader = ParquetFileReader.open(file, options)) {
-      Columns columns = new Columns(reader.getFileMetaData().getSchema(), file.name(), chosen);
+      Columns columns = new Columns(reader.getFileMetaData().getSchema(), file, chosen);
       List<RowGroup> groups = new ArrayList<>();
       for (BlockMetaData group : reader.getRowGroups()) {
         groups.add(new RowGroup(group.getRowCount(), chunks(group, columns)));
       }
-      return new Footer(file, file.getLength(), columns, groups, checksum(reader.getRowGroups()));
+      return new Footer(
+          file,
+          file.getLength(),
+          columns,
+          groups,
+          DeletedRows.of(file),
+          checksum(reader.getRowGroups()));
     } catch (RuntimeException e) {
       // Parquet reports damaged files and other formats with unchecked exceptions.
       String problem =
@@ -121,6 +132,6 @@ record Footer(
   }
 
   long rows() {
-    return groups.stream().mapToLong(RowGroup::count).sum();
+    return groups.stream().mapToLong(RowGroup::count).sum() - deleted.count();
   }
 }

@@ -46,13 +46,14 @@ final class RowReader<E> implements IndexedFormat.Reader<E> {
 
   @Override
   public Optional<E> next() throws IOException {
-    if (next >= groupEnd && !advance()) {
+    long stored = footer.deleted().storedIndex(next);
+    if (stored >= groupEnd && !advance(stored)) {
       return Optional.empty();
     }
     Cells[] cells = new Cells[chunks.size()];
     for (int i = 0; i < cells.length; i++) {
       try {
-        cells[i] = chunks.get(i).read(next - groupStart);
+        cells[i] = chunks.get(i).read(stored - groupStart);
       } catch (IOException | RuntimeException | LinkageError e) {
         // A codec whose native library cannot be loaded fails with an error.
         String column = String.join(".", footer.columns().leaves().get(i).column().getPath());
@@ -72,13 +73,13 @@ final class RowReader<E> implements IndexedFormat.Reader<E> {
     }
   }
 
-  /** Moves to the row {@link #next} in a later row group; returns false at the end of the file. */
-  private boolean advance() throws IOException {
+  /** Moves to a stored row in a later row group; returns false at the end of the file. */
+  private boolean advance(long stored) throws IOException {
     while (group < footer.groups().size()) {
       Footer.RowGroup rows = footer.groups().get(group++);
       groupStart = groupEnd;
       groupEnd += rows.count();
-      if (next < groupEnd) {
+      if (stored < groupEnd) {
         close();
         chunks.clear();
         FolderFile file = footer.file();
@@ -87,7 +88,7 @@ final class RowReader<E> implements IndexedFormat.Reader<E> {
         }
         for (Leaf leaf : footer.columns().leaves()) {
           ColumnChunkMetaData chunk = rows.chunks().get(leaf.index());
-          chunks.add(new ChunkReader(footer.file(), leaf, chunk, next - groupStart));
+          chunks.add(new ChunkReader(footer.file(), leaf, chunk, stored - groupStart));
         }
         return true;
       }

@@ -89,6 +89,12 @@ public final class S3Folder implements DataFolder {
     return TableFiles.select(call("", () -> sizesBelow(prefix)).keySet());
   }
 
+  @Override
+  public SortedMap<String, Long> list(String directory) throws IOException {
+    versions.keySet().removeIf(file -> file.startsWith(directory + "/"));
+    return call(directory, () -> sizesBelow(prefix + directory + "/"));
+  }
+
   private SortedMap<String, Long> sizesBelow(String start) {
     SortedMap<String, Long> sizes = new TreeMap<>();
     client

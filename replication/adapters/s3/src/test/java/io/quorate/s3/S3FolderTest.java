@@ -16,6 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.stream.Collectors;
@@ -201,6 +202,8 @@ class S3FolderTest {
     assertThat(folder("logged/_day=1").files()).containsExactly("part");
 
     put("logged/_delta_log/00000000000000000000.json", new byte[1]);
+    assertThat(folder("logged").list("_delta_log"))
+        .isEqualTo(Map.of("00000000000000000000.json", 1L));
     assertThatThrownBy(folder("logged")::files).hasMessageContaining("Delta Lake");
     assertThatThrownBy(folder("logged/_day=1")::files).hasMessageContaining("Delta Lake");
   }

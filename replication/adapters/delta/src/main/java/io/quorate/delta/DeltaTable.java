@@ -1,0 +1,105 @@
+package io.quorate.delta;
+
+import io.quorate.core.Registration;
+import io.quorate.parquet.ParquetTable;
+import io.quorate.replication.data.DataFolder;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.FileSystems;
+import java.nio.file.Path;
+import java.nio.file.PathMatcher;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.function.Predicate;
+
+/**
+ * One version of a Delta Lake table, to be read with {@link io.quorate.parquet.ParquetFormat}.
+ * Later commits do not change it. The workers of a job all read the version with which the job
+ * began, whichever version they have opened. Thread-safe.
+ *
+ * @since 0.2.0
+ */
+public final class DeltaTable implements ParquetTable {
+  private final DataFolder folder;
+  private final DeltaSnapshot snapshot;
+  private final Predicate<String> selected;
+
+  private DeltaTable(DataFolder folder, DeltaSnapshot snapshot, Predicate<String> selected) {
+    this.folder = folder;
+    this.snapshot = snapshot;
+    this.selected = selected;
+  }
+
+  /**
+   * Reads the log of the latest version. Blocks.
+   *
+   * @param folder the root of the table, which contains {@code _delta_log}
+   * @throws IOException if there is no table, or its log is damaged or needs an unsupported feature
+   */
+  public static DeltaTable of(DataFolder folder) throws IOException {
+    Objects.requireNonNull(folder, "folder");
+    return new DeltaTable(folder, DeltaSnapshot.read(folder, OptionalLong.empty()), file -> true);
+  }
+
+  @Override
+  public OptionalLong version() {
+    return OptionalLong.of(snapshot.version());
+  }
+
+  @Override
+  public DeltaTable atVersion(long version) throws IOException {
+    if (version < 0) {
+      throw new IllegalArgumentException("version must be at least 0, was " + version);
+    }
+    return new DeltaTable(folder, DeltaSnapshot.read(folder, OptionalLong.of(version)), selected);
+  }
+
+  @Override
+  public DeltaTable matching(String pattern) {
+    PathMatcher matcher = FileSystems.getDefault().getPathMatcher("glob:" + pattern);
+    return new DeltaTable(folder, snapshot, selected.and(file -> matcher.matches(Path.of(file))));
+  }
+
+  @Override
+  public List<String> files() {
+    return snapshot.files().stream().filter(selected).toList();
+  }
+
+  @Override
+  public Map<String, String> columnNames() {
+    return snapshot.columnNames();
+  }
+
+  @Override
+  public Map<String, Optional<String>> partitionValues(String file) throws IOException {
+    return snapshot.partitionValues(file);
+  }
+
+  @Override
+  public long[] deletedRows(String file) throws IOException {
+    return snapshot.deletedRows(file);
+  }
+
+  @Override
+  public long bytes(String file) throws IOException {
+    return folder.bytes(file);
+  }
+
+  @Override
+  public InputStream open(String file, long from) throws IOException {
+    return folder.open(file, from);
+  }
+
+  @Override
+  public Registration retain(String file, long from, long to) throws IOException {
+    return folder.retain(file, from, to);
+  }
+
+  @Override
+  public String toString() {
+    return "version " + snapshot.version() + " of the Delta table " + folder;
+  }
+}

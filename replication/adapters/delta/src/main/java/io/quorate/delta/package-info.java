@@ -1,0 +1,2 @@
+/** Reads training data from Delta Lake tables. */
+package io.quorate.delta;

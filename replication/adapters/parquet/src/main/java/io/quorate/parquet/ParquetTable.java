@@ -1,0 +1,29 @@
+package io.quorate.parquet;
+
+import io.quorate.replication.data.DataFolder;
+import java.io.IOException;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * A folder whose Parquet files are described by a table's log. {@link ParquetFormat} applies that
+ * description, so pass the table itself to it, and no other folder that wraps the table.
+ *
+ * @since 0.2.0
+ */
+public interface ParquetTable extends DataFolder {
+  /**
+   * The name of each column in the table, by its name in the files. Other stored columns were
+   * dropped. A column that a file lacks was added later, and is null in that file.
+   */
+  Map<String, String> columnNames();
+
+  /** The values of the partition columns in {@code file}; empty for null. */
+  Map<String, Optional<String>> partitionValues(String file) throws IOException;
+
+  /** The indexes of the rows of {@code file} that were deleted, from 0 on, in ascending order. */
+  long[] deletedRows(String file) throws IOException;
+
+  @Override
+  ParquetTable matching(String pattern);
+}
