@@ -235,4 +235,30 @@ class ClusterTrainingTest {
       assertThat(rowsOn(fleet, second)).containsExactly(expected);
     }
   }
+
+  @Test
+  @Tag("slow")
+  void a_job_with_tables_is_suspended_between_two_checkpoints_and_serves_after_a_restart() {
+    float[] expected;
+    try (var fleet = new Fleet<>(4, "a b c", cluster -> withTables(cluster, true))) {
+      reportOf(fleet, Node::job);
+      expected = served(fleet, "a");
+    }
+    try (var fleet = new Fleet<>(4, "a b c", cluster -> withTables(cluster, true))) {
+      String first = masterOf(fleet, Node::job);
+      while (fleet.report(first, "training").number("step") < 13) {
+        fleet.sim.run(Duration.ofMillis(1));
+      }
+      fleet.await(fleet.on(first).job.shutdown());
+      assertThat(fleet.await(fleet.on(first).checkpoints.list()))
+          .anyMatch(saved -> saved.step() % 10 != 0);
+      reportOf(fleet, Node::job);
+
+      fleet.restartAll();
+      for (String name : fleet.running()) {
+        assertThat(fleet.await(fleet.on(name).job.model()).step()).isEqualTo(STEPS);
+      }
+      assertThat(rowsOn(fleet, "a")).containsExactly(expected);
+    }
+  }
 }

@@ -141,6 +141,10 @@ final class CheckpointOperations implements Operable.Movable {
         : listed;
   }
 
+  private boolean keepsCopies(NodeId node) {
+    return node.equals(self) || copies.keepers().peers().contains(node);
+  }
+
   /** Throws if a save would be lost with this node. */
   void requireMember() {
     if (hasLeft) {
@@ -154,7 +158,7 @@ final class CheckpointOperations implements Operable.Movable {
         () ->
             CompletableFuture.completedFuture(
                 Report.of("backup", true)
-                    .with("members", members())
+                    .with("members", members().stream().filter(this::keepsCopies).toList())
                     .with("ready", copies.upkeep().map(Upkeep::hasData).orElse(true))
                     .with("copies", copies.keepers().copies())));
   }

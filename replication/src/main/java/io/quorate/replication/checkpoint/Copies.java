@@ -18,9 +18,12 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -45,6 +48,14 @@ final class Copies implements AutoCloseable {
   private final Upkeep upkeep;
 
   private Keepers keepers;
+
+  /** The list of the cluster, and the nodes of it that may keep copies. */
+  private List<NodeId> listed = List.of();
+
+  private Predicate<NodeId> mayKeep = node -> true;
+
+  /** The nodes that completed the last save of each job. */
+  private final Map<String, List<NodeId>> lastHolders = new TreeMap<>();
 
   /** Completes when all peers of the present list have listed their checkpoints, or have failed. */
   private CompletableFuture<?> surveyed = CompletableFuture.completedFuture(null);
@@ -106,8 +117,39 @@ final class Copies implements AutoCloseable {
   /** Keeps the copies on {@code nodes} from now on. */
   void follow(List<ListedNode> nodes) {
     spread.remember(NodeLists.zonesOf(nodes));
+    listed = NodeLists.idsOf(nodes);
+    place();
+  }
+
+  /** Keeps the copies only on some of the listed nodes, provided that a peer is among them. */
+  void narrow(Predicate<NodeId> wanted) {
+    mayKeep = wanted;
+    place();
+  }
+
+  boolean isNarrowed() {
+    return !listed.stream().allMatch(mayKeep);
+  }
+
+  Scope scope() {
+    return loop;
+  }
+
+  List<NodeId> lastHolders(String job) {
+    return lastHolders.getOrDefault(job, List.of(self));
+  }
+
+  /** The peers among {@code nodes} that do not list their checkpoints. */
+  CompletableFuture<List<NodeId>> unreachable(List<NodeId> nodes) {
+    List<NodeId> asked = nodes.stream().filter(keepers.peers()::contains).toList();
+    return Holders.ask(peers, asked, asked.size(), loop)
+        .thenApply(found -> asked.stream().filter(id -> !found.answered().contains(id)).toList());
+  }
+
+  private void place() {
     List<NodeId> former = keepers.peers();
-    keepers = Keepers.among(NodeLists.idsOf(nodes), self, options.copies());
+    List<NodeId> some = listed.stream().filter(mayKeep.or(self::equals)).toList();
+    keepers = Keepers.among(some.size() > 1 ? some : listed, self, options.copies());
     if (!keepers.peers().equals(former)) {
       // Until the copies have moved, the witnesses of the new list may include no holder.
       surveyed = Holders.ask(peers, keepers.peers(), keepers.peers().size(), loop);
@@ -277,6 +319,10 @@ final class Copies implements AutoCloseable {
     boolean isSpread =
         spread.isElsewhere(holders) || !spread.isElsewhere(pending) && !spread.isRequired();
     if (copies >= keepers.copies() && isSpread) {
+      if (!result.isDone()) {
+        lastHolders.put(
+            Retention.jobOf(info), Stream.concat(Stream.of(self), holders.stream()).toList());
+      }
       result.complete(info);
     } else if (pending.isEmpty()) {
       String lack =

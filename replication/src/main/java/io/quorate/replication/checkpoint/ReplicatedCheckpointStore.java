@@ -17,11 +17,13 @@ import io.quorate.core.callback.Failures;
 import io.quorate.core.callback.Futures;
 import io.quorate.core.callback.Reply;
 import io.quorate.core.callback.Scope;
+import io.quorate.core.catalog.ComponentId;
 import io.quorate.core.cluster.ClusterNode;
 import io.quorate.core.storage.StorageException;
 import io.quorate.replication.calls.Calls;
 import io.quorate.replication.calls.StoreName;
 import io.quorate.replication.cluster.Background;
+import io.quorate.replication.cluster.JobStores;
 import java.io.OutputStream;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -115,6 +117,7 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     ReplicatedCheckpointStore store =
         open(environment, withoutSelf(environment, options), archive, false);
     store.register(store.operations.withFixedPeers());
+    store.offerToJobs(new JobPlacement(store.copies, Optional.empty()));
     return store;
   }
 
@@ -125,6 +128,8 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     store.registrations.add(
         cluster.adopt("checkpoints", name, store.operations.component(options)));
     store.registrations.add(cluster.watchNodes(store.operations::follow));
+    ComponentId id = new ComponentId("checkpoints", name);
+    store.offerToJobs(new JobPlacement(store.copies, Optional.of(() -> cluster.holders(id))));
     return store;
   }
 
@@ -137,6 +142,11 @@ final class ReplicatedCheckpointStore implements CheckpointStore {
     environment.storage().createDirectories(options.directory());
     files.sweep(Set.of());
     return new ReplicatedCheckpointStore(environment, options, archive, files, false, followsList);
+  }
+
+  private void offerToJobs(JobPlacement placement) {
+    String name = StoreName.forOperators(options.name(), options.directory());
+    registrations.add(JobStores.of(environment).add(new JobStores.Entry(name, this, placement)));
   }
 
   /** Shows this store to operators until it closes. */

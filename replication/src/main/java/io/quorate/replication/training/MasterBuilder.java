@@ -1,11 +1,21 @@
 package io.quorate.replication.training;
 
 import io.quorate.core.Environment;
+import io.quorate.core.Lifecycle;
+import io.quorate.core.NodeId;
 import io.quorate.core.argument.Bounds;
 import io.quorate.replication.checkpoint.CheckpointStore;
+import io.quorate.replication.training.core.JobDescription;
+import io.quorate.replication.training.core.JobState;
+import io.quorate.replication.training.node.JobFactory;
+import io.quorate.replication.training.node.JobJournal;
+import io.quorate.replication.training.node.JobRun;
+import io.quorate.replication.training.node.MasterDriver;
 import io.quorate.replication.training.node.MasterPlan;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.LongFunction;
+import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
 
 /**
@@ -30,6 +40,7 @@ public final class MasterBuilder {
   private Optional<CheckpointStore> checkpoints = Optional.empty();
   private float[] initial = {};
   private long term;
+  private long run;
   private long steps = Long.MAX_VALUE;
   private int modelEvery;
   private boolean acceptsOtherSettings;
@@ -79,6 +90,20 @@ public final class MasterBuilder {
   public MasterBuilder steps(long steps) {
     Bounds.requireAtLeast("steps", steps, 1);
     this.steps = steps;
+    return this;
+  }
+
+  /**
+   * Numbers the run of a job that runs repeatedly, for example by its date. A higher number than
+   * before begins at step 0 from {@link #initial}, and chooses its data again. A job with tables
+   * continues from its last step instead. The same number resumes the run, and a lower one fails.
+   *
+   * @throws IllegalArgumentException if {@code number} is less than 1
+   * @since 0.2.0
+   */
+  public MasterBuilder run(long number) {
+    Bounds.requireAtLeast("run", number, 1);
+    this.run = number;
     return this;
   }
 
@@ -165,6 +190,42 @@ public final class MasterBuilder {
    *     slots
    */
   public TrainingMaster open() {
+    return open(JobJournal.NONE);
+  }
+
+  JobState.Plan plan() {
+    return new JobState.Plan(
+        run,
+        steps,
+        JobDescription.of(options)
+            + " parameters="
+            + initial.length
+            + " optimizer="
+            + optimizer.description());
+  }
+
+  /** Opens the masters and workers of a {@link TrainingJob}. */
+  JobFactory jobFactory(WorkerBuilder<?> workers, LongFunction<CheckpointStore> stores) {
+    return new JobFactory() {
+      @Override
+      public CheckpointStore checkpoints(long token) {
+        return stores.apply(token);
+      }
+
+      @Override
+      public MasterDriver master(
+          long token, long lastStep, CheckpointStore store, JobJournal journal) {
+        return term(token).steps(lastStep).checkpoints(store).open(journal).driver();
+      }
+
+      @Override
+      public Lifecycle worker(long number, Supplier<Optional<NodeId>> master) {
+        return workers.master(master).open(number);
+      }
+    };
+  }
+
+  private TrainingMaster open(JobJournal journal) {
     if (initial.length == 0) {
       throw new IllegalStateException("the parameters at step 0 are missing: call initial(...)");
     }
@@ -179,11 +240,12 @@ public final class MasterBuilder {
             acceptsOtherSettings,
             initial,
             term,
-            steps,
             modelEvery,
             bufferBytes,
             amongWorkers,
-            validation);
+            validation,
+            new JobRun(options.job(), run, steps),
+            journal);
     return TrainingMaster.start(environment, plan, listener);
   }
 

@@ -207,6 +207,10 @@ public final class TrainingMaster implements Lifecycle {
     driver.close();
   }
 
+  MasterDriver driver() {
+    return driver;
+  }
+
   /** The options of the job. */
   public TrainingOptions options() {
     return driver.options();

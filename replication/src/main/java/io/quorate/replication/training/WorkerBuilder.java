@@ -84,13 +84,19 @@ public final class WorkerBuilder<B> {
    * @throws IllegalArgumentException if parameters or parallelism are out of their range
    */
   public TrainingWorker open() {
+    return open(0);
+  }
+
+  TrainingWorker open(long run) {
+    WorkerDriver.Lanes<B> numbered =
+        new WorkerDriver.Lanes<>(lanes.batches(), lanes.factory(), run);
     Supplier<Optional<NodeId>> whoLeads =
         master.orElseThrow(
             () ->
                 new IllegalStateException(
                     "the lookup of the job's leader is missing: call master(...)"));
     return new TrainingWorker(
-        WorkerDriver.start(environment, options, parameters, lanes, whoLeads, parallelism));
+        WorkerDriver.start(environment, options, parameters, numbered, whoLeads, parallelism));
   }
 
   /**

@@ -56,6 +56,11 @@ final class JointCheckpoints implements ScheduledCheckpoints {
     this.imports = imports;
   }
 
+  @Override
+  public CheckpointStore dense() {
+    return store;
+  }
+
   /** Completes once the rows are restored from the newest checkpoint. */
   @Override
   public CompletableFuture<Optional<CheckpointInfo>> latest() {

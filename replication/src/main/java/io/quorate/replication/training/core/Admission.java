@@ -22,9 +22,16 @@ final class Admission {
   /** The pinned settings that each joining worker has received. */
   private final Map<NodeId, Map<String, String>> announced = new TreeMap<>();
 
+  /** The run that workers must name; 0 for none. */
+  private long run;
+
   Admission(TrainingOptions options, int parameters) {
     this.job = JobDescription.of(options);
     this.parameters = parameters;
+  }
+
+  void requireRun(long number) {
+    run = number;
   }
 
   void resume(String checkpointData) {
@@ -33,6 +40,9 @@ final class Admission {
 
   /** Returns the data of the job. In a new job, the first proposal wins. */
   String propose(NodeId worker, String proposal) {
+    if (!DataDescription.isOfRun(proposal, run)) {
+      return proposal;
+    }
     jobData = Optional.of(jobData.orElse(proposal));
     announced.put(worker, DataDescription.pinned(jobData.get()));
     return jobData.get();
@@ -40,6 +50,10 @@ final class Admission {
 
   /** The answer to a worker that must not join; empty if it may. */
   Optional<TrainingMessage> refusal(NodeId worker, TrainingMessage.Join join) {
+    if (!DataDescription.isOfRun(join.description(), run)) {
+      // The worker or this master will soon learn that its run is over.
+      return Optional.of(new TrainingMessage.JoinAgain());
+    }
     String itsData = DataDescription.of(join.description(), job);
     if (!join.description().equals(job) && itsData.isEmpty()) {
       String differences = "; differs in " + JobDescription.differences(join.description(), job);

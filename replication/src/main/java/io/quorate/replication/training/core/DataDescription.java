@@ -14,6 +14,7 @@ import java.util.TreeMap;
 public final class DataDescription {
   private static final String MARK = " data: ";
   private static final String PINNED = "pinned.";
+  private static final String RUN = "job.run=";
 
   private DataDescription() {}
 
@@ -41,6 +42,7 @@ public final class DataDescription {
     Map<String, String> theirs = settings(there);
     List<String> found = new ArrayList<>();
     Map<String, String> ours = settings(here);
+    ours.remove(RUN);
     pinned(here).keySet().forEach(name -> theirs.putIfAbsent(name + "=", "0"));
     pinned(there).keySet().forEach(name -> ours.putIfAbsent(name + "=", "0"));
     ours.forEach(
@@ -51,6 +53,15 @@ public final class DataDescription {
           }
         });
     return String.join("; ", found);
+  }
+
+  /** Adds the number of the run for which a worker has opened {@code data}, unless it is 0. */
+  public static String withRun(String data, long run) {
+    return run == 0 ? data : (data + " " + RUN + run).strip();
+  }
+
+  static boolean isOfRun(String data, long run) {
+    return settings(data).getOrDefault(RUN, "0").equals(Long.toString(run));
   }
 
   /** The settings of {@code text} that a job keeps, by name. */

@@ -123,6 +123,8 @@ public final class MasterCore implements MasterInputs, MasterEffects {
       tick(tick.nowNanos());
     } else if (input instanceof Resumed resumed) {
       admission.resume(resumed.data());
+    } else if (input instanceof Numbered numbered) {
+      admission.requireRun(numbered.run());
     } else if (input instanceof UsedUp used) {
       buffers.usedUp(used.results());
       if (progress instanceof LockStep steps) {

@@ -16,6 +16,9 @@ public sealed interface MasterInputs permits MasterCore {
   /** The job resumes from a checkpoint with this description of its data, which may be empty. */
   record Resumed(String data) implements Input {}
 
+  /** Only workers that name this run may join. */
+  record Numbered(long run) implements Input {}
+
   /** The job is to end early, with the model that it has. */
   record Finish(long nowNanos) implements Input {}
 

@@ -34,7 +34,7 @@ final class BestCheckpoint {
   private final Scope scope;
   private final Executor thread;
   private final CheckpointStore store;
-  private final String job;
+  private final JobRun run;
   private final ToDoubleFunction<TrainingModel> validation;
 
   /** The name on this job's pins, which tells them from the pins of users. */
@@ -56,13 +56,13 @@ final class BestCheckpoint {
       Scope scope,
       Executor thread,
       CheckpointStore store,
-      String job,
+      JobRun run,
       ToDoubleFunction<TrainingModel> validation) {
     this.scope = scope;
     this.thread = thread;
     this.store = store;
-    this.job = job;
-    this.holder = "best of " + job;
+    this.run = run;
+    this.holder = "best of " + run.job();
     this.validation = validation;
   }
 
@@ -82,7 +82,10 @@ final class BestCheckpoint {
     // Oldest first, since old checkpoints are deleted first.
     for (CheckpointInfo info :
         all.stream().sorted(Comparator.comparingLong(CheckpointInfo::step)).toList()) {
-      if (StateShards.jobOf(info).filter(job::equals).isPresent()) {
+      if (run.isOtherRun(info)) {
+        // The best checkpoint of an earlier run loses its pin.
+        candidates.add(new Candidate(info, Double.POSITIVE_INFINITY));
+      } else if (StateShards.jobOf(info).filter(run.job()::equals).isPresent()) {
         chain =
             chain
                 .thenCompose(done -> lossOf(info))
@@ -124,7 +127,7 @@ final class BestCheckpoint {
               if (!(Failures.cause(problem) instanceof IndeterminateException)) {
                 return CompletableFuture.failedFuture(problem);
               }
-              log.warn("pin not confirmed job={} reason={}", job, Failures.reason(problem));
+              log.warn("pin not confirmed job={} reason={}", run.job(), Failures.reason(problem));
               return done();
             });
   }

@@ -62,6 +62,12 @@ public final class MasterDriver {
   private final TrainingOptions options;
   private final AwakeClock clock;
   private final StateSaver saver;
+  private final Suspension suspension;
+  private final TrainingMaster view;
+
+  /** The run that workers must name. Only the workers of a job on a cluster know their run. */
+  private final long runOfWorkers;
+
   private final Announcer announcer;
   private final EventLoop events;
   private final Scope loop;
@@ -79,6 +85,7 @@ public final class MasterDriver {
 
   private Channels channels;
   private long lastRequest;
+  private volatile long stepsDone;
   private Optional<MasterCore.Completed> completed = Optional.empty();
 
   /** True if the job is over and all workers know it. */
@@ -109,9 +116,10 @@ public final class MasterDriver {
     this.loop =
         new Scope(events, environment.clock(), "master of job " + options.job(), this::abandon);
     this.announcer = new Announcer(environment, loop, options, listener, views);
-    this.saver =
-        new StateSaver(
-            plan.checkpoints(), options, plan.optimizer(), loop, announcer::tell, this::saved);
+    this.saver = new StateSaver(plan, loop, announcer::tell, this::saved);
+    this.suspension = new Suspension(saver, () -> stepIfLeading(new MasterCore.Finish(nowNanos())));
+    this.runOfWorkers = plan.journal().equals(JobJournal.NONE) ? 0 : plan.run().number();
+    this.view = views.master(this);
     this.reducing =
         new Reducing(loop, environment, plan, saver, this::nowNanos, this::stepIfLeading);
     this.checkpoints = new CheckpointRequests(environment, loop, saver, plan.optimizer());
@@ -119,7 +127,7 @@ public final class MasterDriver {
         new MasterSettings(
             plan.term(),
             options,
-            plan.steps(),
+            plan.run().steps(),
             plan.modelEvery(),
             saver.saves(),
             plan.bufferBytes(),
@@ -132,7 +140,7 @@ public final class MasterDriver {
                         loop,
                         environment.blockingExecutor("training-validate-" + options.job()),
                         plan.checkpoints().orElseThrow(),
-                        options.job(),
+                        plan.run(),
                         validation));
     best.ifPresent(keeper -> saver.onSaved(keeper::offer));
   }
@@ -142,11 +150,45 @@ public final class MasterDriver {
       Environment environment, MasterPlan plan, TrainingListener listener, Views views) {
     TrainingState fresh = TrainingState.outline(plan.options(), plan.optimizer(), plan.initial());
     MasterDriver driver = new MasterDriver(environment, plan, listener, views);
-    TrainingMaster master = views.master(driver);
+
     driver.loop.then(
         driver.saver.newest(fresh, plan.acceptsOtherSettings()),
-        (state, failure) -> driver.begin(master, state, failure));
-    return master;
+        (state, failure) -> driver.begin(state, failure));
+    return driver.view;
+  }
+
+  TrainingMaster view() {
+    return view;
+  }
+
+  /**
+   * The steps up to the last one that this master has completed; 0 before its first. Thread-safe.
+   */
+  long stepsDone() {
+    return stepsDone;
+  }
+
+  /**
+   * Saves the newest state and takes no further step. Thread-safe.
+   *
+   * @return whether the job is ending anyway, so that its report follows
+   */
+  CompletableFuture<Boolean> suspend() {
+    return loop.call(
+        () -> {
+          if (endpoint == null) {
+            return CompletableFuture.completedFuture(false);
+          }
+          if (finishing || completed.isPresent() || report.isDone()) {
+            return ended().thenApply(over -> true);
+          }
+          // Finishing between two anchors would round the residuals, and so change the bits.
+          MasterCore.Input stop =
+              options.codec().isStateful()
+                  ? new MasterCore.Checkpoint(1)
+                  : new MasterCore.Finish(nowNanos());
+          return suspension.begin(() -> step(stop)).thenApply(saved -> false);
+        });
   }
 
   /** Completes or fails with the job. */
@@ -223,7 +265,7 @@ public final class MasterDriver {
     report.completeExceptionally(closed);
   }
 
-  private void begin(TrainingMaster master, TrainingState state, Throwable failure) {
+  private void begin(TrainingState state, Throwable failure) {
     if (stopped) {
       return;
     }
@@ -254,10 +296,10 @@ public final class MasterDriver {
       stop(e);
       return;
     }
-    opening.whenComplete((opened, problem) -> lead(master, first, opened, problem));
+    opening.whenComplete((opened, problem) -> lead(first, opened, problem));
   }
 
-  private void lead(TrainingMaster master, long step, Endpoint opened, Throwable problem) {
+  private void lead(long step, Endpoint opened, Throwable problem) {
     if (problem != null) {
       stop(Failures.cause(problem));
       return;
@@ -268,11 +310,10 @@ public final class MasterDriver {
     }
     endpoint = opened;
     channels = new Channels(environment, opened, options);
-    announcer.begin(master, step);
+    announcer.begin(view, step);
     best.ifPresent(BestCheckpoint::resume);
-    if (step > 0) {
-      step(new MasterCore.Resumed(saver.data()));
-    }
+    step(new MasterCore.Numbered(runOfWorkers));
+    saver.keptData().map(MasterCore.Resumed::new).ifPresent(this::step);
     checkpoints.open(this::step);
     leading.complete(null);
     if (finishing) {
@@ -313,6 +354,7 @@ public final class MasterDriver {
     performing = true;
     try {
       core.step(input).forEach(this::perform);
+      suspension.check();
     } catch (RuntimeException | Error e) {
       // A bug in this class or its core: the job's workers look for another master.
       log.error("training master stopped job={}", options.job(), e);
@@ -351,9 +393,12 @@ public final class MasterDriver {
     } else if (!reducing.perform(effect, channels)) {
       if (effect instanceof MasterCore.Joined joined) {
         saver.trainsWith(joined.data());
+      } else if (effect instanceof MasterCore.Stepped stepped) {
+        stepsDone = stepped.stats().step() + 1;
       }
       announcer.tell(effect);
     }
+    suspension.observe(effect);
   }
 
   private void refuseRequests() {
@@ -380,6 +425,10 @@ public final class MasterDriver {
   }
 
   private void complete(MasterCore.Completed last) {
+    if (suspension.hasBegun()) {
+      log.info("training suspended job={} steps={}", options.job(), last.steps());
+      return;
+    }
     log.info("training finished job={} steps={}", options.job(), last.steps());
     completed = Optional.of(last);
     refuseRequests();

@@ -243,8 +243,10 @@ final class MasterLink {
       return data.prepare(jobData);
     } catch (IOException | RuntimeException e) {
       throw new RejectedWorkerException(
-          "the data of the job, with %s, cannot be opened: %s"
-              .formatted(DataDescription.pinned(jobData), Failures.text(e)));
+          "the data of the job, with "
+              + DataDescription.pinned(jobData)
+              + ", cannot be opened: "
+              + Failures.text(e));
     }
   }
 
@@ -257,6 +259,8 @@ final class MasterLink {
                 // A master of release 0.1 takes the data for a part of the job.
                 answer instanceof TrainingMessage.Rejected && !all.equals(job)
                     ? join(master, job)
+                        .thenApply(
+                            next -> next instanceof TrainingMessage.JoinAgain ? answer : next)
                     : CompletableFuture.completedFuture(answer));
   }
 

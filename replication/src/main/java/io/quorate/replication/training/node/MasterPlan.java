@@ -19,8 +19,9 @@ public record MasterPlan(
     boolean acceptsOtherSettings,
     float[] initial,
     long term,
-    long steps,
     int modelEvery,
     long bufferBytes,
     boolean amongWorkers,
-    Optional<ToDoubleFunction<TrainingModel>> validation) {}
+    Optional<ToDoubleFunction<TrainingModel>> validation,
+    JobRun run,
+    JobJournal journal) {}

@@ -5,4 +5,7 @@ import io.quorate.replication.checkpoint.CheckpointStore;
 /**
  * A store that takes checkpoints only every {@code checkpointEvery} steps and at the end of a job.
  */
-public interface ScheduledCheckpoints extends CheckpointStore {}
+public interface ScheduledCheckpoints extends CheckpointStore {
+  /** The store that holds the dense state. Reading it does not affect the tables. */
+  CheckpointStore dense();
+}

@@ -5,7 +5,6 @@ import io.quorate.core.callback.Failures;
 import io.quorate.replication.checkpoint.CheckpointInfo;
 import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.checkpoint.SaveProgress;
-import io.quorate.replication.training.Optimizer;
 import io.quorate.replication.training.TrainingException;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.core.DataDescription;
@@ -32,6 +31,8 @@ final class StateSaver {
 
   private final Optional<CheckpointStore> checkpoints;
   private final TrainingOptions options;
+  private final JobRun run;
+  private final JobJournal journal;
   private final Map<String, String> metadata;
   private final EventLoop loop;
   private final Consumer<MasterCore.Effect> announcement;
@@ -52,6 +53,11 @@ final class StateSaver {
   /** The data of the steps until now; empty if no worker has described it. */
   private String data = "";
 
+  /**
+   * True if the job resumes unfinished work, and therefore keeps the pinned settings of its data.
+   */
+  private boolean keepsData;
+
   private boolean closed;
 
   /** A state that could not be saved in {@code attempts} attempts. */
@@ -62,21 +68,18 @@ final class StateSaver {
   }
 
   /**
-   * Creates a saver for {@code checkpoints}, which may be absent.
+   * Creates a saver for the store of {@code plan}, which may be absent.
    *
    * @param announcement receives each state that was saved or could not be saved
    * @param onIdle called after each save
    */
   StateSaver(
-      Optional<CheckpointStore> checkpoints,
-      TrainingOptions options,
-      Optimizer optimizer,
-      EventLoop loop,
-      Consumer<MasterCore.Effect> announcement,
-      Runnable onIdle) {
-    this.checkpoints = checkpoints;
-    this.options = options;
-    this.metadata = StateShards.metadata(options, optimizer);
+      MasterPlan plan, EventLoop loop, Consumer<MasterCore.Effect> announcement, Runnable onIdle) {
+    this.checkpoints = plan.checkpoints();
+    this.options = plan.options();
+    this.run = plan.run();
+    this.journal = plan.journal();
+    this.metadata = StateShards.metadata(options, plan.optimizer());
     this.loop = loop;
     this.announcement = announcement;
     this.onIdle = onIdle;
@@ -92,23 +95,27 @@ final class StateSaver {
       return CompletableFuture.completedFuture(fresh.filled());
     }
     CheckpointStore store = checkpoints.get();
-    return StateShards.newestOf(store, options.job())
+    return journal
+        .resume(store, run)
         .thenCompose(
             newest ->
                 newest.isEmpty()
                     ? CompletableFuture.completedFuture(fresh.filled())
                     : StateShards.read(store, newest.get(), metadata, adapt, fresh)
-                        .thenCombine(StateShards.dataOf(store, newest.get()), this::goOnFrom));
+                        .thenCombine(
+                            StateShards.dataOf(store, newest.get()),
+                            (state, itsData) -> resume(newest.get(), state, itsData)));
   }
 
-  private TrainingState goOnFrom(TrainingState state, String itsData) {
+  private TrainingState resume(CheckpointInfo checkpoint, TrainingState state, String itsData) {
+    keepsData = !run.isOtherRun(checkpoint) && !journal.isExtensionOf(checkpoint);
     data = itsData;
     return state;
   }
 
-  /** The description of the data of the steps until now; empty if it is unknown. */
-  String data() {
-    return data;
+  /** The description of the data whose pinned settings the job keeps; empty if it may choose. */
+  Optional<String> keptData() {
+    return keepsData ? Optional.of(data) : Optional.empty();
   }
 
   /** A worker with the data {@code itsData} takes part. */
@@ -208,9 +215,10 @@ final class StateSaver {
       store
           .save(
               save.step(),
-              StateShards.metadataOf(save.state(), metadata),
+              run.mark(StateShards.metadataOf(save.state(), metadata)),
               StateShards.shards(save.state(), data),
               SaveProgress.NONE)
+          .thenCompose(info -> journal.saved(info).thenApply(recorded -> info))
           .whenCompleteAsync((saved, problem) -> saved(save, saved, problem, outcome), loop);
     } catch (RuntimeException e) {
       // The store rejects all calls, for example because its node has closed.

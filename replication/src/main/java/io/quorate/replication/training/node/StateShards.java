@@ -164,6 +164,7 @@ public final class StateShards {
       TrainingState like) {
     Map<String, String> settings = new TreeMap<>(checkpoint.metadata());
     settings.remove(TUNING);
+    settings.remove(JobRun.KEY);
     boolean same = settings.equals(expected);
     if (!same && !(adapt && isSameModel(settings, expected))) {
       return CompletableFuture.failedFuture(
@@ -201,7 +202,8 @@ public final class StateShards {
 
   private static String refusal(
       CheckpointInfo checkpoint, Map<String, String> expected, boolean adapt) {
-    Map<String, String> saved = checkpoint.metadata();
+    Map<String, String> saved = new TreeMap<>(checkpoint.metadata());
+    saved.remove(JobRun.KEY);
     String differences = JobDescription.differences(saved.getOrDefault(JOB, ""), expected.get(JOB));
     String optimizer = saved.getOrDefault(OPTIMIZER, "none");
     if (!optimizer.equals(expected.get(OPTIMIZER))) {

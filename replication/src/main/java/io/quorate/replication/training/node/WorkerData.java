@@ -10,18 +10,20 @@ final class WorkerData<B> implements BatchSource<B> {
   private static final int MAX_DESCRIPTION_CHARS = 1_000;
 
   private final BatchSource<B> given;
+  private final long run;
   private final String description;
   private volatile BatchSource<B> prepared;
   private volatile BatchSource<B> current;
 
-  WorkerData(BatchSource<B> given) {
+  WorkerData(BatchSource<B> given, long run) {
+    this.run = run;
     this.given = given;
     this.description = describe(given);
     this.prepared = given;
     this.current = given;
   }
 
-  private static String describe(BatchSource<?> batches) {
+  private String describe(BatchSource<?> batches) {
     String text = Objects.requireNonNull(batches.description(), "description of the batches");
     if (text.length() > MAX_DESCRIPTION_CHARS) {
       throw new IllegalArgumentException(
@@ -30,7 +32,7 @@ final class WorkerData<B> implements BatchSource<B> {
               + " characters, had "
               + text.length());
     }
-    return text;
+    return DataDescription.withRun(text, run);
   }
 
   /**

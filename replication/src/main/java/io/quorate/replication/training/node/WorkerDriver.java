@@ -83,8 +83,13 @@ public final class WorkerDriver {
     }
   }
 
-  /** The data of a worker, and a factory for its lanes. */
-  public record Lanes<B>(BatchSource<B> batches, Function<BatchSource<B>, Lane<?>> factory) {}
+  /** The data of a worker, a factory for its lanes, and the number of its run, or 0. */
+  public record Lanes<B>(
+      BatchSource<B> batches, Function<BatchSource<B>, Lane<?>> factory, long run) {
+    public Lanes(BatchSource<B> batches, Function<BatchSource<B>, Lane<?>> factory) {
+      this(batches, factory, 0);
+    }
+  }
 
   /** Starts the worker. */
   public static <B> WorkerDriver start(
@@ -96,7 +101,7 @@ public final class WorkerDriver {
       int parallelism) {
     Bounds.requireAtLeast("parameters", parameters, 1);
     Bounds.requireRange("parallelism", parallelism, 1, 256);
-    WorkerData<B> data = new WorkerData<>(lanes.batches);
+    WorkerData<B> data = new WorkerData<>(lanes.batches, lanes.run);
     WorkerDriver worker =
         new WorkerDriver(environment, options, parameters, parallelism, data, master);
     for (int number = 0; number < parallelism; number++) {

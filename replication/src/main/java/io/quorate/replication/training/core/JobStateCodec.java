@@ -1,0 +1,92 @@
+package io.quorate.replication.training.core;
+
+import io.quorate.core.catalog.JobRecord;
+import io.quorate.core.catalog.Phase;
+import io.quorate.core.codec.ByteReader;
+import io.quorate.core.codec.ByteWriter;
+import io.quorate.replication.checkpoint.CheckpointId;
+import io.quorate.replication.cluster.NodeLists;
+import java.util.Optional;
+
+/**
+ * The form of a {@link JobState} in the catalog, which stores the phase itself.
+ *
+ * <pre>
+ *  int8    version, 1
+ *  state   varint attempt, run; int64 steps; text settings
+ *          lists of nodes: participants, retired, retrying
+ *          int64 term; list with the master or no node; text store; bool tables
+ *          bool, and if true: text checkpoint, varint step, list of holders
+ *          text note
+ *  bool    and if true: bool succeeded, and the state of the previous attempt
+ * </pre>
+ */
+public final class JobStateCodec {
+  private static final int VERSION = 1;
+
+  private JobStateCodec() {}
+
+  public static JobRecord encode(JobState state) {
+    ByteWriter out = new ByteWriter().int8(VERSION);
+    write(out, state);
+    out.bool(state.previous().isPresent());
+    state.previous().ifPresent(last -> write(out.bool(last.phase() == Phase.SUCCEEDED), last));
+    return new JobRecord(state.phase(), out.toByteArray());
+  }
+
+  private static void write(ByteWriter out, JobState state) {
+    out.varint(state.attempt())
+        .varint(state.plan().run())
+        .int64(state.plan().steps())
+        .text(state.plan().settings());
+    NodeLists.write(out, state.nodes().participants());
+    NodeLists.write(out, state.nodes().retired());
+    NodeLists.write(out, state.nodes().retrying());
+    NodeLists.write(out.int64(state.master().term()), state.master().node().stream().toList());
+    out.text(state.master().store()).bool(state.master().tables());
+    out.bool(state.checkpoint().isPresent());
+    state
+        .checkpoint()
+        .ifPresent(
+            saved ->
+                NodeLists.write(
+                    out.text(saved.id().toString()).varint(saved.step()), saved.holders()));
+    out.text(state.note());
+  }
+
+  /**
+   * Reads a state.
+   *
+   * @throws io.quorate.core.codec.MalformedException if it is damaged, or has another version
+   */
+  public static JobState decode(JobRecord record) {
+    ByteReader in = new ByteReader(record.detail());
+    in.expectVersion(VERSION, "record of a training job");
+    JobState state = read(in, record.phase(), true);
+    in.expectEnd();
+    return state;
+  }
+
+  private static JobState read(ByteReader in, Phase phase, boolean latest) {
+    return new JobState(
+        in.varint(),
+        phase,
+        new JobState.Plan(in.varint(), in.int64(), in.text()),
+        new JobState.Nodes(NodeLists.read(in), NodeLists.read(in), NodeLists.read(in)),
+        new JobState.Master(
+            in.int64(), NodeLists.read(in).stream().findFirst(), in.text(), in.bool()),
+        in.bool() ? Optional.of(readSaved(in)) : Optional.empty(),
+        in.text(),
+        latest && in.bool()
+            ? Optional.of(read(in, in.bool() ? Phase.SUCCEEDED : Phase.FAILED, false))
+            : Optional.empty());
+  }
+
+  private static JobState.Saved readSaved(ByteReader in) {
+    try {
+      return new JobState.Saved(CheckpointId.parse(in.text()), in.varint(), NodeLists.read(in));
+    } catch (IllegalArgumentException e) {
+      throw in.malformed(e.getMessage());
+    }
+  }
+}

@@ -1,0 +1,27 @@
+package io.quorate.replication.training.node;
+
+import io.quorate.replication.checkpoint.CheckpointInfo;
+import io.quorate.replication.checkpoint.CheckpointStore;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/** The place in which a master records its checkpoints, so that its successors find them. */
+public interface JobJournal {
+  /** For a master without a cluster: the store alone determines the newest checkpoint. */
+  JobJournal NONE = new JobJournal() {};
+
+  /** Finds the checkpoint to resume from. */
+  default CompletableFuture<Optional<CheckpointInfo>> resume(CheckpointStore store, JobRun run) {
+    return run.newest(store);
+  }
+
+  /** Completes once {@code checkpoint} is recorded; fails if this master was deposed. */
+  default CompletableFuture<Void> saved(CheckpointInfo checkpoint) {
+    return CompletableFuture.completedFuture(null);
+  }
+
+  /** Returns whether the job had finished with {@code checkpoint}, and was given more steps. */
+  default boolean isExtensionOf(CheckpointInfo checkpoint) {
+    return false;
+  }
+}

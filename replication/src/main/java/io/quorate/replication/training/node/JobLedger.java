@@ -1,0 +1,223 @@
+package io.quorate.replication.training.node;
+
+import io.quorate.core.AgreedValue;
+import io.quorate.core.Environment;
+import io.quorate.core.Registration;
+import io.quorate.core.admin.Admin;
+import io.quorate.core.admin.Report;
+import io.quorate.core.callback.ClosingStage;
+import io.quorate.core.callback.Repetition;
+import io.quorate.core.callback.Scope;
+import io.quorate.core.catalog.ComponentId;
+import io.quorate.core.catalog.JobRecord;
+import io.quorate.core.catalog.Phase;
+import io.quorate.core.cluster.ClusterNode;
+import io.quorate.core.status.Finding;
+import io.quorate.core.status.StatusCodec;
+import io.quorate.replication.cluster.Background;
+import io.quorate.replication.cluster.JobStores;
+import io.quorate.replication.training.core.JobState;
+import io.quorate.replication.training.core.JobStateCodec;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.UnaryOperator;
+
+/**
+ * One node's access to the agreed record of a job. It outlives the node's part in the job, so that
+ * the node's report keeps showing the outcome. Thread-safe; the state belongs to {@link #LOOP}.
+ */
+final class JobLedger {
+  static final String KIND = "training";
+  static final String LOOP = "training-job";
+  private static final Repetition INSISTING = Repetition.pausing(100_000_000L, 2_000_000_000L);
+
+  /** The ledgers of one node, by job. */
+  private static final class Open {
+    final Map<String, JobLedger> byJob = new ConcurrentSkipListMap<>();
+  }
+
+  /** This node's part in the job. */
+  interface Observer {
+    Observer NONE = new Observer() {};
+
+    /** Receives each state that was read, on the loop. */
+    default void observe(JobState state) {}
+
+    /** The facts that only this node knows. */
+    default Report report() {
+      return Report.of("role", "none");
+    }
+  }
+
+  private final Environment environment;
+  private final String job;
+  private final Scope scope;
+  private final AgreedValue<JobRecord> record;
+  private final List<Registration> registrations = new CopyOnWriteArrayList<>();
+  private volatile Observer observer = Observer.NONE;
+  private volatile JobState state = JobState.NONE;
+
+  /** The end of the last update. Updates do not overlap, so {@link #state} never goes back. */
+  private CompletableFuture<?> last = CompletableFuture.completedFuture(null);
+
+  private boolean refreshWaits;
+
+  JobLedger(ClusterNode cluster, String job) {
+    this.environment = cluster.environment();
+    this.job = job;
+    this.scope = new Scope(environment.eventLoop(LOOP), environment.clock(), "job " + job);
+    this.record = cluster.job(new ComponentId(KIND, job));
+  }
+
+  /** Follows the record in place of the ledger of an earlier {@code open}. */
+  void follow(Observer part) {
+    observer = part;
+    Optional.ofNullable(environment.shared(Open.class, Open::new).byJob.put(job, this))
+        .ifPresent(JobLedger::release);
+    registrations.add(
+        Admin.of(environment)
+            .register(KIND, job, () -> CompletableFuture.completedFuture(report())));
+    registrations.add(record.watch(changed -> scope.execute(this::refresh)));
+    registrations.add(
+        ClosingStage.STORES.add(
+            environment,
+            () -> {
+              release();
+              return CompletableFuture.allOf();
+            }));
+  }
+
+  /** Releases the observer, which holds the model and the data. */
+  void detach() {
+    observer = Observer.NONE;
+  }
+
+  private void release() {
+    scope.close();
+    registrations.forEach(Registration::close);
+  }
+
+  /** The newest state that this node has read. */
+  JobState state() {
+    return state;
+  }
+
+  private void refresh() {
+    if (!refreshWaits) {
+      refreshWaits = true;
+      scope.then(
+          last,
+          (earlier, never) -> {
+            refreshWaits = false;
+            Background.watch(scope, "read the record of job " + job, update(same -> same));
+          });
+    }
+  }
+
+  /** As {@link #update(UnaryOperator)}, unless another attempt has begun. */
+  CompletableFuture<JobState> update(long attempt, UnaryOperator<JobState> change) {
+    return update(now -> now.attempt() == attempt ? change.apply(now) : now);
+  }
+
+  /**
+   * Applies {@code change} atomically, and returns the result. Retries until a majority answers.
+   */
+  CompletableFuture<JobState> update(UnaryOperator<JobState> change) {
+    return scope.call(
+        () -> {
+          CompletableFuture<JobState> result =
+              last.thenCompose(earlier -> scope.repeat(() -> write(change), INSISTING))
+                  .thenApplyAsync(this::learn, scope::finish);
+          last = result.handle((done, seenByTheCaller) -> null);
+          return result;
+        });
+  }
+
+  private CompletableFuture<JobState> write(UnaryOperator<JobState> change) {
+    return record
+        .read()
+        .thenCompose(
+            found -> {
+              JobState before =
+                  found.map(its -> JobStateCodec.decode(its.value())).orElse(JobState.NONE);
+              JobState after = change.apply(before);
+              if (after.equals(before)) {
+                return CompletableFuture.completedFuture(before);
+              }
+              return record
+                  .compareAndSet(
+                      found.map(AgreedValue.Version::version).orElse(0L),
+                      JobStateCodec.encode(after))
+                  .thenCompose(
+                      won -> won ? CompletableFuture.completedFuture(after) : write(change));
+            });
+  }
+
+  private JobState learn(JobState next) {
+    boolean moved =
+        !next.nodes().equals(state.nodes())
+            || !next.excused().equals(state.excused())
+            || !next.master().equals(state.master());
+    state = next;
+    if (moved) {
+      Background.watch(scope, "place the checkpoints of job " + job, narrowStore());
+    }
+    observer.observe(next);
+    if (next.attempt() == 0 && observer.equals(Observer.NONE)) {
+      release();
+    }
+    return next;
+  }
+
+  /** Limits the job's store to the job's nodes. */
+  CompletableFuture<Void> narrowStore() {
+    return scope.repeat(
+        () ->
+            JobStores.of(environment)
+                .named(state.master().store())
+                .map(store -> store.placement().narrow(job, state.excused()))
+                .orElseGet(CompletableFuture::allOf),
+        INSISTING);
+  }
+
+  private Report report() {
+    // The watch does not report that the job was dropped.
+    scope.execute(this::refresh);
+    JobState now = state;
+    if (now.attempt() == 0) {
+      return observer.report().with("state", "unknown");
+    }
+    boolean failed = now.phase() == Phase.FAILED;
+    boolean finished = now.phase() == Phase.SUCCEEDED;
+    Report report =
+        Report.of("state", failed ? "failed" : finished ? "finished" : "running")
+            .with("attempt", now.attempt())
+            .with("run", now.plan().run())
+            .with("step", now.step())
+            .with("steps", Optional.of(now.plan().steps()).filter(steps -> steps < Long.MAX_VALUE))
+            .with("participants", now.nodes().participants())
+            .with("checkpoint", now.checkpoint().map(saved -> saved.id().toString()))
+            .with("holders", now.checkpoint().map(JobState.Saved::holders))
+            .with(observer.report());
+    if (finished || now.note().isEmpty()) {
+      return report;
+    }
+    Finding finding =
+        failed
+            ? new Finding(
+                "training job " + job + " has failed",
+                now.note(),
+                "correct the cause, and open the job again on its nodes")
+            : new Finding(
+                "training job " + job + " has a problem",
+                now.note(),
+                "check that the job's nodes run, with equal options and data");
+    return report
+        .with("cause", now.note())
+        .with(Report.from(StatusCodec.problems(List.of(finding))));
+  }
+}
