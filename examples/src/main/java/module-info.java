@@ -35,6 +35,8 @@ module io.quorate.examples {
       info.picocli;
   opens io.quorate.examples.partition to
       info.picocli;
+  opens io.quorate.examples.pipeline to
+      info.picocli;
   opens io.quorate.examples.platform to
       com.google.gson,
       info.picocli;

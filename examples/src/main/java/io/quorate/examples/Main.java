@@ -7,6 +7,7 @@ import io.quorate.examples.jobs.JobsProgram;
 import io.quorate.examples.member.MemberProgram;
 import io.quorate.examples.node.NodeProgram;
 import io.quorate.examples.partition.PartitionProgram;
+import io.quorate.examples.pipeline.PipelineProgram;
 import io.quorate.examples.platform.PlatformProgram;
 import io.quorate.examples.recommender.RecommenderProgram;
 import io.quorate.examples.reload.ReloadProgram;
@@ -29,6 +30,7 @@ import picocli.CommandLine.Command;
       NodeProgram.class,
       MemberProgram.class,
       TrainingProgram.class,
+      PipelineProgram.class,
       EmbeddingsProgram.class,
       ServingProgram.class,
       ReloadProgram.class,

@@ -1,6 +1,8 @@
 package io.quorate.models;
 
 import io.quorate.core.storage.Storage;
+import io.quorate.replication.training.Weights;
+import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.NoSuchFileException;
@@ -77,5 +79,36 @@ public final class ModelFiles {
           file, null, "version " + version + " of " + name + " has " + names);
     }
     return StorageStreams.read(storage, directory + "/" + file);
+  }
+
+  /**
+   * Reads the tensors of a version that has one safetensors file, or one index of such files. An
+   * index needs a real {@link #folder}.
+   *
+   * @throws IOException if the version has no such file or several, or the file is damaged
+   * @since 0.2.0
+   */
+  public Weights weights() throws IOException {
+    List<String> indexes = endingWith(".safetensors.index.json");
+    if (indexes.size() == 1) {
+      return Weights.read(folder().resolve(indexes.get(0)));
+    }
+    List<String> files = endingWith(".safetensors");
+    if (files.size() != 1) {
+      throw new IOException(
+          "version "
+              + version
+              + " of "
+              + name
+              + " must have one .safetensors file or one index, has "
+              + names);
+    }
+    try (InputStream in = new BufferedInputStream(open(files.get(0)))) {
+      return Weights.read(in);
+    }
+  }
+
+  private List<String> endingWith(String suffix) {
+    return names.stream().filter(file -> file.endsWith(suffix)).toList();
   }
 }
