@@ -4,7 +4,6 @@ import io.quorate.consensus.cluster.Cluster;
 import io.quorate.consensus.election.LeaderElection;
 import io.quorate.consensus.store.ConsistentStore;
 import io.quorate.core.NodeId;
-import io.quorate.core.codec.ByteReader;
 import io.quorate.core.codec.Codec;
 import io.quorate.models.ModelFiles;
 import io.quorate.models.ModelRegistry;
@@ -14,13 +13,18 @@ import io.quorate.replication.checkpoint.CheckpointStore;
 import io.quorate.replication.local.LocalOptions;
 import io.quorate.replication.quorum.QuorumOptions;
 import io.quorate.replication.quorum.QuorumStore;
+import io.quorate.replication.training.MasterBuilder;
+import io.quorate.replication.training.TrainingJob;
 import io.quorate.replication.training.TrainingListener;
 import io.quorate.replication.training.TrainingMaster;
+import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
+import io.quorate.replication.training.Weights;
+import io.quorate.replication.training.WorkerBuilder;
 import io.quorate.resilience.Deadline;
 import io.quorate.resilience.serving.Model;
 import java.io.IOException;
-import java.io.InputStream;
+import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
@@ -60,32 +64,37 @@ final class Application {
 
   /** Leads the training from the newest checkpoint. The node must have been elected. */
   TrainingMaster train(TrainingOptions options, long steps, TrainingListener listener) {
-    return TrainingMaster.builder(cluster.environment(), options, exam.optimizer())
+    return master(options, steps, listener)
         .term(election.fencingToken().orElse(0))
-        .initial(exam.learnt().initial().clone())
-        .steps(steps)
         .checkpoints(checkpoints)
-        .listener(listener)
         .open();
   }
 
-  /** Publishes the newest checkpoint as {@code version}, and brings it to all users. */
-  CompletableFuture<Void> release(String version, ReleaseOptions plan) {
-    return checkpoints
-        .latest()
-        .thenCompose(saved -> models.publish(MODEL, version, checkpoints, saved.orElseThrow()))
+  /** Joins a job that continues from the newest checkpoint, and returns its model. */
+  CompletableFuture<TrainingModel> join(
+      TrainingOptions options, long steps, TrainingListener listener) {
+    MasterBuilder master = master(options, steps, listener);
+    WorkerBuilder<?> worker = exam.worker(cluster.environment(), options, Duration.ZERO);
+    return TrainingJob.open(cluster, options, master, worker, term -> checkpoints).model();
+  }
+
+  private MasterBuilder master(TrainingOptions options, long steps, TrainingListener listener) {
+    return TrainingMaster.builder(cluster.environment(), options, exam.optimizer())
+        .initial(exam.learnt().initial().clone())
+        .steps(steps)
+        .listener(listener);
+  }
+
+  /** Publishes {@code weights} as {@code version}, and brings it to all users. */
+  CompletableFuture<Void> release(String version, Weights weights, ReleaseOptions plan) {
+    return models
+        .publish(MODEL, version, weights)
         .thenCompose(published -> models.release(MODEL, version, plan));
   }
 
   private Model<String, float[]> load(ModelFiles files) throws IOException {
-    try (InputStream in = files.open("parameters")) {
-      ByteReader bytes = new ByteReader(in.readAllBytes());
-      float[] parameters = new float[bytes.remaining() / Float.BYTES];
-      for (int i = 0; i < parameters.length; i++) {
-        parameters[i] = bytes.float32();
-      }
-      return texts -> texts.stream().map(text -> exam.probabilities(parameters, text)).toList();
-    }
+    float[] parameters = files.weights().parameters(exam.layout());
+    return texts -> texts.stream().map(text -> exam.probabilities(parameters, text)).toList();
   }
 
   /** Classifies {@code text} with the user's version of the model, and the user's profile. */

@@ -1,15 +1,12 @@
 package io.quorate.examples.platform;
 
-import io.quorate.core.codec.ByteWriter;
-import io.quorate.models.ModelRegistry;
 import io.quorate.models.ReleaseOptions;
 import io.quorate.models.RolledBackException;
-import io.quorate.replication.checkpoint.ShardSource;
+import io.quorate.replication.training.Weights;
 import java.time.Duration;
-import java.util.Map;
+import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.IntStream;
 
 /** A model whose training has diverged is released; overcome when the registry rolls it back. */
 final class BadModel implements Fault {
@@ -34,18 +31,13 @@ final class BadModel implements Fault {
 
   @Override
   public String strike() {
-    ByteWriter parameters = new ByteWriter();
-    IntStream.range(0, platform.exam.learnt().initial().length)
-        .forEach(i -> parameters.float32(Float.NaN));
-    ModelRegistry<?, ?> models = platform.any().models;
+    float[] parameters = new float[platform.exam.layout().size()];
+    Arrays.fill(parameters, Float.NaN);
     ReleaseOptions plan = ReleaseOptions.defaults().withSteps(25, 50);
     outcome =
-        models
-            .publish(
-                Application.MODEL,
-                VERSION,
-                Map.of("parameters", ShardSource.of(parameters.toByteArray())))
-            .thenCompose(published -> models.release(Application.MODEL, VERSION, plan))
+        platform
+            .any()
+            .release(VERSION, Weights.of(platform.exam.layout(), parameters), plan)
             .handle((released, failure) -> failure == null ? null : failure.getCause());
     return "model " + VERSION + ", whose parameters are NaN, is released to 25 % of the users";
   }

@@ -1,19 +1,18 @@
 package io.quorate.examples.platform;
 
 import io.quorate.core.Environment;
-import io.quorate.core.NodeId;
 import io.quorate.examples.training.Task;
 import io.quorate.replication.training.GradientFunction;
 import io.quorate.replication.training.Optimizer;
+import io.quorate.replication.training.ParameterLayout;
 import io.quorate.replication.training.TrainingOptions;
 import io.quorate.replication.training.TrainingWorker;
+import io.quorate.replication.training.WorkerBuilder;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
-import java.util.Optional;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.Supplier;
 
 /**
  * The data that is learned and then used for questions. Safe for use by many threads.
@@ -117,21 +116,17 @@ record Exam(
     return learnt.judgement().probabilities(parameters, text);
   }
 
-  /** Starts a worker that is late by {@code delay} with each piece of work. */
-  TrainingWorker work(
-      Environment environment,
-      TrainingOptions options,
-      Supplier<Optional<NodeId>> master,
-      Duration delay) {
-    return work(learnt, environment, options, master, delay);
+  ParameterLayout layout() {
+    return ParameterLayout.of("parameters", learnt.initial().length);
   }
 
-  private static <X> TrainingWorker work(
-      Task<X> learnt,
-      Environment environment,
-      TrainingOptions options,
-      Supplier<Optional<NodeId>> master,
-      Duration delay) {
+  /** Configures a worker that is late by {@code delay} with each piece of work. */
+  WorkerBuilder<?> worker(Environment environment, TrainingOptions options, Duration delay) {
+    return worker(learnt, environment, options, delay);
+  }
+
+  private static <X> WorkerBuilder<List<X>> worker(
+      Task<X> learnt, Environment environment, TrainingOptions options, Duration delay) {
     GradientFunction<List<X>> late =
         (parameters, batch, gradientSum, context) -> {
           LockSupport.parkNanos(delay.toNanos());
@@ -139,8 +134,6 @@ record Exam(
         };
     return TrainingWorker.builder(
             environment, options, delay.isZero() ? learnt.gradient() : late, learnt.batches())
-        .parameters(learnt.initial().length)
-        .master(master)
-        .open();
+        .parameters(learnt.initial().length);
   }
 }

@@ -1,6 +1,8 @@
 package io.quorate.examples.platform;
 
 import io.quorate.models.ReleaseOptions;
+import io.quorate.replication.training.TrainingModel;
+import io.quorate.replication.training.Weights;
 import io.quorate.resilience.Guard;
 import java.io.PrintStream;
 import java.nio.file.Path;
@@ -44,8 +46,7 @@ final class Story {
 
   /** Plays it to its end. */
   Scorecard play() throws Exception {
-    train();
-    publishFirst();
+    publishFirst(train());
     double rate = settings.rate().orElseGet(() -> new RateSearch(scene).find(score));
     serve(rate);
     scale();
@@ -53,23 +54,24 @@ final class Story {
     return score;
   }
 
-  private void train() throws Exception {
+  private Weights train() throws Exception {
     chronicle.title("Three regions, 80 to 220 ms apart: elect, train, survive");
     platform.nodes().forEach(PlatformNode::start);
-    training.first();
+    Weights first = training.first();
     for (PlatformNode node : platform.nodes().stream().filter(x -> !x.isUp()).toList()) {
       node.start();
       chronicle.event(node.id() + " is back");
     }
+    return first;
   }
 
-  private void publishFirst() throws Exception {
+  private void publishFirst(Weights weights) throws Exception {
     chronicle.title("Publish and serve");
     Users users = new Users(exam);
     users.introduce(platform.any().features);
     chronicle.event(
         "the profiles of " + users.count() + " users are in the feature store, three copies each");
-    release(platform, 1);
+    release(platform, 1, weights);
     platform.serve();
     chronicle.event("model 1 is in the registry, and served by all replicas");
     Exam.Question question = exam.heldOut().get(0);
@@ -87,10 +89,9 @@ final class Story {
         String.format(Locale.ROOT, "replicas are warm after %,d synthetic requests", asked));
   }
 
-  /** Releases the newest checkpoint, and waits until all nodes that run serve it. */
-  static void release(Platform platform, long version) throws Exception {
-    PlatformNode master = platform.await(node -> node.election.isLeader(), "an election");
-    master.application().release(String.valueOf(version), QUICK).get(2, TimeUnit.MINUTES);
+  /** Releases a version, and waits until all nodes that run serve it. */
+  static void release(Platform platform, long version, Weights weights) throws Exception {
+    platform.any().release(String.valueOf(version), weights, QUICK).get(2, TimeUnit.MINUTES);
     Waiting.until(
         () -> platform.live().allMatch(node -> node.application().version() == version),
         START_LIMIT,
@@ -116,11 +117,11 @@ final class Story {
     scene.load(load);
     chronicle.event(
         String.format(Locale.ROOT, "users send %,.0f requests per second", rate));
-    float[] parameters = training.rest().parameters();
+    TrainingModel trained = training.rest();
     chronicle.event("training continued in the background; its last checkpoint becomes model 2");
     Ledger ledger = new Ledger(platform);
     long failedBefore = load.failed();
-    release(platform, 2);
+    release(platform, 2, trained.weights(exam.layout()));
     long failedMeanwhile = load.failed() - failedBefore;
     chronicle.event("model 2 has gone to 10 %, to 50 % and then to all of the users");
 
@@ -153,7 +154,7 @@ final class Story {
     double required = exam.requiredAccuracy();
     score.atLeast(
         String.format(Locale.ROOT, "accuracy on held-out data, at least %.2f", required),
-        exam.learnt().accuracy(parameters),
+        exam.learnt().accuracy(trained.parameters()),
         required,
         "");
     score.tell("accuracy as served, with the users' profiles", load.accuracy(), "");

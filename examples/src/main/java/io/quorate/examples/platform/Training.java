@@ -5,15 +5,18 @@ import io.quorate.core.NodeId;
 import io.quorate.examples.training.ProgressBar;
 import io.quorate.replication.training.StepStats;
 import io.quorate.replication.training.TrainingMaster;
+import io.quorate.replication.training.TrainingModel;
 import io.quorate.replication.training.TrainingOptions;
-import io.quorate.replication.training.TrainingReport;
+import io.quorate.replication.training.Weights;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -81,8 +84,8 @@ final class Training {
     return resumedAfterSeconds;
   }
 
-  /** The first model, in the checkpoints; the first master's node is down afterwards. */
-  void first() throws Exception {
+  /** Trains the first model; the first master's node is down afterwards. */
+  Weights first() throws Exception {
     try {
       for (int i = 0; i < WORKERS; i++) {
         wanted.put("w" + i, i == 0 ? STRAGGLING : Duration.ZERO);
@@ -100,21 +103,22 @@ final class Training {
       until(() -> leader.isUp() && lastStepNanos - electedNanos > 0, firstSteps, bar);
       resumedAfterSeconds = (System.nanoTime() - killedNanos) / 1e9;
       until(() -> false, firstSteps, bar);
+      return Weights.of(exam.layout(), master.report().get().parameters());
     } finally {
       end();
     }
   }
 
-  /** The rest of the steps, on one worker: training goes on while the first model is served. */
-  TrainingReport rest() throws Exception {
-    wanted.clear();
-    wanted.put("w2", Duration.ZERO);
-    try {
-      until(() -> false, allSteps, bar(allSteps));
-      return master.report().get();
-    } finally {
-      end();
-    }
+  /** Takes the remaining steps as a job on the nodes of one region, while they serve. */
+  TrainingModel rest() throws Exception {
+    ProgressBar bar = bar(allSteps);
+    List<CompletableFuture<TrainingModel>> models =
+        platform
+            .live()
+            .filter(node -> node.region().equals(Platform.REGIONS.get(0)))
+            .map(node -> node.application().join(options, allSteps, bar))
+            .toList();
+    return models.get(0).get(10, TimeUnit.MINUTES);
   }
 
   /** Lets the elected node lead until {@code condition} holds, or the job has all its steps. */
@@ -193,7 +197,9 @@ final class Training {
     NodeId id = NodeId.of(name);
     Environment worker =
         Environment.real(PlatformNode.options(id, region, directory.resolve(name)));
-    exam.work(platform.wiring.add(worker), options, () -> Optional.of(leader.id()), delay);
+    exam.worker(platform.wiring.add(worker), options, delay)
+        .master(() -> Optional.of(leader.id()))
+        .open();
     return worker;
   }
 

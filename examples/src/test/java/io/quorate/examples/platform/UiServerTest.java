@@ -60,8 +60,7 @@ class UiServerTest {
     platform.nodes().forEach(PlatformNode::start);
     Training training =
         new Training(scene.exam, platform, directory, 2, nowhere, scene.chronicle);
-    training.rest();
-    Story.release(platform, 1);
+    Story.release(platform, 1, training.rest().weights(scene.exam.layout()));
     platform.serve();
   }
 
