@@ -58,6 +58,11 @@ final class Status extends Operation {
     if (!survey.unopened().isEmpty()) {
       out.say("Not open on any node that answers: " + Words.names(survey.unopened()) + ".");
     }
+    List<Report> jobs = JobTable.jobs(survey);
+    if (!jobs.isEmpty()) {
+      out.line("");
+      out.table("jobs", jobs, JobTable.HEADER, JobTable::cells);
+    }
     return Main.DONE;
   }
 

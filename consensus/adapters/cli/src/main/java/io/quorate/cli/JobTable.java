@@ -1,0 +1,46 @@
+package io.quorate.cli;
+
+import io.quorate.core.admin.Report;
+import io.quorate.core.status.Part;
+import io.quorate.core.status.Survey;
+import java.util.Comparator;
+import java.util.List;
+
+/** Shows the progress and the outcome of training jobs. */
+final class JobTable {
+  /** Orders the reports of one job by their progress. Only the master counts each step. */
+  private static final Comparator<Report> PROGRESS =
+      Comparator.<Report>comparingLong(job -> job.number("attempt"))
+          .thenComparing(job -> !job.text("state").equals("running"))
+          .thenComparingLong(job -> job.number("step"));
+
+  static final String HEADER = "JOB,RUN,STATE,STEP,NODES,CAUSE";
+
+  private JobTable() {}
+
+  static List<Report> jobs(Survey survey) {
+    return survey.components(part -> part.kind().equals("training")).stream()
+        .map(JobTable::newest)
+        .toList();
+  }
+
+  private static Report newest(List<Part> parts) {
+    return parts.stream()
+        .map(part -> Report.from(part.fields()).with("job", part.name()))
+        .max(PROGRESS)
+        .orElseThrow();
+  }
+
+  /** Earlier releases report no state. */
+  static List<String> cells(Report job) {
+    return List.of(
+        job.text("job"),
+        job.number("run") > 0 ? Long.toString(job.number("run")) : "-",
+        job.has("state") ? job.text("state") : "unknown",
+        job.has("step")
+            ? job.number("step") + (job.has("steps") ? " of " + job.number("steps") : "")
+            : "-",
+        String.join(", ", job.texts("participants")),
+        job.has("cause") ? job.text("cause") : "-");
+  }
+}

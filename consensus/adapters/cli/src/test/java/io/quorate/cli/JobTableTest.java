@@ -1,0 +1,71 @@
+package io.quorate.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.quorate.core.Environment;
+import io.quorate.replication.training.BatchSource;
+import io.quorate.replication.training.GradientFunction;
+import io.quorate.replication.training.Loss;
+import io.quorate.replication.training.Optimizer;
+import io.quorate.replication.training.TrainingJob;
+import io.quorate.replication.training.TrainingMaster;
+import io.quorate.replication.training.TrainingOptions;
+import io.quorate.replication.training.TrainingWorker;
+import java.time.Duration;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** The command line shows the progress of a job, and the cause of its failure. */
+@Tag("slow")
+class JobTableTest {
+  private static final TrainingOptions JOB = TrainingOptions.of("ranker", "v1", 1, 1);
+  private static final BatchSource<Long> STEPS =
+      new BatchSource<>() {
+        @Override
+        public Long batch(long epoch, long step, int shard, int shards) {
+          return step;
+        }
+
+        @Override
+        public long stepsPerEpoch() {
+          return 250;
+        }
+      };
+
+  @Test
+  void status_and_doctor_follow_a_job_on_two_of_three_nodes() {
+    try (Simulated cluster = new Simulated(1, 3)) {
+      GradientFunction<Long> gradient =
+          (model, step, sum, context) -> {
+            cluster.simulation.takeTime(Duration.ofSeconds(1));
+            if (step == 30) {
+              throw new IllegalStateException("row 17 has no label");
+            }
+            return new Loss(1, 1);
+          };
+      for (int number = 1; number <= 2; number++) {
+        Environment node = cluster.node(number).environment();
+        TrainingJob.open(
+            cluster.on(number).cluster(),
+            JOB,
+            TrainingMaster.builder(node, JOB, Optimizer.sgd(1))
+                .initial(new float[1])
+                .steps(250)
+                .run(7),
+            TrainingWorker.builder(node, JOB, gradient, STEPS).parameters(1));
+      }
+
+      cluster.run(15);
+      assertThat(cluster.quorate("status").text())
+          .containsPattern("ranker 7 running [1-9][0-9]? of 250 n1, n2 -");
+      assertThat(cluster.quorate("doctor").text()).doesNotContain("ranker");
+
+      cluster.run(45);
+      assertThat(cluster.quorate("status").text())
+          .contains("ranker 7 failed", "step 30", "row 17 has no label");
+      assertThat(cluster.quorate("doctor").out())
+          .containsOnlyOnce("training job ranker has failed")
+          .contains("row 17");
+    }
+  }
+}
