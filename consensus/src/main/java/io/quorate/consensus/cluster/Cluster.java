@@ -549,4 +549,14 @@ public final class Cluster implements ClusterNode, Lifecycle {
       part.close();
     }
   }
+
+  /** {@inheritDoc} In a simulation, unfinished hooks and jobs get virtual time to end. */
+  @Override
+  public CompletableFuture<Void> shutdown() {
+    if (ownsEnvironment) {
+      OwnedComponents.of(environment()).markAwaited();
+    }
+    close();
+    return ended();
+  }
 }

@@ -42,6 +42,7 @@ public final class OwnedComponents {
 
   private boolean staged;
   private boolean closed;
+  private volatile boolean awaited;
 
   /** The part of {@link #WORK_NANOS} that is left, even after an earlier drain. */
   private long workLeftNanos = WORK_NANOS;
@@ -141,6 +142,15 @@ public final class OwnedComponents {
               }
             });
     return hook;
+  }
+
+  /** Notes that a caller waits for the end, so a simulated node may take virtual time to close. */
+  public void markAwaited() {
+    awaited = true;
+  }
+
+  public boolean isAwaited() {
+    return awaited;
   }
 
   /** Returns whether all components are closed. Later additions are closed at once. */

@@ -9,8 +9,8 @@ import io.quorate.core.MetricsRegistry;
 import io.quorate.core.NodeId;
 import io.quorate.core.Registration;
 import io.quorate.core.Text;
-import io.quorate.core.callback.OwnedComponents;
 import io.quorate.core.callback.OpenReplies;
+import io.quorate.core.callback.OwnedComponents;
 import io.quorate.core.callback.Waits;
 import io.quorate.core.storage.Storage;
 import io.quorate.core.transport.Datagrams;
@@ -219,31 +219,33 @@ final class SimEnvironment implements Environment {
       endInOrder();
       return;
     }
+    simulation.runBlocking(this, () -> endNextAfter(components.endNewest().orElseThrow()));
+  }
+
+  private void endNextAfter(OwnedComponents.Ending ending) {
     AtomicBoolean over = new AtomicBoolean();
     long beganNanos = simulation.nowNanos();
-    simulation.runBlocking(
-        this,
+    Runnable next =
         () -> {
-          OwnedComponents.Ending ending = components.endNewest().orElseThrow();
-          Runnable next =
-              () -> {
-                if (!over.getAndSet(true)) {
-                  components.waited(ending, simulation.nowNanos() - beganNanos);
-                  simulation.schedule(
-                      simulation.stampNanos(), this, Event.Kind.WORK, this::endNext);
-                }
-              };
-          ending.ended().whenComplete((done, failure) -> next.run());
-          long nanos = ending.work() ? components.workTimeoutNanos() : COMPONENT_NANOS;
-          simulation.schedule(simulation.nowNanos() + nanos, this, Event.Kind.TIMER, next);
-        });
+          if (!over.getAndSet(true)) {
+            components.waited(ending, simulation.nowNanos() - beganNanos);
+            simulation.schedule(simulation.stampNanos(), this, Event.Kind.WORK, this::endNext);
+          }
+        };
+    ending.ended().whenComplete((done, failure) -> next.run());
+    long nanos = ending.work() ? components.workTimeoutNanos() : COMPONENT_NANOS;
+    simulation.schedule(simulation.nowNanos() + nanos, this, Event.Kind.TIMER, next);
   }
 
   private void endInOrder() {
     while (alive && !components.isDone()) {
-      components
-          .endNewest()
-          .ifPresent(one -> simulation.hurry(this, one.ended()::isDone));
+      OwnedComponents.Ending ending = components.endNewest().orElseThrow();
+      simulation.hurry(this, ending.ended()::isDone);
+      if (alive && components.isAwaited() && ending.work() && !ending.ended().isDone()) {
+        // The work needs time or other nodes, and the caller lets the simulation run.
+        endNextAfter(ending);
+        return;
+      }
     }
     if (alive) {
       closedInOrder = true;
