@@ -19,6 +19,7 @@ import org.apache.parquet.hadoop.CodecFactory;
 import org.apache.parquet.hadoop.metadata.ColumnChunkMetaData;
 import org.apache.parquet.hadoop.metadata.CompressionCodecName;
 import org.apache.parquet.internal.hadoop.metadata.IndexReference;
+import org.apache.parquet.io.api.Binary;
 
 /**
  * Reads one leaf of one row group, with one page and the dictionary in memory. Pages before the
@@ -31,7 +32,11 @@ final class ChunkReader implements Page.Chunk {
   /** A page as it is stored; the body is empty if it was not needed. */
   private record Stored(PageHeader header, byte[] body, long end) {}
 
+  /** A dictionary, and its size in memory. */
+  private record Decoded(Dictionary values, long bytes) {}
+
   private final FolderFile file;
+  private final SharedPages shared;
   private final Leaf leaf;
   private final ColumnChunkMetaData chunk;
 
@@ -48,13 +53,15 @@ final class ChunkReader implements Page.Chunk {
   /** Null while they are not in memory. */
   private Page page;
 
-  private Dictionary dictionary;
-  private long dictionaryBytes;
+  private Stored source;
+
+  private Decoded dictionary;
 
   /** Prepares to read from {@code firstRow} of the row group on. */
-  ChunkReader(FolderFile file, Leaf leaf, ColumnChunkMetaData chunk, long firstRow)
+  ChunkReader(Footer footer, Leaf leaf, ColumnChunkMetaData chunk, long firstRow)
       throws IOException {
-    this.file = file;
+    this.file = footer.file();
+    this.shared = footer.pages();
     this.leaf = leaf;
     this.chunk = chunk;
     this.resumeOffset = chunk.getStartingPos();
@@ -106,6 +113,7 @@ final class ChunkReader implements Page.Chunk {
       if (isData(stored.header) && endsBefore(stored.header, row)) {
         rows += rowsOf(stored.header);
       } else if (isData(stored.header)) {
+        source = stored;
         page = new Page(leaf, stored.header, stored.body, this);
         resumeOffset = offset;
         resumeRows = rows;
@@ -150,21 +158,32 @@ final class ChunkReader implements Page.Chunk {
       if (!needsBody.test(header)) {
         return new Stored(header, new byte[0], position[0] + size);
       }
-      byte[] body = new byte[size];
-      if (in.readNBytes(body, 0, size) < size) {
-        throw new IOException("the file ends within the page at byte " + from);
-      }
-      CRC32 checksum = new CRC32();
-      checksum.update(body);
-      if (header.isSetCrc() && header.getCrc() != (int) checksum.getValue()) {
-        throw new IOException("the page at byte " + from + " has a bad checksum");
-      }
-      return new Stored(header, body, position[0] + size);
+      long end = position[0] + size;
+      return shared.get(
+          from, Stored.class, () -> new Stored(header, readBody(in, header, from), end));
     }
+  }
+
+  private static byte[] readBody(InputStream in, PageHeader header, long from) throws IOException {
+    int size = header.getCompressed_page_size();
+    byte[] body = new byte[size];
+    if (in.readNBytes(body, 0, size) < size) {
+      throw new IOException("the file ends within the page at byte " + from);
+    }
+    CRC32 checksum = new CRC32();
+    checksum.update(body);
+    if (header.isSetCrc() && header.getCrc() != (int) checksum.getValue()) {
+      throw new IOException("the page at byte " + from + " has a bad checksum");
+    }
+    return body;
   }
 
   @Override
   public byte[] decompress(byte[] bytes, int from, int size) throws IOException {
+    return shared.get(offset, byte[].class, () -> unpack(bytes, from, size));
+  }
+
+  private byte[] unpack(byte[] bytes, int from, int size) throws IOException {
     if (chunk.getCodec() == CompressionCodecName.UNCOMPRESSED) {
       return from == 0 ? bytes : Arrays.copyOfRange(bytes, from, bytes.length);
     }
@@ -185,31 +204,58 @@ final class ChunkReader implements Page.Chunk {
   @Override
   public Dictionary dictionary() throws IOException {
     if (dictionary == null) {
-      Stored stored = stored(chunk.getStartingPos(), PageHeader::isSetDictionary_page_header);
-      DictionaryPageHeader header = stored.header.getDictionary_page_header();
-      if (header == null) {
-        throw new IOException("its dictionary is missing");
-      }
-      byte[] bytes = decompress(stored.body, 0, stored.header.getUncompressed_page_size());
-      DictionaryPage whole =
-          new DictionaryPage(
-              BytesInput.from(bytes), header.getNum_values(), Page.of(header.getEncoding()));
-      dictionary = whole.getEncoding().initDictionary(leaf.column(), whole);
-      // Each binary value is an object of its own.
-      dictionaryBytes = bytes.length + (leaf.isBinary() ? 48L * header.getNum_values() : 0);
+      dictionary = shared.get(chunk.getStartingPos(), Decoded.class, this::readDictionary);
     }
-    return dictionary;
+    return dictionary.values;
+  }
+
+  private Decoded readDictionary() throws IOException {
+    Stored stored = stored(chunk.getStartingPos(), PageHeader::isSetDictionary_page_header);
+    DictionaryPageHeader header = stored.header.getDictionary_page_header();
+    if (header == null) {
+      throw new IOException("its dictionary is missing");
+    }
+    byte[] bytes = unpack(stored.body, 0, stored.header.getUncompressed_page_size());
+    DictionaryPage whole =
+        new DictionaryPage(
+            BytesInput.from(bytes), header.getNum_values(), Page.of(header.getEncoding()));
+    Dictionary values = whole.getEncoding().initDictionary(leaf.column(), whole);
+    // Each binary value is an object of its own.
+    return leaf.isBinary()
+        ? new Decoded(withOwnArrays(values), bytes.length + 48L * header.getNum_values())
+        : new Decoded(values, bytes.length);
+  }
+
+  /**
+   * Parquet's binary values are views of one buffer, which is not safe to share between threads.
+   */
+  private static Dictionary withOwnArrays(Dictionary views) {
+    byte[][] values = new byte[views.getMaxId() + 1][];
+    Arrays.setAll(values, id -> views.decodeToBinary(id).getBytes());
+    return new Dictionary(views.getEncoding()) {
+      @Override
+      public int getMaxId() {
+        return values.length - 1;
+      }
+
+      @Override
+      public Binary decodeToBinary(int id) {
+        return Binary.fromConstantByteArray(values[id]);
+      }
+    };
   }
 
   long bytesInMemory() {
-    return dictionaryBytes + (page == null ? 0 : page.bytes());
+    return (dictionary == null ? 0 : dictionary.bytes)
+        + (page == null ? 0 : page.bytes() + source.body.length);
   }
 
   /** Frees the page and the dictionary, which the next read loads again. */
   void release() {
+    source = null;
     page = null;
     dictionary = null;
-    dictionaryBytes = 0;
+
     offset = resumeOffset;
     rows = resumeRows;
   }

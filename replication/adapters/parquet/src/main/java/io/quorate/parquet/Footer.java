@@ -30,6 +30,7 @@ record Footer(
     Columns columns,
     List<RowGroup> groups,
     DeletedRows deleted,
+    SharedPages pages,
     long checksum) {
   private static final String LFS_POINTER = "version https://git-lfs";
 
@@ -69,6 +70,7 @@ record Footer(
           columns,
           groups,
           DeletedRows.of(file),
+          new SharedPages(),
           checksum(reader.getRowGroups()));
     } catch (RuntimeException e) {
       // Parquet reports damaged files and other formats with unchecked exceptions.

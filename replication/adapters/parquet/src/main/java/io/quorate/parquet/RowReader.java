@@ -88,7 +88,7 @@ final class RowReader<E> implements IndexedFormat.Reader<E> {
         }
         for (Leaf leaf : footer.columns().leaves()) {
           ColumnChunkMetaData chunk = rows.chunks().get(leaf.index());
-          chunks.add(new ChunkReader(footer.file(), leaf, chunk, stored - groupStart));
+          chunks.add(new ChunkReader(footer, leaf, chunk, stored - groupStart));
         }
         return true;
       }
