@@ -34,9 +34,10 @@ data_of() { # data_of RELEASE
     read_data "$data/$how" "$work" || { tail -40 "$data/$how-read.log"; fail "data of nodes of $name, $how"; }
     say "data of $name, $how: $(grep '^found' "$data/$how-read.log")"
   done
+  [ "$1" = "$newest" ] || return 0 # A control tests the check, which is the same for all releases.
   ! read_data "$data/control" "$newer_commands" 10 ||
     fail "control: nobody noticed that old commands of $name are unreadable"
-  say "data of $name: control: a store that cannot read old commands is found"
+  complained 'store command of version 1, 2 expected' "$data/control-read.log"
 }
 
 read_data() { # read_data DIRECTORY VERSION [PATIENCE]
@@ -54,9 +55,10 @@ tables_of() { # tables_of RELEASE
   cp -r "$rows" "$rows-control"
   train "$work" "$rows" 2 "$step" || { tail -40 "$rows.log"; fail "rows of $name"; }
   say "data of $name: parameter tables after step $step, trained up to step $(tail -1 "$rows.log")"
+  [ "$1" = "$newest" ] || return 0
   ! train "$newer_cuts" "$rows-control" 2 "$step" 20 ||
     fail "control: nobody noticed that old rows of $name are unreadable"
-  say "data of $name: control: rows that cannot be read are found"
+  complained 'has version 1, expected 2' "$rows-control.log"
 }
 
 train() { # train VERSION DIRECTORY TERM STEP [PATIENCE]
@@ -77,10 +79,11 @@ components_of() { # components_of RELEASE
     done
   done
 
-  # The second control fails only if the killed writer has left the lock of a transaction.
-  control_components "$data" "$newer_runs" 'has version 1 at offset 4'
-  control_components "$data" "$newer_locks" 'lock of a transaction of version 1'
-  say "data of $name: control: runs and locks of transactions that cannot be read are found"
+  if [ "$1" = "$newest" ]; then
+    control_components "$data" "$newer_runs" 'has version 1 at offset 4'
+    # This control fails only if the killed writer has left the lock of a transaction.
+    control_components "$data" "$newer_locks" 'lock of a transaction of version 1'
+  fi
 
   for how in stopped killed; do
     components "$work" "$data/$how" check || { tail -40 "$data/$how-check.log"; fail "components of $name, $how"; }
@@ -91,7 +94,7 @@ components_of() { # components_of RELEASE
 control_components() { # control_components DIRECTORY VERSION COMPLAINT
   cp -r "$1/killed" "$1/control"
   ! components "$2" "$1/control" check 20 || fail "control: the check passed instead of reporting '$3'"
-  grep -qF "$3" "$1/control-check.log" || { tail -40 "$1/control-check.log"; fail "control: no complaint '$3'"; }
+  complained "$3" "$1/control-check.log"
   rm -r "$1/control"
 }
 

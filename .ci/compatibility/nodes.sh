@@ -1,10 +1,10 @@
 # Runs released and new nodes in one cluster, while it is upgraded and put back. Read by run.
 
 check_nodes() {
-  local release name chosen=("${older[@]}" "$newest") tables=()
+  local release from name chosen=("${older[@]}" "$newest") tables=()
   for release in "${chosen[@]}"; do
     say "nodes: with $(short "$release")"
-    [ "$release" = "$oldest" ] || tables+=("$(with_intact_cuts "$release")")
+    [[ " ${with_tables[*]} " != *" $release "* ]] || tables+=("$(with_intact_cuts "$release")")
   done
 
   # In the simulator, a node draws its version at every start.
@@ -12,23 +12,26 @@ check_nodes() {
   mixed MixedTables 3 "${tables[@]}" "$work"
 
   # Each node of a cluster of two releases is upgraded and put back under load.
-  for release in "${older[@]}"; do
+  for release in "${older[@]:-$newest}"; do
     name=nodes-$(short "$release")
     upgrade "$name" "$work" "$release" "$newest" || { tail -40 "$work/$name.log"; fail "an upgrade under load"; }
     say "nodes: three of $(short "$release") and $(short "$newest") under load, one after the other"
     cat "$work/$name.log"
   done
 
-  each gets_identity cluster separate
-  ! upgrade_in_one_process control cluster "${with_cluster[0]}" 20 ||
-    fail "control: nobody noticed that nodes without the upgrade have no id"
-  say "nodes: control: $(grep -m 1 BROKEN "$work/identity-control.log")"
+  for from in "${with_cluster[@]}"; do
+    each gets_identity cluster separate
+    if [ "$(short "$from")" = 4aa5a81 ]; then # Only its clusters have no id.
+      ! upgrade_in_one_process control cluster "$from" 20 || fail "control: nodes without an id were not noticed"
+      complained 'the nodes do not have one id' "$work/identity-control.log"
+    fi
+  done
 
   # A field that released nodes do not know, and log entries that they cannot read.
   early_field=$(changed consensus MessageCodec \
     's/varint(m.round());/varint(m.round()).int8(7);/; s/in.varint(), Entry.readAll(in)/in.varint() + 0 * in.uint8(), Entry.readAll(in)/')
   newer_commands=$(changed consensus StoreCommand 's/int VERSION = 1;/int VERSION = 2;/')
-  each control_nodes "${chosen[@]}"
+  control_nodes "$newest"
 }
 
 # A node of 8c4e70f overwrites a saved cut if a slot arrives late, even in a cluster of its own release. Any change of
@@ -43,12 +46,13 @@ with_intact_cuts() { # with_intact_cuts RELEASE: prints the folder of a version
 
 gets_identity() { # gets_identity cluster|separate: the way in which the nodes open their stores
   upgrade_in_one_process "$1" "$1" "$work" || { tail -40 "$work/identity-$1.log"; fail "an upgrade of '$1' nodes"; }
-  say "nodes: upgrade under load, $1: $(grep '^one id' "$work/identity-$1.log")"
+  say "nodes: upgrade from $(short "$from") under load, $1: $(grep '^one id' "$work/identity-$1.log")"
 }
 
 upgrade_in_one_process() { # upgrade_in_one_process NAME cluster|separate VERSION [PATIENCE]
   local version paths=()
-  for version in "${with_cluster[0]}" "$3"; do
+  rm -rf "$work/identity-$1"
+  for version in "$from" "$3"; do
     paths+=("$(printf '%s:' "$version"/{jars,lib}/*.jar)$work/cluster")
   done
   "${java_small[@]}" -Dpatience="${4:-90}" -cp "$work/cluster" io.quorate.compatibility.ClusterUpgrade \
@@ -60,10 +64,10 @@ control_nodes() { # control_nodes RELEASE
   name=$(short "$1")
   ! (mixed Mixed 40 "$1" "$early_field") >"$work/early-$name.log" 2>&1 ||
     fail "control: nobody noticed a field that $name does not know"
-  say "nodes: control: $(grep -m 1 BROKEN "$work/early-$name.log" | cut -c 1-150)"
+  complained 'malformed message at byte' "$work/early-$name.log"
   ! upgrade "control-$name" "$newer_commands" "$1" "$1" 10 ||
     fail "control: nobody noticed that a new node writes commands that $name cannot read"
-  say "nodes: control: $(grep -m 1 BROKEN "$work/control-$name.log" | cut -c 1-150)"
+  complained 'store command of version [12], [12] expected' "$work/control-$name.log" "$work/control-$name"/*.log
 }
 
 mixed() { # mixed PROGRAM SEEDS VERSION...: all versions in one cluster in the simulator
@@ -73,7 +77,7 @@ mixed() { # mixed PROGRAM SEEDS VERSION...: all versions in one cluster in the s
     versions+=("$(printf '%s:' "$version"/jars/quorate-{consensus,replication,core}.jar)$work/classes/:$work/tables/")
   done
   "${java_small[@]}" -cp "$(path_of "$work")" "io.quorate.compatibility.$1" 1 "$2" "${versions[@]}" >"$log" 2>&1 ||
-    { grep -A 30 BROKEN "$log"; fail "$1: several versions in one cluster"; }
+    { head -20 "$log"; grep -A 30 BROKEN "$log"; fail "$1: several versions in one cluster"; }
   say "nodes: $1: $(tail -1 "$log")"
 }
 

@@ -8,8 +8,8 @@ import java.util.Arrays;
 
 /**
  * Loads the classes of one version of the library. All versions share the simulator, and therefore
- * today's core. A version uses its own {@code core.lsm}, which is not public API, and its own copy
- * of any class that core no longer has.
+ * today's core. A version uses its own {@code core.lsm} and {@code core.flow}, which are not public
+ * API, and its own copy of any class that core no longer has.
  */
 final class Version {
   private Version() {}
@@ -43,6 +43,7 @@ final class Version {
                   && (name.startsWith("io.quorate.consensus.")
                       || name.startsWith("io.quorate.replication.")
                       || name.startsWith("io.quorate.core.lsm.")
+                      || name.startsWith("io.quorate.core.flow.")
                       || name.startsWith(user))) {
                 loaded = findClass(name);
               }
