@@ -3,19 +3,25 @@ on:
   push:
   pull_request:
   schedule:
-    - cron: "0 2 * * *" # the long campaigns
+    - cron: "0 2 * * *"
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 360 # for "all"; a merge check has its own budget
     steps:
       - uses: actions/checkout@v7
         with:
-          fetch-depth: 0 # with the released commit, which the checks compare with
+          fetch-depth: 0 # with the released commits, which the checks compare with
       - uses: actions/setup-java@v6
         with:
           distribution: temurin
           java-version: |
             25
             17
-      - run: bash .ci/run ${{ github.event_name == 'schedule' && 'campaigns' || '' }}
+      # The last commit that passed with nothing left out. Later runs test the changes since then.
+      - uses: actions/cache@v4
+        with:
+          path: ~/.cache/quorate/passed
+          key: passed-${{ github.run_id }}
+          restore-keys: passed-
+      - run: bash .ci/run ${{ (github.event_name == 'schedule' || github.ref_type == 'tag') && 'all' || '' }}

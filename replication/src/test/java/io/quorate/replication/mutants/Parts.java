@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Divides the cases of a long campaign, so that CI can run one part with each commit. */
+/** Divides the cases of a long campaign, so that its parts can run separately. */
 public final class Parts {
   private static final int PARTS = Integer.getInteger("mutants.parts", 1);
   private static final int PART = Integer.getInteger("mutants.part", 0);
