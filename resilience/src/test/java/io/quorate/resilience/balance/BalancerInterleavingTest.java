@@ -377,11 +377,15 @@ class BalancerInterleavingTest {
 
   @Test
   void control_a_drain_that_completes_too_early_is_found() {
-    assertThatThrownBy(() -> CONTROL.check(DrainedTooEarly.class)).isInstanceOf(Throwable.class);
+    assertThatThrownBy(() -> CONTROL.check(DrainedTooEarly.class))
+        .isInstanceOf(AssertionError.class)
+        .hasMessageContainingAll("Validation function", "nothingBeginsAfterTheDrain");
   }
 
   @Test
   void control_an_average_without_its_time_is_found() {
-    assertThatThrownBy(() -> CONTROL.check(TornLatency.class)).isInstanceOf(Throwable.class);
+    assertThatThrownBy(() -> CONTROL.check(TornLatency.class))
+        .isInstanceOf(AssertionError.class)
+        .hasMessageContaining("Invalid execution results");
   }
 }
