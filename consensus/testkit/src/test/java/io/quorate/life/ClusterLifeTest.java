@@ -205,7 +205,7 @@ class ClusterLifeTest {
 
   @ParameterizedTest
   @Tag("campaign")
-  @CsvSource({"shop, 1", "counter, 14", "payments, 14", "report, 14"})
+  @CsvSource({"shop, 1", "shop, 16", "counter, 14", "payments, 14", "report, 14"})
   void a_seed_that_once_failed_passes(String service, long seed) {
     passed(Lives.of(service).run(seed));
   }

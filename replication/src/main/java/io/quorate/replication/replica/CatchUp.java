@@ -212,8 +212,15 @@ final class CatchUp {
     }
   }
 
-  /** An unreachable peer that has never opened the store has an unused disk. */
+  /**
+   * An unreachable peer that has never opened the store has an unused disk. The store begins without
+   * such peers only if they are so few that each can later catch up with the others of its sets.
+   */
   void openedOnlyBy(Collection<NodeId> holders) {
+    long absent = topology.nodes().stream().filter(node -> !holders.contains(node)).count();
+    if (own.stream().anyMatch(set -> set.size() - absent < quorums.catchUp(set.size()))) {
+      return;
+    }
     unreachable.stream()
         .filter(peer -> !known.contains(peer) && !isOldCopy)
         .forEach(peer -> mark(unused, peer, !holders.contains(peer)));
